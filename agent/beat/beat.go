@@ -18,12 +18,15 @@ import "time"
 var base = time.Now()
 
 // Until returns how long it is until the next beat of those that are every apart.
-func Until(every time.Duration) time.Duration {
+func Until(every time.Duration) time.Duration { return every - Since(every) }
+
+// Since returns how long ago the last beat was of those that are every apart.
+func Since(every time.Duration) time.Duration {
 	since := (time.Duration(base.UnixNano()) + time.Since(base)) % every
 	if since < 0 { // in a test's virtual time, which may be long ago
 		since += every
 	}
-	return every - since
+	return since
 }
 
 // common is a whole number of the beats of the profiles lan and fast.

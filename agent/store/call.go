@@ -108,6 +108,9 @@ func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 	if sent.PrevLogEntry == 0 && len(sent.Entries) == 0 {
 		return t.heartbeat(id, addr, sent, resp)
 	}
+	if len(sent.Entries) > 0 {
+		t.stir()
+	}
 	err := t.append(id, addr, &sent, resp)
 	if err != nil || !resp.Success {
 		t.trouble()

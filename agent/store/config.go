@@ -47,6 +47,7 @@ type Timings struct {
 	Election  time.Duration // a candidate that did not win tries again after one to two times of it
 	Lease     time.Duration // a leader that does not hear a majority for it steps down
 	Beat      time.Duration // a leader sends a heartbeat to each follower this often: see pulse
+	Rest      time.Duration // and this often while nothing happens: a whole number of beats; 0 means one
 	Commit    time.Duration // a leader without news tells each follower its log's end again after one to two times of it; see tellNews
 	RPC       time.Duration // bound of one exchange with a peer, including its fsync
 }
@@ -61,12 +62,11 @@ type Compaction struct {
 // Compact is what a cluster runs with.
 var Compact = Compaction{After: 2048, Keep: 1024, Every: 30 * time.Second}
 
-// The profiles. A leader's death is followed by the next election within 1.3 to 2.7
-// heartbeat times: LAN 0.3 to 0.7 s, Fast half of it or less, WAN up to 3 s.
+// The profiles. A leader's death is followed by the next election within 0.6 s in LAN, 0.3 s in Fast and 3 s in WAN.
 var (
 	LAN = Timings{
-		Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, Lease: 225 * time.Millisecond,
-		Beat: 75 * time.Millisecond, Commit: 300 * time.Millisecond, RPC: 600 * time.Millisecond,
+		Heartbeat: 400 * time.Millisecond, Election: 400 * time.Millisecond, Lease: 300 * time.Millisecond,
+		Beat: 75 * time.Millisecond, Rest: 150 * time.Millisecond, Commit: 300 * time.Millisecond, RPC: 600 * time.Millisecond,
 	}
 	Fast = Timings{
 		Heartbeat: 100 * time.Millisecond, Election: 100 * time.Millisecond, Lease: 75 * time.Millisecond,
@@ -102,6 +102,8 @@ func (t Timings) Validate() error {
 		return fmt.Errorf("lease %v: from 5ms to three quarters of the heartbeat time-out, %v, so that a leader that is cut off stops before another is elected", t.Lease, t.Heartbeat*3/4)
 	case t.Beat < time.Millisecond || t.Beat > t.Heartbeat/4:
 		return fmt.Errorf("beat %v: from 1ms to a quarter of the heartbeat time-out, %v", t.Beat, t.Heartbeat)
+	case t.Rest < 0 || t.Rest%t.Beat != 0 || t.Rest > t.Lease/2:
+		return fmt.Errorf("rest %v: a whole number of beats, and at most half of the lease, %v", t.Rest, t.Lease)
 	case t.Commit < time.Millisecond || t.Commit > t.Heartbeat:
 		return fmt.Errorf("commit %v: from 1ms to the heartbeat time-out, %v", t.Commit, t.Heartbeat)
 	case t.RPC < t.Heartbeat || t.RPC > 10*t.Heartbeat:

@@ -121,7 +121,8 @@ func (anyRules) mayStand() error                     { return nil }
 func (anyRules) mayVote(position) error              { return nil }
 func (anyRules) term() uint64                        { return 3 }
 func (anyRules) leads(uint64) bool                   { return false }
-func (anyRules) beat() time.Duration                 { return time.Second }
+func (anyRules) timings() Timings                    { return LAN }
+func (anyRules) lookForLeader()                      {}
 func (anyRules) retime(leaderTimes)                  {}
 func (anyRules) committed() uint64                   { return 0 }
 func (anyRules) vouched(raft.ServerID) raft.ServerID { return "" }

@@ -87,7 +87,7 @@ func (t *transport) ask(id raft.ServerID, addr raft.ServerAddress, req raft.Appe
 	}
 	q.after = p.sent
 	p.addr, p.req, p.question = addr, req, q
-	if time.Since(p.left) >= t.rules.beat() {
+	if time.Since(p.left) >= t.interval(p) {
 		t.send(p)
 	}
 	if !t.beating {
@@ -108,7 +108,7 @@ func (t *transport) withdraw(id raft.ServerID, q *question) {
 
 // beat sends heartbeats as long as raft asks for them.
 func (t *transport) beat() {
-	every := t.rules.beat()
+	every := t.rules.timings().Beat
 	next := time.NewTimer(beat.Until(every))
 	defer next.Stop()
 	for {
@@ -129,8 +129,9 @@ func (t *transport) beatOnce(every time.Duration) (more bool) {
 	defer t.mu.Unlock()
 	t.retime()
 	for id, p := range t.pulses {
-		switch {
-		case p.question != nil, p.well && time.Since(p.answered) < 2*every && t.rules.leads(p.req.Term): // or raft is about to ask
+		switch interval := t.interval(p); {
+		case beat.Since(interval) >= every && time.Since(p.left) < interval: // a beat that the rest leaves out
+		case p.question != nil, p.well && time.Since(p.answered) < interval+every && t.rules.leads(p.req.Term): // or raft is about to ask
 			t.send(p)
 		case time.Since(p.answered) > 10*every:
 			delete(t.pulses, id)

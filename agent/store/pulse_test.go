@@ -15,9 +15,9 @@ func TestALostHeartbeatCostsNoLeadership(t *testing.T) {
 		l.nodes["b"].awaitOption("batch-limit", "1")
 		r, _ := a.present()
 		term := r.term()
-		for range 10 {
+		for round := range 10 {
 			l.net.loseNext(a.addr, l.nodes["b"].addr)
-			time.Sleep(LAN.RPC + LAN.Heartbeat)
+			time.Sleep(LAN.RPC + LAN.Heartbeat + time.Duration(round%2)*2*calmAfter) // every other one is lost at rest
 			if now := r.raft.Load(); now.State() != raft.Leader || r.term() != term {
 				t.Fatalf("%v in term %d, after term %d", now.State(), r.term(), term)
 			}
@@ -52,7 +52,7 @@ func TestFollowersHearOfACommitAtTheNextBeat(t *testing.T) {
 func TestHeartbeatsLeaveTogether(t *testing.T) {
 	bubble(t, func(t *testing.T, l *lab) {
 		a := l.form("a", "b", "c")
-		time.Sleep(time.Second)
+		time.Sleep(2 * calmAfter)
 		r, _ := a.present()
 		sent := func() (total uint64) {
 			r.net.mu.Lock()
@@ -63,9 +63,9 @@ func TestHeartbeatsLeaveTogether(t *testing.T) {
 			return total
 		}
 		before := sent()
-		time.Sleep(100 * LAN.Beat)
+		time.Sleep(100 * LAN.Rest)
 		if got := sent() - before; got < 198 || got > 202 {
-			t.Errorf("%d heartbeats to two followers in 100 beats", got)
+			t.Errorf("%d heartbeats to two followers at rest, want 100 to each", got)
 		}
 		l.isolate("a")
 		time.Sleep(3 * time.Second)

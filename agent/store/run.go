@@ -102,8 +102,8 @@ func (r *run) addresses(id raft.ServerID, given raft.ServerAddress) []raft.Serve
 // hedge is how long a call waits on one link before it goes over the next as well: the leader's lease must outlast it.
 func (r *run) hedge() time.Duration { return r.cfg.Timings.Lease / 4 }
 
-// beat is part of rules.
-func (r *run) beat() time.Duration { return r.cfg.Timings.Beat }
+// timings is part of rules.
+func (r *run) timings() Timings { return r.cfg.Timings }
 
 // leads is part of rules.
 func (r *run) leads(term uint64) bool {

@@ -341,6 +341,7 @@ func (s *Store) Verify(ctx context.Context, term uint64) error {
 		if node.CurrentTerm() != term {
 			return raft.ErrNotLeader
 		}
+		r.net.stir()
 		if err := node.VerifyLeader().Error(); err != nil {
 			return err
 		}

@@ -35,7 +35,9 @@ type transport struct {
 
 	leader      raft.ServerID // the last that was heard, and when
 	leaderHeard time.Time
-	troubled    time.Time // when a follower last failed to take something
+	silence     *time.Timer // see expectLeader
+	stirred     time.Time   // see stir
+	troubled    time.Time   // when a follower last failed to take something
 
 	// links says over which a peer answered last, of those that have several.
 	links map[raft.ServerID]raft.ServerAddress
@@ -62,8 +64,9 @@ type rules interface {
 	addresses(id raft.ServerID, given raft.ServerAddress) []raft.ServerAddress
 	// hedge is how long a call waits for its answer over one link before it is made over the next as well.
 	hedge() time.Duration
-	// beat is the time between two heartbeats.
-	beat() time.Duration
+	timings() Timings
+	// lookForLeader has a follower stand for election now if its leader was silent for too long; not while retime runs.
+	lookForLeader()
 	// retime changes the times of a leader; one call at a time.
 	retime(leaderTimes)
 	// offer says that raft is about to be given a leader's snapshot that ends there. What it returns ends that, and tells
@@ -372,6 +375,7 @@ func (t *transport) noteLeader(id raft.ServerID) {
 	defer t.mu.Unlock()
 	t.touched[id] = true
 	t.leader, t.leaderHeard = id, time.Now()
+	t.expectLeader()
 	t.contact++
 }
 
@@ -420,6 +424,9 @@ func (t *transport) hangUp() {
 	case <-t.done:
 	default:
 		close(t.done)
+	}
+	if t.silence != nil {
+		t.silence.Stop()
 	}
 	t.mu.Unlock()
 	t.layer.hangUp()

@@ -298,6 +298,7 @@ func TestConfigIsValidated(t *testing.T) {
 		"election":  func(c *Config) { c.Timings = LAN; c.Timings.Election = LAN.Heartbeat / 2 },
 		"lease":     func(c *Config) { c.Timings = LAN; c.Timings.Lease = LAN.Heartbeat },
 		"beat":      func(c *Config) { c.Timings = LAN; c.Timings.Beat = time.Second },
+		"rest":      func(c *Config) { c.Timings = LAN; c.Timings.Rest = LAN.Lease },
 		"commit":    func(c *Config) { c.Timings = LAN; c.Timings.Commit = time.Second },
 		"rpc":       func(c *Config) { c.Timings = LAN; c.Timings.RPC = time.Minute },
 	} {
