@@ -136,11 +136,12 @@ func (w *world) promoteInstances(r *rsc) {
 	}
 }
 
-// failedPromotions is how often an instance could not be promoted where it is; none for one that is promoted there, and works. Where that failed
-// least comes first, whatever the scores say: else the role would go back, again and again, from where it works to where it does not.
+// failedPromotions is how often an instance could not be promoted where it is; none for one that is promoted there, and works or cannot be
+// demoted. Where that failed least comes first, whatever the scores say: else the role would go back, again and again, from where it works
+// to where it does not.
 func (w *world) failedPromotions(k *rsc) int {
 	n, l := nodeOf(k), firstLeaf(k)
-	if n == nil || l.role == rolePromoted && !l.failed || !n.failCounts || w.effective(l, n).count == 0 {
+	if n == nil || l.role == rolePromoted && (!l.failed || !l.managed) || !n.failCounts || w.effective(l, n).count == 0 {
 		return 0
 	}
 	return rawFailures(l, n, taskPromote).count

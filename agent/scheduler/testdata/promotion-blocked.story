@@ -1,0 +1,15 @@
+# An instance that is blocked after a failed promotion may be promoted: no other one is.
+node a b
+option fencing-enabled false
+primitive db op.promote=0/block
+clone dbs db promotable=true
+score a db 10
+score b db 5
+run
+fail db a promote 1
+plan
+----
+nothing to do
+blocked: stop db:0 on a: it failed, and is left as it is: promote on a: error
+# db:0 is left as it is on a: promote on a: error; clean up the failure once the cause is gone
+# db:1 stays on b: it has the best score, 6
