@@ -76,21 +76,25 @@ func (w *world) effective(r *rsc, n *node) failures {
 	return f
 }
 
-// blockingFailure tells whether the history holds a failure whose on-fail is block: it never expires.
+// blockingFailure tells whether the history holds a failure that never expires: its on-fail is block, or it is a stop that lasts.
 func (w *world) blockingFailure(r *rsc, n *node) bool {
 	for _, k := range r.hist.on(n) {
-		if k.failed && !w.maskedProbe(k) && w.onFailText(r, k.task, k.interval) == "block" {
+		if k.failed && (w.lasts(k) || !w.maskedProbe(k) && w.onFailText(r, k.task, k.interval) == "block") {
 			return true
 		}
 	}
 	return false
 }
 
+// lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
+// what it was before that stop, although nobody knows what is left of it.
+func (w *world) lasts(k *record) bool { return w.hopeless(k) && k.rsc.target != roleStopped }
+
 // expire decides whether a failure in the history is too old to count. On a node that is gone none is, but for failed
 // searches: that something failed there may be all that tells that it was there.
 func (w *world) expire(k *record) {
 	r := k.rsc
-	if r.failTimeout <= 0 || !k.node.online && k.interval > 0 {
+	if r.failTimeout <= 0 || !k.node.online && k.interval > 0 || w.lasts(k) {
 		return
 	}
 	last := k.changed()
