@@ -398,11 +398,11 @@ func (w *world) actPartial(r *rsc) {
 	r.partialTo, r.partialFrom = nil, nil
 }
 
-// endPartial gives up a migration of which the second half is missing, and of which the source is not there any more: nobody knows
-// in what state the resource is at its target.
+// endPartial gives up a migration of which the second half is missing, and of which the source is not there any more or the target has
+// failed: nobody knows in what state the resource is at its target.
 func (r *rsc) endPartial() {
 	from, to := r.partialFrom, r.partialTo
-	if to == nil || from.online && !from.unclean && r.isRunningOn(from) {
+	if to == nil || from.online && !from.unclean && r.isRunningOn(from) && !r.failedOn[to] {
 		return
 	}
 	r.partialTo, r.partialFrom = nil, nil

@@ -109,7 +109,7 @@ func (w *world) afterMemberProbes(r *rsc, then *action) {
 
 // unsearched tells whether a primitive may be on a node of which nobody knows that.
 func (w *world) unsearched(r *rsc, n *node) bool {
-	if r.known.has(n) || r.removed || r.isRunningOn(n) {
+	if r.known.has(n) || r.removed {
 		return false
 	}
 	if r.container != nil && r.guest == nil && !n.bundle {
