@@ -149,7 +149,7 @@ func (w *world) tellAfter(l *rsc, p *phase, lists map[string]any, pre bool) {
 	if n == nil || l.next < roleStarted {
 		return
 	}
-	if !l.isRunningOn(n) {
+	if !l.isRunningOn(n) || !w.stays(l, n) {
 		if s := w.existing(l, taskStart, n); s == nil || !s.done() {
 			return
 		}
@@ -199,7 +199,7 @@ func (w *world) notifyMonitors(r *rsc, phases []*phase) {
 			}
 			start := w.existing(l, taskStart, a.node)
 			for _, p := range phases {
-				if p.task != taskStop || start == nil || !start.done() {
+				if p.task != taskStop || start == nil || !start.done() || start.again {
 					w.order(p.posOK, a, 0)
 				}
 			}

@@ -1,0 +1,79 @@
+# A monitor waits for the notifications, also where a start is only sent again.
+node a b
+option fencing-enabled false
+primitive web op.monitor=10s
+clone webs web notify=true
+history web a start 0
+history web b start 193 status=-1
+locate webs a -INFINITY
+plan
+----
+stop web:0 on a: no node may run it (a: constraint l-webs-a; b: another instance has its place there)
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+start web:1 on b: its start is not complete
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after stop web:0 on a
+monitor web:1 every 10000ms on b: it is not monitored yet
+    after notify(post-stop) web:1 on b
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after start web:1 on b
+    after stop web:0 on a
+notify(pre-stop) web:0 on a: instances of webs are told of each other
+notify(pre-stop) web:1 on b: instances of webs are told of each other
+notify(post-stop) web:1 on b: instances of webs are told of each other
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after stop web:0 on a
+# web:0 stops on a: no node may run it (a: constraint l-webs-a; b: another instance has its place there)
+# web:0 cannot run on a: constraint l-webs-a
+# web:1 stays on b: it is the only node that may run it
+# web:1 cannot run on a: constraint l-webs-a
+
+# An instance that stops for an order is not told of starts afterwards.
+anew
+node a b
+option fencing-enabled false
+primitive db
+clone dbs db
+primitive web
+clone webs web notify=true interleave=true
+order dbs webs
+run
+locate dbs a -INFINITY
+fail web b monitor 1
+plan
+----
+stop db:0 on a: no node may run it (a: constraint l-dbs-a; b: another instance has its place there)
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after stop web:0 on a
+    after stop web:1 on b
+stop web:0 on a: db:0 stops
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+stop web:1 on b: it failed: monitor on b: error
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+start web:1 on b: it is the only node that may run it
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after stop web:0 on a
+    after stop web:1 on b
+notify(pre-stop) web:0 on a: instances of webs are told of each other
+notify(pre-stop) web:1 on b: instances of webs are told of each other
+notify(post-start) web:1 on b: instances of webs are told of each other
+    after notify(pre-stop) web:0 on a
+    after notify(pre-stop) web:1 on b
+    after start web:1 on b
+    after stop web:0 on a
+    after stop web:1 on b
+blocked: start web:0 on a: there is no instance of dbs to go with it on a
+# db:0 stops on a: no node may run it (a: constraint l-dbs-a; b: another instance has its place there)
+# db:0 cannot run on a: constraint l-dbs-a
+# db:1 stays on b: it is the only node that may run it
+# db:1 cannot run on a: constraint l-dbs-a
+# web:0 stops on a: there is no instance of dbs to go with it on a
+# web:1 is restarted on b: it failed: monitor on b: error
