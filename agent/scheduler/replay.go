@@ -233,8 +233,11 @@ func (s *replayed) failedStep(k *record) {
 			l.banWhy(nil, "its configuration is not accepted by its agent")
 			l.spread(nil, banned)
 		}
+		if p := r.parent; p != nil && p.kind == cib.KindClone {
+			p.ban() // what it prefers means nothing to others any more
+		}
 	case cib.OpErrorHard, cib.OpNotInstalled, cib.OpInvalid:
-		if !(k.task == taskStop) {
+		if k.task != taskStop || fail == failRestart {
 			w.banInstance(r, s.n, k.task+" says "+k.words())
 		}
 	}
