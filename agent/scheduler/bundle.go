@@ -390,7 +390,7 @@ func (w *world) actReplica(r *rsc, p *replica) {
 	}
 }
 
-// orderReplicasAfterProbes lets a container or its content start, and what there is of it stop for that, only when it is known where all containers are.
+// orderReplicasAfterProbes lets a container or its content start or stop only when it is known where all containers are.
 func (w *world) orderReplicasAfterProbes(b *bundleSpec) {
 	var probes []*action
 	for _, p := range b.replicas {
@@ -400,9 +400,6 @@ func (w *world) orderReplicasAfterProbes(b *bundleSpec) {
 		starts := p.container.acting(taskStart)
 		if p.inst != nil {
 			starts = append(starts, p.inst.acting(taskStart)...)
-		}
-		if len(probes) == 0 || !slices.ContainsFunc(starts, (*action).done) {
-			continue
 		}
 		ends := p.container.acting(taskStop)
 		if p.conn != nil {

@@ -127,14 +127,18 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 				more++
 			}
 		}
-		if len(reserved)+more >= left || r.kind == cib.KindBundle && len(reserved)+more > r.idle() {
+		if len(reserved)+more >= left || r.kind == cib.KindBundle && len(reserved)+more > r.standIns() {
 			return false
 		}
 	}
 }
 
-// idle counts the instances that run nowhere.
-func (r *rsc) idle() int {
+// standIns counts the replicas of a bundle that could take a better host in the place of one that runs: those that run nowhere. A replica with an
+// address of its own has none: clients tell it from the others, and it follows its scores and its stickiness as a primitive does.
+func (r *rsc) standIns() int {
+	if r.bundle.replicas[0].ip != nil {
+		return 0
+	}
 	count := 0
 	for _, k := range r.kids {
 		if currentOf(k) == nil {
@@ -144,14 +148,14 @@ func (r *rsc) idle() int {
 	return count
 }
 
-// placeInstance places one instance on a node that is not full.
+// placeInstance places one instance on a node that is not full, and that it does not dislike: no liking of others makes up for that.
 func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perNode int) *node {
 	for _, n := range w.nodes {
 		s := r.scores[n.idx]
 		if count[n] >= perNode {
 			k.spread(n, banned)
 			k.leaves(func(l *rsc) { l.banWhy(n, occupied) })
-		} else if s == absent || s < 0 {
+		} else if s == absent || s < 0 || firstLeaf(k).at(n) < 0 {
 			k.spread(n, banned)
 		}
 	}
@@ -199,7 +203,8 @@ func (w *world) instanceOrder(r *rsc) []*rsc {
 			onNode[n]++
 		}
 	}
-	sort.SliceStable(list, func(i, j int) bool { return w.instanceBefore(r, list[i], list[j], onNode) })
+	worth := w.mergePrimaries(r.scores, r, r, 1)
+	sort.SliceStable(list, func(i, j int) bool { return instanceBefore(r, list[i], list[j], onNode, worth) })
 	return list
 }
 
@@ -242,7 +247,9 @@ func (w *world) notePromotionProspects(k *rsc) {
 	slices.Sort(k.prospects)
 }
 
-func (w *world) instanceBefore(r, a, b *rsc, onNode map[*node]int) bool {
+// instanceBefore orders two instances of r. onNode counts the instances that are on a node, and worth is what it is worth to the clone and to what
+// that is placed with.
+func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
 	na, nb := currentOf(a), currentOf(b)
 	if x, y := standing(a), standing(b); x != y {
 		return x < y
@@ -271,7 +278,7 @@ func (w *world) instanceBefore(r, a, b *rsc, onNode map[*node]int) bool {
 	if onNode[na] != onNode[nb] {
 		return onNode[na] < onNode[nb]
 	}
-	if x, y := add(firstLeaf(a).at(na), r.at(na)), add(firstLeaf(b).at(nb), r.at(nb)); x != y {
+	if x, y := add(firstLeaf(a).at(na), worth[na.idx]), add(firstLeaf(b).at(nb), worth[nb.idx]); x != y {
 		return x > y
 	}
 	return a.number < b.number
@@ -306,6 +313,11 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 		return
 	}
 	w.applyEach(r, instanceNodes(pri, c), c)
+	for _, k := range pri.kids {
+		if nodeOf(k) == nil && !k.filler && c.priRole == roleUnknown && r.inClone() == nil {
+			w.applyColocation(r, k, c) // an instance that runs nowhere is missed everywhere, as a primitive is
+		}
+	}
 }
 
 // preferFitter has what must be with an instance in a role prefer the one that is better placed.
@@ -332,7 +344,7 @@ func instanceNodes(pri *rsc, c *colocation) []*node {
 }
 
 // applyEach adds an optional score once for every instance, as long as that leaves a node to choose. What is a clone itself takes all of them or none:
-// its instances would only change places.
+// its instances would only change places. So does a colocation with a role, which is one wish however many have that role.
 func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 	before := r.scores
 	for _, n := range at {
@@ -345,7 +357,7 @@ func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 		switch {
 		case c.mandatory() || w.leavesNode(r, count):
 			r.scores = count
-		case r.inClone() != nil:
+		case r.inClone() != nil || c.priRole != roleUnknown:
 			r.scores = before
 			return
 		}

@@ -277,7 +277,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	if src.kind == cib.KindGroup {
 		return w.mergeGroup(scores, src, target, c, factor, positive)
 	}
-	if src.merging || src.failed && src.next == roleStopped && !src.placed { // what failed for good is no reason to stay where it did
+	if src.merging || src.givenUp() {
 		return scores
 	}
 	src.merging = true
@@ -294,6 +294,11 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		work = w.merge(work, k.dep, target, k, next, positive)
 	}
 	return work
+}
+
+// givenUp tells whether r is left stopped until somebody looks at it: then what it prefers is no reason for others to stay or to move.
+func (r *rsc) givenUp() bool {
+	return !r.placed && (r.failed && r.next == roleStopped || r.recovery == multiStopOnly && r.activeTwice())
 }
 
 // mergeGroup asks a group for its preferences: its first member, and through it the others.
@@ -319,7 +324,7 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 			at = hostOf(n) // what is with a promoted replica runs beside its container
 		}
 		have := w.bestMatching(src, at, c)
-		if factor < 0 && have < 0 && (have > banned || src.clone != nil || !w.allowedOnOne(src)) {
+		if factor < 0 && have < 0 && (have > banned || !c.mandatory() || src.clone != nil || !w.allowedOnOne(src)) {
 			continue // what src avoids does not become attractive for what avoids src, unless src has nowhere else to go
 		}
 		if positive && s == excluded {

@@ -9,22 +9,17 @@ import (
 )
 
 // applyStickiness lets resources prefer the node where they are. What is not managed is nowhere else, and what is placed before it or
-// with it has to reckon with that.
+// with it has to reckon with that. What is active on several nodes prefers none.
 func (w *world) applyStickiness() {
 	for _, r := range w.all {
-		if !r.primitive() {
+		if !r.primitive() || len(r.running) != 1 {
 			continue
 		}
 		sticky := r.sticky
-		switch {
-		case !r.managed:
+		if !r.managed {
 			sticky = infinity
-		case len(r.running) != 1:
-			continue
 		}
-		for _, n := range r.running {
-			r.addAt(n, sticky)
-		}
+		r.addAt(r.current(), sticky)
 	}
 }
 
@@ -90,8 +85,10 @@ func (w *world) applyTicket(r *rsc, t *rscTicket) {
 
 func (w *world) ticketStop(r *rsc, why string) {
 	r.banWhy(nil, why)
-	r.spread(nil, banned)
-	r.leaves(func(l *rsc) { l.banWhy(nil, why) })
+	r.leaves(func(l *rsc) {
+		l.ban()
+		l.banWhy(nil, why)
+	})
 }
 
 func (w *world) ticketFence(r *rsc, t *rscTicket, least role) {

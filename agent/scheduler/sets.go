@@ -97,10 +97,10 @@ func (w *world) sortColocations() {
 }
 
 // colocationBefore orders by the other resource: higher priority first; then clones before others, promotable ones
-// first of all; then by ID.
+// first of all; then by ID. Of two with the same resource, what draws comes before what repels.
 func colocationBefore(a, b *colocation, x, y *rsc) bool {
-	if a.priority() != b.priority() {
-		return a.priority() > b.priority()
+	if x == y {
+		return a.score > b.score
 	}
 	if x.priority != y.priority {
 		return x.priority > y.priority
@@ -110,8 +110,6 @@ func colocationBefore(a, b *colocation, x, y *rsc) bool {
 	}
 	return x.id < y.id
 }
-
-func (c *colocation) priority() int { return 0 }
 
 func cloneRank(r *rsc) int {
 	switch {

@@ -27,7 +27,7 @@ var update = flag.Bool("update", false, "rewrite the outcomes in testdata")
 //	capacity NODE NAME N  what a node has; needs.NAME=N is what a primitive takes of it
 //	primitive ID k=v ...  op.NAME=INTERVAL[/ON-FAIL[/ROLE]] adds an operation, class=C is the agent's, the rest are meta attributes
 //	remote ID op.NAME=... a remote node, and the resource that connects to it
-//	bundle ID N PRIMITIVE N replicas of a container with a primitive in it; k=v ... are options of the container
+//	bundle ID N PRIMITIVE N replicas of a container with a primitive in it; k=v ... are options of the container, or ip-range-start
 //	group ID a b ...      and clone ID a k=v ... take what was made before
 //	ticket R ID LOSS [ROLE] R needs a ticket of this site; granted ID yes|no|standby
 //	discover R NODE MODE  a location that says where to probe
@@ -298,13 +298,17 @@ func (s *story) primitive(id string, args []string) {
 	s.put(r)
 }
 
-// bundle makes containers, which have the network of their host, with a primitive in each.
+// bundle makes containers, which have the network of their host unless they are given addresses, with a primitive in each.
 func (s *story) bundle(id, replicas string, inner *cib.Resource, options []string) {
 	s.put(&cib.Resource{ID: id, Kind: cib.KindBundle, Children: []*cib.Resource{inner}, Bundle: &cib.Bundle{Runtime: "podman",
 		Options: []cib.Attr{{Name: "image", Value: "image"}, {Name: "replicas", Value: replicas}}, Network: &cib.BundleNet{}}})
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, "=")
 		b := s.parts[id].Bundle
+		if name == "ip-range-start" {
+			b.Network.Options = []cib.Attr{{Name: name, Value: value}}
+			continue
+		}
 		b.Options = append(b.Options, cib.Attr{Name: name, Value: value})
 	}
 }

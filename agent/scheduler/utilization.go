@@ -3,6 +3,8 @@ package scheduler
 import (
 	"maps"
 	"sort"
+
+	"paceline/agent/cib"
 )
 
 // consume takes what r needs from the capacity of its node.
@@ -179,7 +181,11 @@ func (w *world) mergePrimaries(scores []int, r, target *rsc, factor float64) []i
 			continue
 		}
 		f := factor * float64(c.score) / infinity
-		work := w.mergeScores(scores, c.pri, c, f, false)
+		src := c.pri
+		if src.kind == cib.KindGroup && src.placed {
+			src = firstLeaf(src) // it has gathered what the members prefer
+		}
+		work := w.mergeScores(scores, src, c, f, false)
 		if w.anyAvailable(work) {
 			scores = w.mergePrimaries(work, c.pri, target, f)
 		}
