@@ -101,8 +101,12 @@ func Start(c Config) (*Membership, error) {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
 	m.keyring = ring
+	m.pace = &pace{
+		profile: c.Profile, members: func() int { return len(m.View().Members) }, wanted: c.Profile.ProbeInterval,
+		lull: lull{every: c.Profile.GossipInterval},
+	}
 	m.running.Go(m.watch)
-	time.Sleep(beat.Until(c.Profile.GossipInterval)) // its tickers go on as they begin
+	time.Sleep(beat.Until(2 * c.Profile.GossipInterval)) // its tickers go on as they begin: in the profile lan with the heartbeats at rest
 	s, err := serf.Create(m.serfConfig())
 	if err != nil {
 		close(m.drained)
@@ -143,7 +147,7 @@ func (c *Config) check() error {
 
 func (m *Membership) serfConfig() *serf.Config {
 	c, p := m.config, m.config.Profile
-	lines := log.New(&bridge{log: m.log, problems: m.problems, cluster: c.Cluster, member: m.table.at, last: map[string]time.Time{}}, "", 0)
+	lines := log.New(&bridge{log: m.log, problems: m.problems, cluster: c.Cluster, member: m.table.at, denies: m.pace.lull.end, last: map[string]time.Time{}}, "", 0)
 	ml := memberlist.DefaultLANConfig()
 	ml.Transport = c.Transport
 	ml.Label = c.Cluster
@@ -159,7 +163,7 @@ func (m *Membership) serfConfig() *serf.Config {
 	ml.PushPullInterval, ml.TCPTimeout = p.PushPull, p.TCPTimeout
 	ml.DeadNodeReclaimTime = time.Nanosecond // a dead member may come back at another address at once
 	ml.EnableCompression = false             // messages are small, and time is dear
-	m.pace = &pace{profile: p, config: ml, members: func() int { return len(m.View().Members) }, wanted: p.ProbeInterval}
+	m.pace.config = ml
 	ml.Ping, ml.DisableTcpPingsForNode = m.pace, m.pace.unanswered
 	ml.RequireNodeNames = false
 	ml.LogOutput, ml.Logger = nil, lines
@@ -210,6 +214,7 @@ func (m *Membership) watch() {
 }
 
 func (m *Membership) take(e serf.Event) {
+	m.pace.lull.end()
 	event, ok := e.(serf.MemberEvent)
 	if !ok {
 		return
@@ -369,6 +374,7 @@ func (m *Membership) leave() error {
 	m.left = true
 	m.leaving.Unlock()
 	defer close(m.goodbye)
+	m.pace.lull.end()
 	if len(m.View().Alive()) > 1 {
 		tags := m.tags()
 		tags[tagLeaving] = "1"
@@ -386,6 +392,7 @@ func (m *Membership) Forget(name string) bool {
 		return false
 	}
 	m.run(func() {
+		m.pace.lull.end()
 		if err := m.serf.RemoveFailedNodePrune(name); err != nil {
 			m.log.Debug("gossip: forget a member", "node", name, "cause", err)
 		}

@@ -26,6 +26,7 @@ type pace struct {
 	profile Profile
 	config  *memberlist.Config
 	members func() int
+	lull    lull
 	tickers atomic.Pointer[tickers] // nil until gossip runs
 	wanted  time.Duration           // between probes; what is set is a whole number of the profile's intervals
 }
@@ -49,10 +50,14 @@ func (p *pace) AckPayload() []byte { return nil }
 // NotifyPingComplete takes in how long an answer took. The interval shrinks by an eighth at most.
 func (p *pace) NotifyPingComplete(_ *memberlist.Node, rtt time.Duration, _ []byte) {
 	p.set(max(p.wanted-p.wanted/8, min(tripsPerProbe*rtt, 2*p.wanted)))
+	if t := p.tickers.Load(); t != nil && p.members() <= p.profile.GossipNodes+1 {
+		p.lull.consider(t.gossip)
+	}
 }
 
 // unanswered takes in that a probe is late. It is memberlist's question whether to do without a probe over TCP: never.
 func (p *pace) unanswered(string) bool {
+	p.lull.end()
 	p.set(2 * p.wanted)
 	return false
 }
