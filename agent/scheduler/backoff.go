@@ -107,7 +107,7 @@ func (w *world) failedStarts(r *rsc, n *node) int {
 	return count
 }
 
-// avoidFailedStart keeps an instance from a node where its start failed: for as long as it runs elsewhere, and for the length of its pause
+// avoidFailedStart keeps an instance from a node where its start failed: for as long as it runs elsewhere (but see neededOn), and for the length of its pause
 // where another node may be tried meanwhile. What would have to move along with it does so ever more rarely: only when it has failed here
 // twice as often as there.
 func (w *world) avoidFailedStart(r *rsc, n *node) {
@@ -118,7 +118,7 @@ func (w *world) avoidFailedStart(r *rsc, n *node) {
 	if fails == 0 {
 		return
 	}
-	if w.runsElsewhere(r, n) {
+	if w.runsElsewhere(r, n) && !w.neededOn(r, n, fails) {
 		w.banFailed(r, n, "its start failed there, and it runs elsewhere")
 		return
 	}
@@ -136,6 +136,31 @@ func (w *world) avoidFailedStart(r *rsc, n *node) {
 	}
 	w.recheckAt(due)
 	w.banFailed(r, n, fmt.Sprintf("its start failed there: it is tried there again at %s (failure-backoff)", w.clock(due)))
+}
+
+// triesForOthers is how many failed starts a node may have more than the one where a resource runs, and still be tried for the sake of others.
+// Each try interrupts a service that works.
+const triesForOthers = 2
+
+// neededOn tells whether a resource is worth another start on a node where that failed so often: something that must be with it may run there,
+// and not where it runs now.
+func (w *world) neededOn(r *rsc, n *node, fails int) bool {
+	if r.inClone() != nil || len(r.running) != 1 || fails > w.failedStarts(r, r.running[0])+triesForOthers {
+		return false
+	}
+	allowed := func(dep *rsc, on *node) bool {
+		all := true
+		dep.leaves(func(l *rsc) { all = all && l.target != roleStopped && l.scores[on.idx] > banned })
+		return all
+	}
+	for whole := r; whole != nil; whole = whole.parent {
+		for _, c := range whole.dependents {
+			if c.score >= infinity && c.influence && !c.dep.active(false) && allowed(c.dep, n) && !allowed(c.dep, r.running[0]) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // runsElsewhere tells whether as many instances as there shall be run well on other nodes, and may stay there.
