@@ -107,7 +107,9 @@ func Start(c Config) (*Membership, error) {
 	}
 	m.running.Go(m.watch)
 	time.Sleep(beat.Until(2 * c.Profile.GossipInterval)) // its tickers go on as they begin: in the profile lan with the heartbeats at rest
-	s, err := serf.Create(m.serfConfig())
+	started := make(chan struct{})
+	defer close(started)
+	s, err := serf.Create(m.serfConfig(started))
 	if err != nil {
 		close(m.drained)
 		m.running.Wait()
@@ -145,11 +147,13 @@ func (c *Config) check() error {
 	return nil
 }
 
-func (m *Membership) serfConfig() *serf.Config {
+func (m *Membership) serfConfig(started <-chan struct{}) *serf.Config {
 	c, p := m.config, m.config.Profile
 	lines := log.New(&bridge{log: m.log, problems: m.problems, cluster: c.Cluster, member: m.table.at, denies: m.pace.lull.end, last: map[string]time.Time{}}, "", 0)
 	ml := memberlist.DefaultLANConfig()
-	ml.Transport = c.Transport
+	if c.Transport != nil {
+		ml.Transport = gate{c.Transport, started}
+	}
 	ml.Label = c.Cluster
 	ml.Keyring = m.keyring
 	ml.GossipVerifyIncoming, ml.GossipVerifyOutgoing = true, true
