@@ -25,6 +25,7 @@ var restartTime = coordinator.TimingFor(detectMax, nodeLease).Restart
 // reload is the newest announced restart of a node.
 type reload struct {
 	inc   int
+	by    string        // the incarnation, as views name it; it may be the last that was heard though another has come and gone
 	said  time.Duration // when it was announced
 	ended time.Duration // when the daemon ended
 	lost  bool          // somebody has proposed since that the node is lost, or fences it
@@ -50,7 +51,7 @@ func (w *world) announce(n *node, again func()) bool {
 		switch {
 		case !n.up || n.inc != inc || n.boot != boot || w.over || tries > 50:
 		case lead.core != nil && announcedIn(lead.snapshot().CIB, n):
-			w.reloads[n.id] = &reload{inc: inc, said: said, ended: w.now}
+			w.reloads[n.id] = &reload{inc: inc, by: n.incarnation(), said: said, ended: w.now}
 			n.stop()
 			again()
 			w.boundRestart(n, lead)
@@ -148,7 +149,7 @@ func (w *world) silent(by, n *node) {
 		return by.core == core && core != nil && by.coreSince+nodeLease < w.now && !w.over && m.Status == membership.Failed && m.Incarnation == known.Incarnation &&
 			st != nil && st.InCCM == "true" && st.Expected == "member" && st.Incarnation == known.Incarnation
 	}
-	if r := w.reloads[n.id]; !ok || !w.profile.fencing || !waits() || r != nil && r.inc == n.inc && !n.up {
+	if r := w.reloads[n.id]; !ok || !w.profile.fencing || !waits() || r != nil && (r.inc == n.inc || r.by == known.Incarnation) && !n.up {
 		return
 	}
 	w.judgedLive(silenceIsLoss)
