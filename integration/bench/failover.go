@@ -70,7 +70,7 @@ func (b *bench) failoverOf(ctx context.Context, nodes int, profile string, coord
 	var total sample
 	terms := map[string]sample{}
 	for i := range b.runs {
-		f, err := cutOnce(ctx, c, ping, coordinator)
+		f, err := cutOnce(ctx, c, ping, coordinator, cycle*time.Duration(i)/time.Duration(b.runs))
 		if err != nil {
 			return fmt.Errorf("cut %d: %w", i+1, err)
 		}
@@ -107,8 +107,12 @@ func calm(ctx context.Context) error {
 	}
 }
 
-// cutOnce cuts the active node's power once, and brings the cluster back to where it was.
-func cutOnce(ctx context.Context, c *cluster.Cluster, ping *lab.Pinger, coordinator bool) (cluster.Failover, error) {
+// cycle is a whole number of the probe intervals of lan and fast. Cuts are spread evenly over it: what precedes a cut happens on the nodes' beat,
+// and all would fall on the same lucky or unlucky moment.
+const cycle = 300 * time.Millisecond
+
+// cutOnce cuts the active node's power once, so far into a cycle, and brings the cluster back to where it was.
+func cutOnce(ctx context.Context, c *cluster.Cluster, ping *lab.Pinger, coordinator bool, phase time.Duration) (cluster.Failover, error) {
 	ctx, cancel := step(ctx)
 	defer cancel()
 	var f cluster.Failover
@@ -125,6 +129,7 @@ func cutOnce(ctx context.Context, c *cluster.Cluster, ping *lab.Pinger, coordina
 	if err := calm(ctx); err != nil {
 		return f, err
 	}
+	time.Sleep((cycle + phase - time.Duration(time.Now().UnixNano())%cycle) % cycle)
 	events := len(c.Switch().Events())
 	if err := c.Node(victim).Kill(); err != nil {
 		return f, err
