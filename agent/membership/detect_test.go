@@ -17,7 +17,7 @@ func TestDetectionTimes(t *testing.T) {
 		median  time.Duration // at most
 	}{
 		{LAN, 2, 60, 800 * time.Millisecond}, {LAN, 3, 60, 800 * time.Millisecond}, {LAN, 10, 30, time.Second},
-		{Fast, 2, 60, 450 * time.Millisecond}, {Fast, 3, 60, 450 * time.Millisecond}, {Fast, 10, 30, 550 * time.Millisecond},
+		{Fast, 2, 60, 350 * time.Millisecond}, {Fast, 3, 60, 370 * time.Millisecond}, {Fast, 10, 30, 550 * time.Millisecond},
 		{WAN, 2, 20, 7 * time.Second}, {WAN, 5, 20, 7 * time.Second},
 	} {
 		t.Run(fmt.Sprintf("%s/%d", c.profile.Name, c.n), func(t *testing.T) {

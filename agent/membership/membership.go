@@ -116,7 +116,7 @@ func Start(c Config) (*Membership, error) {
 		return nil, fmt.Errorf("membership: gossip on %s: %w", net.JoinHostPort(c.Address, strconv.Itoa(c.Port)), err)
 	}
 	m.serf = s
-	m.pace.tickers.Store(tickersOf(s.Memberlist()))
+	m.pace.begin(tickersOf(s.Memberlist()))
 	m.running.Go(m.rejoin)
 	return m, nil
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ type pace struct {
 	lull    lull
 	tickers atomic.Pointer[tickers] // nil until gossip runs
 	wanted  time.Duration           // between probes; what is set is a whole number of the profile's intervals
+	tick    time.Duration           // of the probes' ticker
 }
 
 // tickers are those by which memberlist probes and gossips.
@@ -42,6 +44,15 @@ func tickersOf(list *memberlist.Memberlist) *tickers {
 		return nil
 	}
 	return &tickers{(*time.Ticker)(field.Index(0).UnsafePointer()), (*time.Ticker)(field.Index(1).UnsafePointer())}
+}
+
+// begin takes over the tickers of gossip that has just started, alone.
+func (p *pace) begin(t *tickers) {
+	if t != nil {
+		p.tick = cmp.Or(p.profile.ProbeEarly, p.profile.ProbeInterval)
+		t.probe.Reset(p.tick)
+		p.tickers.Store(t)
+	}
 }
 
 // AckPayload is part of memberlist.PingDelegate.
@@ -67,17 +78,17 @@ func (p *pace) unanswered(string) bool {
 //
 //go:norace
 func (p *pace) set(wanted time.Duration) {
-	usual := p.profile.ProbeInterval
+	usual, early := p.profile.ProbeInterval, time.Duration(0)
 	if p.wanted = max(min(wanted, slowestProbe), usual); p.members() < pacedFrom {
-		p.wanted = usual
+		p.wanted, early = usual, p.profile.ProbeEarly
 	}
 	times := p.wanted / usual
-	if times*usual == p.config.ProbeInterval {
-		return
+	if times*usual != p.config.ProbeInterval {
+		p.config.ProbeInterval, p.config.ProbeTimeout = times*usual, times*p.profile.ProbeTimeout
 	}
-	p.config.ProbeInterval, p.config.ProbeTimeout = times*usual, times*p.profile.ProbeTimeout
-	if t := p.tickers.Load(); t != nil {
-		t.probe.Reset(times * usual)
+	if t, tick := p.tickers.Load(), cmp.Or(early, times*usual); t != nil && tick != p.tick {
+		p.tick = tick
+		t.probe.Reset(tick)
 		t.gossip.Reset(times * p.profile.GossipInterval)
 	}
 }

@@ -14,6 +14,9 @@ type Profile struct {
 
 	ProbeInterval time.Duration // one member is probed per interval
 	ProbeTimeout  time.Duration // of the direct probe; then others are asked to try
+	// ProbeEarly, if set, is after what time a probe that was answered is followed by the next, among fewer than ten members. A dead
+	// member's turn comes sooner; a slow one has as long to answer.
+	ProbeEarly time.Duration
 	// SuspicionMult times max(1, log10 n) times ProbeInterval is the suspicion time, if SuspicionMult-2 other members
 	// confirm it. With fewer confirmations it is longer, up to SuspicionMaxMult times that. With SuspicionMult 2, and
 	// where there are not enough others, it applies at once.
@@ -47,10 +50,10 @@ var (
 		PushPull: 5 * time.Second, TCPTimeout: time.Second, Rejoin: time.Second,
 		LeaveWait: time.Second, LeaveDelay: 200 * time.Millisecond,
 	}
-	// Fast knows a dead node after about 0.4 s; for machines that are never starved, in one room.
+	// Fast knows a dead node after about a third of a second; for machines that are never starved, in one room.
 	Fast = Profile{
 		Name:          "fast",
-		ProbeInterval: 100 * time.Millisecond, ProbeTimeout: 50 * time.Millisecond,
+		ProbeInterval: 100 * time.Millisecond, ProbeTimeout: 50 * time.Millisecond, ProbeEarly: 30 * time.Millisecond,
 		SuspicionMult: 2, SuspicionMaxMult: 2, AwarenessMax: 2, IndirectChecks: 2,
 		GossipInterval: 30 * time.Millisecond, GossipNodes: 3, RetransmitMult: 3, GossipToDead: 10 * time.Second,
 		PushPull: 5 * time.Second, TCPTimeout: time.Second, Rejoin: time.Second,
