@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -128,12 +129,13 @@ func TestResolvers(t *testing.T) {
 		all.Wait()
 	}
 	rounds, _ := strconv.Atoi(os.Getenv("PACELINE_NAMES"))
+	times := map[string][]time.Duration{} // of Knot Resolver as it is shipped, by what happened
 	in := func(what, want string, within time.Duration, happens func()) {
 		t.Helper()
 		for name, late := range lateness(t, c, at, www, want, happens) {
 			within := within
 			if name == "kresd" {
-				within = max(within, resolversKeep)
+				within, times[what] = max(within, resolversKeep), append(times[what], late)
 			}
 			if rounds == 0 {
 				within *= 2
@@ -150,10 +152,14 @@ func TestResolvers(t *testing.T) {
 		says(t, c, "node1", []string{"resource", "stop", "web"}, "")
 		everybody("none serves", "")
 		if rounds > 0 { // clients go on asking, and resolvers are at another point of their time in each round
-			askInVain(t, c, at, www, 15*time.Second+time.Duration(round)*4*time.Second/time.Duration(rounds))
+			askInVain(t, c, at, www, 15*time.Second+time.Duration(round)*6*time.Second/time.Duration(rounds))
 		}
 		in("somebody serves again", someAddress, 4*time.Second, func() { says(t, c, "node1", []string{"resource", "start", "web"}, "") })
 		everybody("all serve again", three)
+	}
+	// When its five seconds end is chance, so the median is what can be held to the time of the others.
+	if list := slices.Sorted(slices.Values(times["somebody serves again"])); len(list) >= 20 && list[len(list)/2] > 4*time.Second {
+		t.Errorf("Knot Resolver has addresses again after %v, want a median of 4s at most", list)
 	}
 	lastResort(t, c, at, www, max(rounds, 1))
 	everybody("and again", three)
