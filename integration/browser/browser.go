@@ -205,10 +205,16 @@ func (p *Page) Press(ctx context.Context, within, text string) error {
 	}
 }
 
-// Type puts a text into a field as somebody who types it does.
+// Type puts a text into a field as somebody who types it does. A script finds the field: the numbers by which chromedp knows
+// elements may still be those of the page before.
 func (p *Page) Type(selector, text string) error {
-	at := chromedp.CSS(selector)
-	return p.do(chromedp.SetValue(at, ""), chromedp.SendKeys(at, text))
+	ctx, cancel := context.WithTimeout(p.ctx, stepMax)
+	defer cancel()
+	at, _ := json.Marshal(selector)
+	if err := p.Await(ctx, fmt.Sprintf(`(e => e && (e.value = "", e.focus(), document.activeElement === e))(document.querySelector(%s))`, at)); err != nil {
+		return err
+	}
+	return p.Keys(text)
 }
 
 // Keys presses keys where the focus is.
