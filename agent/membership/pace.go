@@ -22,7 +22,7 @@ const (
 // that everybody passes on, and all of that makes answers later still. A death slows only the few that probe the dead one; all others give it
 // the usual time.
 //
-// memberlist calls its methods from the one goroutine that probes.
+// memberlist calls its methods from the one goroutine that probes; lull has a lock of its own.
 type pace struct {
 	profile Profile
 	config  *memberlist.Config

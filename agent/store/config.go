@@ -62,7 +62,7 @@ type Compaction struct {
 // Compact is what a cluster runs with.
 var Compact = Compaction{After: 2048, Keep: 1024, Every: 30 * time.Second}
 
-// The profiles. A leader's death is followed by the next election within 0.6 s in LAN, 0.3 s in Fast and 3 s in WAN.
+// The profiles. A leader's death is followed by the next election within 0.6 s in LAN, 0.3 s in Fast and 3 s in WAN, unless votes are split.
 var (
 	LAN = Timings{
 		Heartbeat: 400 * time.Millisecond, Election: 400 * time.Millisecond, Lease: 300 * time.Millisecond,

@@ -49,6 +49,7 @@ const (
 	// the wait for the next.
 	transferTries = 4
 	// calmAfter is for how long no follower must have failed before a leader without news repeats itself calmFactor times less often.
+	// After as long without entries it is at rest, too.
 	calmAfter  = 2 * time.Second
 	calmFactor = 5
 	// repeatAfter keeps raft from saying the same of a dead peer several times a second.

@@ -11,7 +11,7 @@ import (
 )
 
 // pulse is a leader's heartbeats to one follower. raft asks for each one by itself, at random moments; here they leave for all followers
-// together, one on each beat (package beat), so that leader and followers wake up once for all of them. A question of raft's is answered
+// together, on the beat (package beat; at rest not on each: see interval), so that leader and followers wake up once for all of them. A question of raft's is answered
 // by what comes back for a heartbeat that left after it.
 //
 // Heartbeats leave whether or not the one before was answered: a lost packet can hold a connection up for as long as the lease. The next
