@@ -214,7 +214,8 @@ func (s *Session) write() {
 				s.lose(fmt.Errorf("the node answered no renewal for %v", since.Round(time.Millisecond)))
 				return
 			}
-			if s.beside != nil && since < s.lease/renewalsBeside && time.Since(s.beside()) < every {
+			// At rest the last heartbeat left a whole interval ago, give or take the moment of waking up.
+			if s.beside != nil && since < s.lease/renewalsBeside && time.Since(s.beside()) < every+every/4 {
 				s.mu.Unlock()
 				continue
 			}
