@@ -25,19 +25,22 @@ func (t *transport) interval(p *pulse) time.Duration {
 	return max(times.Beat, times.Rest)
 }
 
-// expectLeader has raft notice in time if the leader that was heard now is not heard again; t.mu is held. The time is drawn, so that
-// two followers do not stand at once.
+// expectLeader has raft notice in time if the leader that was heard now is not heard again; t.mu is held, and leaderHeard is the time
+// before. The wait is drawn, so that two followers do not stand at once.
 func (t *transport) expectLeader() {
 	times := t.rules.timings()
 	if times.Rest == 0 {
 		return
 	}
-	wait := times.Heartbeat*5/4 + rand.N(times.Heartbeat/4)
-	if t.silence != nil {
-		t.silence.Reset(wait)
-		return
+	// raft's own look would wake the node between the beats. Made to look now, while the heartbeat before is fresh, it puts the next look off.
+	if time.Since(t.leaderHeard) < times.Heartbeat/2 && time.Since(t.looked) > times.Heartbeat/2 {
+		t.looked = time.Now()
+		t.rules.lookForLeader()
 	}
-	t.silence = time.AfterFunc(wait, func() {
+	if t.silence != nil {
+		t.silence.Stop() // after Reset, Go's runtime would wake at the earlier time all the same
+	}
+	t.silence = time.AfterFunc(times.Heartbeat*5/4+rand.N(times.Heartbeat/4), func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.rules.lookForLeader()

@@ -36,6 +36,7 @@ type transport struct {
 	leader      raft.ServerID // the last that was heard, and when
 	leaderHeard time.Time
 	silence     *time.Timer // see expectLeader
+	looked      time.Time   // likewise
 	stirred     time.Time   // see stir
 	troubled    time.Time   // when a follower last failed to take something
 
@@ -374,8 +375,8 @@ func (t *transport) noteLeader(id raft.ServerID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.touched[id] = true
-	t.leader, t.leaderHeard = id, time.Now()
 	t.expectLeader()
+	t.leader, t.leaderHeard = id, time.Now()
 	t.contact++
 }
 
