@@ -2,17 +2,17 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"paceline/agent/api"
+	"paceline/agent/direct"
 	"paceline/agent/links"
 	"paceline/agent/membership"
 	"paceline/agent/peer"
@@ -55,12 +55,8 @@ func (n *node) linked(late bool) (memberlist.Transport, error) {
 
 // absent tells whether this machine does not have an address now.
 func absent(ip string) bool {
-	try, err := net.ListenPacket("udp", net.JoinHostPort(ip, "0"))
-	if err != nil {
-		return errors.Is(err, syscall.EADDRNOTAVAIL)
-	}
-	try.Close()
-	return false
+	addr, err := netip.ParseAddr(ip)
+	return err == nil && direct.Absent(addr)
 }
 
 // addressProblems lists the node's addresses that its machine does not have.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"syscall"
 	"testing"
@@ -84,5 +85,17 @@ func TestPacketsNameTheirSender(t *testing.T) {
 				t.Errorf("%q from %v, want hello from %v: %v", buf[:n], from, a.LocalAddr(), err)
 			}
 		})
+	}
+}
+
+func TestAbsentAgreesWithPackageNet(t *testing.T) {
+	for _, ip := range []string{"127.0.0.1", "::ffff:127.0.0.1", "::1", "198.51.100.77", "2001:db8::77"} {
+		c, err := net.ListenPacket("udp", net.JoinHostPort(ip, "0"))
+		if err == nil {
+			c.Close()
+		}
+		if got := Absent(netip.MustParseAddr(ip)); got != errors.Is(err, syscall.EADDRNOTAVAIL) {
+			t.Errorf("%s is absent: %v; to listen there: %v", ip, got, err)
+		}
 	}
 }

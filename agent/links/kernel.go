@@ -15,11 +15,14 @@ import (
 	"paceline/agent/direct"
 )
 
+// noKeepAlive saves four system calls at each end of a connection: gossip's have a deadline that comes before any keep-alive would.
+const noKeepAlive = -1
+
 // Kernel opens gossip sockets of the kernel at a port, for Net.Gossip, or as the transport of a node with one link. They do what memberlist's
 // own do, which makes 64 KiB of garbage for each packet, and does not say whether the machine has the address.
 func Kernel(port int) func(ip string) (memberlist.Transport, error) {
 	return func(ip string) (memberlist.Transport, error) {
-		tcp, err := net.Listen("tcp", net.JoinHostPort(ip, strconv.Itoa(port)))
+		tcp, err := (&net.ListenConfig{KeepAlive: noKeepAlive}).Listen(context.Background(), "tcp", net.JoinHostPort(ip, strconv.Itoa(port)))
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +97,7 @@ func (s *socket) WriteTo(b []byte, address string) (time.Time, error) {
 }
 
 func (s *socket) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	return (&net.Dialer{Timeout: timeout}).DialContext(s.ctx, "tcp", address)
+	return (&net.Dialer{Timeout: timeout, KeepAlive: noKeepAlive}).DialContext(s.ctx, "tcp", address)
 }
 
 func (s *socket) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
