@@ -76,6 +76,7 @@ func runSimulate(in *invocation) error {
 	if form != "text" && form != "json" && form != "dot" {
 		return usagef("paceline simulate: output %q is none of text, json, dot", form)
 	}
+	defer makeRoom(in.c.String("cib"))()
 	q, err := in.question()
 	if err != nil {
 		return err
