@@ -2,7 +2,10 @@ package store
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // The death of a leader at rest is followed by an election within one and a half time-outs; raft alone takes up to three.
@@ -42,6 +45,35 @@ func TestRestEndsForWhoeverWaits(t *testing.T) {
 			if err := a.Verify(t.Context(), a.Term()); err != nil || time.Since(began) > LAN.Beat+10*time.Millisecond {
 				t.Errorf("verified after %v: %v", time.Since(began), err)
 			}
+		}
+	})
+}
+
+// looks notes when raft is made to look for its leader.
+type looks struct {
+	rules
+	last time.Time
+}
+
+func (*looks) timings() Timings { return LAN }
+func (l *looks) lookForLeader() { l.last = time.Now() }
+
+// A look comes before raft has the heartbeat that it goes with: with a late one it would find the leader silent, and begin an election.
+func TestRaftLooksWithHeartbeatsThatComeInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &looks{last: time.Now()}
+		follower := &transport{rules: l, touched: map[raft.ServerID]bool{}}
+		for range 10 {
+			follower.noteLeader("a")
+			time.Sleep(LAN.Rest)
+			if since := time.Since(l.last); since >= LAN.Heartbeat {
+				t.Fatalf("no look for %v: raft's own timer may have woken the node", since)
+			}
+		}
+		time.Sleep(LAN.Heartbeat - LAN.Rest)
+		follower.noteLeader("a")
+		if time.Since(l.last) == 0 {
+			t.Error("a late heartbeat made raft look")
 		}
 	})
 }
