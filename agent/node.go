@@ -364,6 +364,10 @@ func (n *node) watchViews() {
 			if !ok {
 				return
 			}
+			select {
+			case n.d.opt.Stirred <- len(v.Members):
+			default:
+			}
 			peers := map[string]string{}
 			for _, m := range v.Members {
 				if m.Status == membership.Alive {

@@ -37,6 +37,8 @@ type Options struct {
 	Devices  fencing.Driver
 	// Ready is called once when the daemon answers on its socket.
 	Ready func()
+	// Stirred is told the number of members when one came or went, if it has room: work follows. It may be nil.
+	Stirred chan int
 	// Page makes what browsers see where the option web-listen has the cluster serve its page; nil: there is none.
 	Page Page
 	// network replaces the kernel's, for simulation; nil is the kernel's.

@@ -109,6 +109,7 @@ func run() int {
 	}
 	ctl.Version = version
 	opt.Page = ctl.Page
+	opt.Stirred = make(chan int, 1)
 	return serve(opt, func(ctx context.Context, leave, restart <-chan struct{}) error {
 		for {
 			err := agent.Run(ctx, opt, leave, restart)
@@ -149,7 +150,7 @@ func serve(opt agent.Options, run func(ctx context.Context, leave, restart <-cha
 			cancel()
 		}
 	}()
-	go tune(ctx)
+	go tune(ctx, opt.Stirred)
 	good := pace(opt.RunDir, opt.Logger, ctx.Done(), leave, anew)
 	if err := run(ctx, leave, anew); err != nil {
 		opt.Logger.Error("pacelined can not go on", "err", err)

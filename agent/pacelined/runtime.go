@@ -20,13 +20,16 @@ const (
 	// busyShare is the part of a processor from which it takes all of them, and restAfter for how long it keeps them.
 	busyShare = 0.25
 	restAfter = 2 * time.Second
+	// stirredBelow is the number of members from which most have nothing to do when one comes or goes.
+	stirredBelow = 10
 	// shedFrom is the memory, in bytes, from which garbage is worth giving back at once.
 	shedFrom = 128 << 20
 )
 
 // tune fits Go's runtime to the work that there is, until ctx ends, unless the environment says how it is to be. At rest the daemon has one
-// processor: with more, whatever wakes it wakes a second thread, which looks for work and finds none.
-func tune(ctx context.Context) {
+// processor: with more, whatever wakes it wakes a second thread, which looks for work and finds none. A failover gets all at once: with
+// one, everything waits while a call to the disk holds it, for up to 20 ms, until Go's monitor takes it away.
+func tune(ctx context.Context, stirred <-chan int) {
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
@@ -36,13 +39,17 @@ func tune(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case members := <-stirred:
+			if members < stirredBelow {
+				busy = time.Now()
+			}
 		case <-beat.Tick(tuneEvery):
+			before, since := used, time.Since(looked)
+			if used, looked = processorTime(), time.Now(); (used - before).Seconds() > busyShare*since.Seconds() {
+				busy = looked
+			}
 		}
-		before, since := used, time.Since(looked)
-		if used, looked = processorTime(), time.Now(); (used - before).Seconds() > busyShare*since.Seconds() {
-			busy = looked
-		}
-		if rests := looked.Sub(busy) > restAfter; rests != resting {
+		if rests := time.Since(busy) > restAfter; rests != resting {
 			if resting = rests; resting {
 				// With much memory, one processor is taken up for too long by what cannot be interrupted: the copying of a large buffer.
 				if kept = shed(kept); kept == 0 {
