@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"paceline/agent/api"
-	"paceline/agent/direct"
 	"paceline/agent/links"
 	"paceline/agent/membership"
 	"paceline/agent/peer"
@@ -37,7 +35,7 @@ func (n *node) linked(late bool) (memberlist.Transport, error) {
 	}
 	n.parts.onStop("links", n.links.Close)
 	var t memberlist.Transport
-	if len(f.Links) == 0 && n.d.opt.network == nil && (!late || !absent(f.Address)) {
+	if len(f.Links) == 0 && n.d.opt.network == nil && (!late || !links.Absent(f.Address)) {
 		t, err = open(f.Address)
 	} else {
 		t, err = n.links.Gossip(open)
@@ -53,17 +51,11 @@ func (n *node) linked(late bool) (memberlist.Transport, error) {
 	return t, nil
 }
 
-// absent tells whether this machine does not have an address now.
-func absent(ip string) bool {
-	addr, err := netip.ParseAddr(ip)
-	return err == nil && direct.Absent(addr)
-}
-
 // addressProblems lists the node's addresses that its machine does not have.
 func (n *node) addressProblems() []api.Problem {
 	var out []api.Problem
 	for _, ip := range n.file.Addresses() {
-		if n.d.opt.network == nil && absent(ip) {
+		if n.d.opt.network == nil && links.Absent(ip) {
 			out = append(out, api.Problem{
 				Name: "address-missing", Severity: api.SeverityError, Object: n.file.Node,
 				What: fmt.Sprintf("%s does not have its address %s: the others do not hear it there", n.file.Node, ip),

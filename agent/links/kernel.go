@@ -39,6 +39,12 @@ func Kernel(port int) func(ip string) (memberlist.Transport, error) {
 	}
 }
 
+// Absent tells whether this machine does not have an address now.
+func Absent(ip string) bool {
+	addr, err := netip.ParseAddr(ip)
+	return err == nil && direct.Absent(addr)
+}
+
 // socket is a transport of the kernel whose dials end with it.
 type socket struct {
 	udp     *net.UDPConn
