@@ -480,7 +480,7 @@ func (c *Core) dropStalePending(e SessionUp) {
 	for _, h := range st.Resources {
 		for _, op := range h.Ops {
 			if op.OpStatus == "-1" && !running[h.ID] {
-				batch = append(batch, outcome.Forget(st, h.ID)...)
+				batch = append(batch, outcome.ForgetUntilProbed(c.snap.CIB, st, h.ID)...)
 				break
 			}
 		}

@@ -71,7 +71,7 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 	for _, h := range st.Resources {
 		for _, op := range h.Ops {
 			if h.ID == r.Resource && op.OpStatus == "-1" {
-				c.commit(cib.Change{Batch: outcome.Forget(st, h.ID)}, done)
+				c.commit(cib.Change{Batch: outcome.ForgetUntilProbed(c.snap.CIB, st, h.ID)}, done)
 				return
 			}
 		}

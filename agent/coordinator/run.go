@@ -49,10 +49,22 @@ func (c *Core) advance(now time.Time) {
 		c.wakeAt(c.calmTill)
 		return
 	}
-	if c.gathering(now) {
+	if c.gathering(now) || c.recall() {
 		return
 	}
 	c.schedule(now)
+}
+
+// recall commits what is known of resources that were removed before they could be probed again, and reports whether the plan has to wait for that.
+func (c *Core) recall() bool {
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		batch = append(batch, outcome.Recall(c.snap.CIB, st)...)
+	}
+	if len(batch) > 0 {
+		c.commit(cib.Change{Batch: batch}, nil)
+	}
+	return len(batch) > 0
 }
 
 // held reports whether nothing but fencings keeps the transition from its end: that can last, and time passes meanwhile.

@@ -5,7 +5,7 @@ import (
 	"paceline/agent/settings"
 )
 
-// Forgetting returns Forget for what people want forgotten in a state. Of the connection and the container by which a remote node is there it forgets
+// Forgetting returns ForgetUntilProbed for what people want forgotten in a state. Of the connection and the container by which a remote node is there it forgets
 // past failures alone: without their histories the node would count as lost, and be fenced.
 func Forgetting(c *cib.CIB) func(st *cib.NodeState, resource string) []cib.Change {
 	carries := map[[2]string]bool{} // by node and resource
@@ -21,6 +21,6 @@ func Forgetting(c *cib.CIB) func(st *cib.NodeState, resource string) []cib.Chang
 		if carries[[2]string{st.Uname, resource}] {
 			return clearRecord(st, resource)
 		}
-		return Forget(st, resource)
+		return ForgetUntilProbed(c, st, resource)
 	}
 }

@@ -24,7 +24,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 			return op.Operation != resources.Monitor || op.IntervalMS != interval
 		})...)
 	case "delete":
-		return remove(st, rsc)
+		return append(remove(st, rsc), dropNote(st, rsc)...)
 	case resources.Notify:
 		return nil
 	}
@@ -64,7 +64,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	if failed && !Probe(r) && !r.Stays && !counted(st, r) {
 		out = append(out, countFailure(c, st, r, now)...)
 	}
-	return out
+	return append(out, dropNote(st, rsc)...)
 }
 
 // reloaded records that a running resource has taken changed parameters over: what made it active is recorded with them.
