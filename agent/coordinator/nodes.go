@@ -524,9 +524,8 @@ func (c *Core) reconcileVoters(now time.Time) {
 	if c.changingVoters || c.snap.CIB == nil || !c.ready {
 		return
 	}
-	addr := map[string]string{}
-	known := map[string]int{}
-	var nodes []quorum.Candidate
+	known := map[string]bool{} // voters that gossip knows
+	nodes := make([]quorum.Candidate, 0, len(c.view.Members))
 	for _, m := range c.view.Members {
 		st := c.nodes().state(m.ID)
 		cand := quorum.Candidate{ID: m.ID, Name: m.Name, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
@@ -543,12 +542,13 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if st != nil {
 			cand.Since = st.Since
 		}
-		addr[m.ID] = m.PeerAddress()
-		known[m.ID] = len(nodes)
+		if cand.Voter {
+			known[m.ID] = true
+		}
 		nodes = append(nodes, cand)
 	}
 	for id := range c.voters {
-		if _, ok := known[id]; ok {
+		if known[id] {
 			continue
 		}
 		st := c.snap.CIB.NodeState(id)
@@ -559,7 +559,11 @@ func (c *Core) reconcileVoters(now time.Time) {
 		return
 	}
 	c.changingVoters = true
-	c.effects = append(c.effects, ChangeVoters{Step: step, Addr: addr[step.Admit]})
+	change := ChangeVoters{Step: step}
+	if m, ok := c.view.ByID(step.Admit); ok && step.Admit != "" {
+		change.Addr = m.PeerAddress()
+	}
+	c.effects = append(c.effects, change)
 }
 
 func (c *Core) votersAre(e VotersAre) {

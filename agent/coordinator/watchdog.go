@@ -51,25 +51,25 @@ func (c *Core) devices(now time.Time, f *fence) []fencing.Device {
 
 // announcements are the commits of what a node announced and the status does not say yet.
 func announcements(c *cib.CIB, s *session, id string, st *cib.NodeState) []cib.Change {
-	said := map[string]string{cib.PresumedDeadAttribute: "", cib.PillAttribute: ""}
+	var presumed, pill string
 	if s.presumed > 0 {
-		said[cib.PresumedDeadAttribute] = strconv.FormatInt(s.presumed.Milliseconds(), 10)
+		presumed = strconv.FormatInt(s.presumed.Milliseconds(), 10)
 	}
 	if s.pillWait > 0 {
-		said[cib.PillAttribute] = s.boot + " " + strconv.FormatInt(s.pillWait.Milliseconds(), 10)
+		pill = s.boot + " " + strconv.FormatInt(s.pillWait.Milliseconds(), 10)
 	}
 	var out []cib.Change
-	for _, name := range sortedKeys(said) {
+	for _, said := range [...]struct{ name, value string }{{cib.PresumedDeadAttribute, presumed}, {cib.PillAttribute, pill}} {
 		have := ""
 		if st != nil {
-			have = attribute(c, st, name)
+			have = attribute(c, st, said.name)
 		}
-		if said[name] == have {
+		if said.value == have {
 			continue
 		}
-		ch := cib.SetTransient{NodeID: id, Name: name}
-		if v := said[name]; v != "" {
-			ch.Value = &v
+		ch := cib.SetTransient{NodeID: id, Name: said.name}
+		if said.value != "" {
+			ch.Value = new(said.value)
 		}
 		out = append(out, cib.Change{SetTransient: &ch})
 	}

@@ -71,12 +71,8 @@ func (w *world) promotionScore(k *rsc, n *node) int {
 func (w *world) promotionKnown(l *rsc, n *node) bool {
 	if len(l.running) > 0 && !l.isRunningOn(n) {
 		// What runs elsewhere would come there stopped.
-		if c := l.inClone(); c != nil && !c.clone.unique {
-			for _, k := range c.kids {
-				if x := leafOf(k, l.base); x != nil && x.isRunningOn(n) && x != l {
-					return false
-				}
-			}
+		if c := l.inClone(); c != nil && !c.clone.unique && slices.ContainsFunc(n.running, func(x *rsc) bool { return x.base == l.base && x.inClone() == c }) {
+			return false
 		}
 	}
 	return !slices.ContainsFunc(l.running, (*node).usable) || l.known.has(n) || l.isRunningOn(n) || n.bundle || l.inClone().clone.unique || knownNowhere(l)
