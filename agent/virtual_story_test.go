@@ -45,7 +45,7 @@ func newStory(t *testing.T, nodes, networks int) *whole {
 	}
 	dir := wholeDir(t)
 	for i := range nodes {
-		n := &wholeNode{w: w, name: fmt.Sprintf("n%d", i+1), ip: fmt.Sprintf("10.0.0.%d", i+1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
+		n := &wholeNode{w: w, name: fmt.Sprintf("n%d", i+1), ip: fmt.Sprintf("10.0.%d.%d", i/250, i%250+1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
 		for k := 1; k < networks; k++ {
 			n.links = append(n.links, fmt.Sprintf("10.%d.0.%d", k, i+1))
 		}
