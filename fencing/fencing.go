@@ -13,6 +13,7 @@ package fencing
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -94,6 +95,9 @@ type Result struct {
 	Detail string        `json:"detail,omitempty"` // why not, in words
 	Took   time.Duration `json:"took"`
 }
+
+// PowerOff says that the order asked for the Status, and the device's answer was ErrPowerOff.
+func (r Result) PowerOff() bool { return !r.OK && strings.HasSuffix(r.Detail, ErrPowerOff.Error()) }
 
 // Driver talks to devices of one family. Do returns nil only when the device confirmed the action; for List, only when the
 // device reaches the target. Reboot of a device that cannot is off, then on; of one that fences by access (Unfencing) it is off

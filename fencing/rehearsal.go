@@ -97,10 +97,10 @@ func (r *Rehearsal) answered(res Result) {
 		r.skip[c.dev.ID] = true
 		r.at++
 		return
-	case !res.OK && r.up && strings.HasSuffix(res.Detail, ErrPowerOff.Error()):
+	case r.up && res.PowerOff():
 		r.failed(fmt.Sprintf("it says that the power of %s is off, and %s is here: it looks at something else", r.req.Target, r.req.Target))
 		return
-	case !res.OK && !strings.HasSuffix(res.Detail, ErrPowerOff.Error()):
+	case !res.OK && !res.PowerOff():
 		r.failed(res.Detail)
 		return
 	}

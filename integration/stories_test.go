@@ -369,6 +369,40 @@ func TestTwoNodes(t *testing.T) {
 	audit(t, c)
 }
 
+// The coordinator of two loses its power. A device that sees this ends the survivor's wait for the other side; one that does not, fences after it.
+func TestCoordinatorOfTwoLosesItsPower(t *testing.T) {
+	c := start(t, cluster.Options{Lab: storyLab(t, 2)})
+	c.Switch().SetDelay("", 400*time.Millisecond) // the wait grows with the device's time, and outlasts a question on a busy machine
+	must(t, c.Load(t.Context(), strings.ReplaceAll(shop, " node3", "")))
+	since := 0
+	for _, blind := range []bool{false, true} {
+		c.Switch().SetBlind("", blind)
+		victim := await(t, c, "a pair", func(s *api.Status) bool {
+			return cluster.Online(s, "node1", "node2") && s.Quorum.Total == 2 && open(s)
+		}).Coordinator
+		survivor := map[string]string{"node1": "node2", "node2": "node1"}[victim]
+		ctx, cancel := context.WithTimeout(t.Context(), storyMax)
+		_, err := c.Switch().Await(ctx, since, func(e lab.PowerEvent) bool { return e.Node == victim && e.What == "answered:status" })
+		cancel()
+		must(t, err)
+		before, err := os.ReadFile(c.Node(survivor).Log("pacelined"))
+		must(t, err)
+		must(t, c.Node(victim).Kill())
+		await(t, c, "the shop to open on the other", func(s *api.Status) bool {
+			return s.Coordinator == survivor && cluster.Together(s, "ip", "web") == survivor && cluster.Quiet(s)
+		})
+		log, err := os.ReadFile(c.Node(survivor).Log("pacelined"))
+		must(t, err)
+		if said := string(log[len(before):]); strings.Contains(said, "its fencing does not wait") == blind {
+			t.Errorf("the device is blind: %v; the survivor says:\n%s", blind, said)
+		}
+		since = len(c.Switch().Events())
+		must(t, c.Node(victim).Boot(t.Context()))
+	}
+	await(t, c, "the node to be back", func(s *api.Status) bool { return cluster.Online(s, "node1", "node2") && cluster.Quiet(s) })
+	audit(t, c)
+}
+
 var errSilent = errors.New("the command said nothing")
 
 // fails runs the command line, which is to fail within a time and to say words.

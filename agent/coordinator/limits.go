@@ -54,6 +54,8 @@ const (
 	// know of need 20 ms to 5 s.
 	courtesyMin = 500 * time.Millisecond
 	courtesyMax = 10 * time.Second
+	// surveyTime bounds asking a device for the power of a living peer. One that takes longer could end no such delay.
+	surveyTime = courtesyMax
 	// inFlightMax bounds how long a plan waits for results of operations that a node has from a coordinator before: they end by
 	// their own time-outs, which are 20 s unless they are configured.
 	inFlightMax = 30 * time.Second

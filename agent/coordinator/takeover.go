@@ -39,6 +39,8 @@ type Takeover struct {
 	waits    time.Time // until when such a one was last waited for
 
 	fence   *fence
+	held    courteous // the fencing's wait for the other side
+	sights  sights
 	late    bool // the loss was noticed while an order of before it was out: the other side may be far ahead
 	number  uint64
 	taking  bool // asked for, not answered yet
@@ -159,6 +161,8 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 	case FenceReported:
 		if f := t.fence; f != nil && f.running() && f.number == e.Result.Fence {
 			t.step(now, e.Result)
+		} else {
+			t.powerTold(now, e.Result)
 		}
 	case FenceConfirmed:
 		t.confirmed(now, e)
@@ -184,6 +188,7 @@ func (t *Takeover) decide(now time.Time) {
 		if t.allHeard() && t.joined() && t.settled {
 			t.together = true
 		}
+		t.survey()
 		switch f := t.fence; {
 		case f == nil || t.taking:
 		case f.running():
@@ -285,13 +290,19 @@ func (t *Takeover) joined() bool {
 
 func (t *Takeover) start(now time.Time, f *fence) {
 	f.attempt++
-	t.number++
-	f.number, f.contact = t.number, t.contact
+	f.contact = t.contact
 	t.say("warn", "the other voter is lost: it is fenced before this node goes on alone", "node", f.target, "action", f.action)
+	t.order(now, f, t.delay(now, f.target))
+}
+
+// order sets the devices to work, that much later than is configured.
+func (t *Takeover) order(now time.Time, f *fence, wait time.Duration) {
+	t.number++
+	f.number, t.held = t.number, courteous{until: now.Add(wait)}
 	f.machine = fencing.NewMachine(fencing.Request{
 		Number: f.number, Target: f.target, Action: f.action, Origin: f.origin, View: t.view.Seq,
 		Timeout: settings.FencingTimeout(t.snap), Devices: aimed(t.snap, settings.Devices(t.snap), t.snap.NodeState(f.target)), Levels: settings.Levels(t.snap, f.target),
-		Live: []string{t.self}, Self: t.self, PriorityDelay: t.delay(now, f.target), Rand: t.rng,
+		Live: []string{t.self}, Self: t.self, PriorityDelay: PriorityDelay(t.snap, t.self, f.target) + wait, Rand: t.rng,
 	})
 	t.step(now, nil)
 }
@@ -300,17 +311,16 @@ func (t *Takeover) start(now time.Time, f *fence) {
 // may have been followed by the other, without ever having heard of that.
 func (t *Takeover) ledLast() bool { return t.led == t.selfID && t.ledTerm == t.term }
 
-// delay returns how long the fencing is held back beyond what the devices say. Where what is configured does not tell the two
+// delay returns how long the fencing is held back beyond what is configured. Where that does not tell the two
 // sides apart - no delay, or the same for both, or nearly - the side that did not coordinate waits until the other side's
 // fencing is over, which may begin only when gossip has noticed the loss there too: both must never die from one cut link.
 // The price is paid only when it is the coordinator of two that died. Where delays are drawn by lot (pcmk_delay_max) it is
 // left to the lot. The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
 func (t *Takeover) delay(now time.Time, target string) time.Duration {
-	d := PriorityDelay(t.snap, t.self, target)
 	late := t.late
 	t.late = false // what is tried again is not held back again
 	if t.ledLast() && !late || delayDrawn(t.snap) {
-		return d
+		return 0
 	}
 	apart := fixedDelay(t.snap, t.self, target) - fixedDelay(t.snap, target, t.self)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect).Sub(now), 0)
@@ -318,9 +328,9 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 		wait += courtesy(t.snap) // the other's own, and then its device
 	}
 	if apart < wait && -apart < wait {
-		return d + wait - apart
+		return wait - apart
 	}
-	return d
+	return 0
 }
 
 func (t *Takeover) step(now time.Time, ev fencing.Event) {
@@ -333,6 +343,7 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 				return
 			}
 			t.effects = append(t.effects, SendFence{Node: e.Node, Order: e.Order})
+			t.whileHeld(now, e.Order)
 		case fencing.Done:
 			f.machine = nil
 			t.ended(now, f, e)

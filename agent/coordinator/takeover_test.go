@@ -21,6 +21,7 @@ type pair struct {
 	cib    *cib.CIB
 	view   membership.View
 	fences []SendFence
+	asked  []fencing.Order // for the peer's power
 	takes  []TakeOver
 	said   []string
 	wake   time.Time
@@ -41,7 +42,11 @@ func (p *pair) step(ev Event) {
 	for _, e := range p.m.Step(p.now, ev) {
 		switch e := e.(type) {
 		case SendFence:
-			p.fences = append(p.fences, e)
+			if e.Order.Action == fencing.Status {
+				p.asked = append(p.asked, e.Order)
+			} else {
+				p.fences = append(p.fences, e)
+			}
 		case TakeOver:
 			p.takes = append(p.takes, e)
 		case Say:

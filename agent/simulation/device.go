@@ -3,6 +3,7 @@ package simulation
 import (
 	"time"
 
+	"paceline/agent/coordinator"
 	"paceline/agent/invariants"
 	"paceline/fencing"
 )
@@ -13,6 +14,24 @@ type device struct {
 	mode string // "", fails, hangs, slow
 	// pending are the orders that it has not carried out yet: a slow one may act long after who gave it is gone.
 	pending int
+}
+
+// askPower has the device tell the takeover whether the peer has power. It looks at some moment before it answers.
+func (n *node) askPower(o fencing.Order) {
+	w, inc := n.w, n.inc
+	took := w.between(20*time.Millisecond, 300*time.Millisecond)
+	w.after(w.between(0, took), func() {
+		r := fencing.Result{Fence: o.Fence, Step: o.Step, Node: n.name}
+		switch mode := w.device.mode; {
+		case mode == "fails" || mode == "hangs" || mode == "slow":
+			r.Detail = "the device does not answer"
+		case !w.node(o.Target).power || w.opt.Broken.SilentIsOff && n.log.leader == "":
+			r.Detail = fencing.ErrPowerOff.Error()
+		default:
+			r.OK = true
+		}
+		w.after(took/2, func() { n.when(inc, func() { n.tellTakeover(coordinator.FenceReported{Result: r}) }) })
+	})
 }
 
 func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func(ok bool, detail string)) {

@@ -321,6 +321,10 @@ func (n *node) tellTakeover(ev coordinator.Event) {
 	for _, e := range n.takeover.Step(n.w.clock(), ev) {
 		switch e := e.(type) {
 		case coordinator.SendFence:
+			if e.Order.Action == fencing.Status {
+				n.askPower(e.Order)
+				continue
+			}
 			n.w.lossOf(n.w.node(e.Order.Target), n)
 			n.w.say("%s, alone, orders: %s %s", n.name, e.Order.Action, e.Order.Target)
 			n.later(0, func() {

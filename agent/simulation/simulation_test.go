@@ -236,6 +236,7 @@ func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 		{"a fence order is carried out after it expired", Broken{LateFences: true}},
 		{"a pair that becomes three takes itself for a pair", Broken{GrowthUnknown: true}},
 		{"both sides of a cut fence at once", Broken{NoCourtesy: true}},
+		{"a silent peer counts as without power", Broken{SilentIsOff: true}},
 		{"orders are begun after the lease is over", Broken{StartsWithoutLease: true}},
 		{"operations of one resource overlap", Broken{OperationsOverlap: true}},
 		{"call numbers are used twice", Broken{CallsBeginAgain: true}},

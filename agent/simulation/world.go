@@ -52,6 +52,7 @@ type Broken struct {
 	PlansByChance      bool // a plan depends on more than the state
 	StopLies           bool // rule 1: a stop is reported done while the service runs
 	NoCourtesy         bool // rule 5: both sides of a cut fence at once
+	SilentIsOff        bool // rule 5: a peer that is not heard counts as without power, and is not waited for
 	WaitsForEver       bool // an announced restart is waited for without end
 	AnyRestart         bool // an announced restart counts for the daemons that follow
 	GrowthUnknown      bool // rule 4: a pair that is becoming three still takes itself for a pair

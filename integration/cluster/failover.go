@@ -98,7 +98,7 @@ func (c *Cluster) Failover(victim string, cut time.Time) (Failover, error) {
 			switch {
 			case e.Kind == executor.KindSession && e.Session != nil && e.Session.Coordinator != victim:
 				earliest(&f.Elected, at)
-			case e.Kind == executor.KindFenceBegin && e.Fence != nil && e.Fence.Target == victim:
+			case e.Kind == executor.KindFenceBegin && e.Fence != nil && e.Fence.Target == victim && powerless(e.Fence.Action):
 				earliest(&f.FenceBegan, at)
 			case e.Kind == executor.KindFenceEnd && e.Fence != nil && e.Fence.Target == victim && e.Fence.OK && powerless(e.Fence.Action):
 				earliest(&f.FenceEnded, at)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -43,6 +44,7 @@ type fault struct {
 	hang   bool
 	lie    bool
 	deny   string
+	blind  bool
 }
 
 // PowerEvent is a line of the power switch's own log: what really happened to a node's power, and when, on the clocks that
@@ -205,10 +207,20 @@ func (s *Switch) Do(ctx context.Context, req PowerRequest, from string) PowerRep
 		return PowerReply{Error: f.deny}
 	}
 	status := "off"
-	if n.On() {
+	if n.On() || f.blind && !s.switchedOff(req.Plug) {
 		status = "on"
 	}
 	return PowerReply{OK: true, Status: status}
+}
+
+// switchedOff says that the outlet was asked to cut the power since its node last had some.
+func (s *Switch) switchedOff(plug string) bool {
+	for _, e := range slices.Backward(s.Events()) {
+		if e.Node == plug && (e.What == "on" || e.What == "asked:off") {
+			return e.What != "on"
+		}
+	}
+	return false
 }
 
 func (s *Switch) act(n *Node, action, from string) error {
@@ -302,6 +314,9 @@ func (s *Switch) SetHang(plug string, on bool) { s.fault(plug, func(f *fault) { 
 
 // SetLie makes an outlet say "done" and do nothing.
 func (s *Switch) SetLie(plug string, on bool) { s.fault(plug, func(f *fault) { f.lie = on }) }
+
+// SetBlind makes an outlet tell how it is switched, as a PDU does, and not whether its machine runs.
+func (s *Switch) SetBlind(plug string, on bool) { s.fault(plug, func(f *fault) { f.blind = on }) }
 
 // SetDeny makes an outlet do what it is asked and then say, with those words, that it did not; "" ends it.
 func (s *Switch) SetDeny(plug, words string) { s.fault(plug, func(f *fault) { f.deny = words }) }
