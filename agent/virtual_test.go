@@ -20,6 +20,7 @@ import (
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/config"
 	"paceline/agent/durable"
+	"paceline/agent/executor"
 	"paceline/agent/invariants"
 	"paceline/agent/peer"
 	"paceline/agent/store"
@@ -300,13 +301,20 @@ func (n *wholeNode) off(powerCut bool, why string) {
 	n.w.say("%s is off: %s", n.name, why)
 	n.d = nil
 	n.cancel()
-	stopped := n.stopped
+	stopped, journal := n.stopped, filepath.Join(d.opt.DataDir, executor.JournalName)
+	atCut, err := os.Stat(journal)
 	go func() {
 		defer close(stopped)
 		if node := d.current(); node != nil {
 			node.stop()
 		}
 		d.wg.Wait()
+		// A machine without power writes nothing: to an audit, the lines of the daemon's end would say that it outlived its fencing.
+		if now, _ := os.Stat(journal); powerCut && err == nil && os.SameFile(atCut, now) {
+			if err := os.Truncate(journal, atCut.Size()); err != nil {
+				n.w.violate("%s keeps its journal: %v", n.name, err)
+			}
+		}
 	}()
 }
 
@@ -684,7 +692,7 @@ func (w *whole) trouble() {
 		n, m := w.nodes[rng.IntN(len(w.nodes))], w.nodes[rng.IntN(len(w.nodes))]
 		kind := []string{"power cut", "daemon killed", "node cut off", "link cut", "link cut one way", "device", "restart", "operator", "node leaves", "all leave", "disk lost", "change", "maintenance"}[rng.IntN(13)]
 		switch {
-		case kind == "disk lost" && !wipes:
+		case kind == "disk lost" && (!wipes || len(w.votersOf()) < 3): // a fencing takes a vote away until another node has it
 			kind = "power cut"
 		case kind == "disk lost":
 			wipes = false
