@@ -29,15 +29,38 @@ func isOpen(s *api.Status) bool {
 	return cluster.Together(s, "ip", "web") != "" && cluster.Where(s, "power") != "" && cluster.Quiet(s)
 }
 
+// cutKind is what a row of the table measures.
+type cutKind struct {
+	nodes       int
+	profile     string
+	coordinator bool // the active node also coordinates
+	blind       bool // the device does not see that the power is gone
+}
+
+func (k cutKind) String() string {
+	word := "no"
+	switch {
+	case k.blind:
+		word = "yes; the device says *on*"
+	case k.coordinator:
+		word = "yes"
+	}
+	return fmt.Sprintf("%d | %s | %s", k.nodes, k.profile, word)
+}
+
 // failover measures power cuts of the active node, for clusters of two and three and two profiles.
 func (b *bench) failover(ctx context.Context) error {
 	b.text("failover")
 	var errs []error
 	for _, nodes := range []int{3, 2} {
 		for _, profile := range []string{"lan", "fast"} {
-			for _, coordinator := range []bool{false, true} {
-				if err := b.failoverOf(ctx, nodes, profile, coordinator); err != nil {
-					errs = append(errs, fmt.Errorf("%d nodes, profile %s: %w", nodes, profile, err))
+			kinds := []cutKind{{nodes, profile, false, false}, {nodes, profile, true, false}}
+			if nodes == 2 {
+				kinds = append(kinds, cutKind{nodes, profile, true, true})
+			}
+			for _, k := range kinds {
+				if err := b.failoverRow(ctx, k); err != nil {
+					errs = append(errs, fmt.Errorf("%v: %w", k, err))
 				}
 			}
 		}
@@ -46,52 +69,64 @@ func (b *bench) failover(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// failoverOf measures cuts of an active node that also coordinates the cluster, or that does not.
-func (b *bench) failoverOf(ctx context.Context, nodes int, profile string, coordinator bool) (err error) {
-	c, err := b.cluster(ctx, nodes, profile, false, nil)
+// failoverRow measures one kind of cut. That of another build follows at once, while the machine is as fast as it was, and is no part of the document.
+func (b *bench) failoverRow(ctx context.Context, k cutKind) error {
+	cells, err := b.failoverOf(ctx, k)
 	if err != nil {
 		return err
 	}
+	b.printf("| %v | %s |\n", k, cells)
+	if b.beside == "" || k.nodes == 2 {
+		return nil
+	}
+	other := *b
+	other.bin = b.beside
+	if cells, err = other.failoverOf(ctx, k); err == nil {
+		fmt.Printf("| %v | %s | %s\n", k, cells, b.beside)
+	}
+	return err
+}
+
+// failoverOf returns the figures of a row.
+func (b *bench) failoverOf(ctx context.Context, k cutKind) (cells string, err error) {
+	c, err := b.cluster(ctx, k.nodes, k.profile, false, nil)
+	if err != nil {
+		return "", err
+	}
 	defer func() { err = errors.Join(err, c.Down()) }()
+	c.Switch().SetBlind("", k.blind)
 	if err := c.Load(ctx, fmt.Sprintf(configuration, process)); err != nil {
-		return err
+		return "", err
 	}
 	// A node remembers whom it shared a quorum with from a second on (takeover of two); clusters are older than that.
 	select {
 	case <-time.After(2 * time.Second):
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return "", context.Cause(ctx)
 	}
 	ping, err := c.Client().Ping(ctx, netip.MustParseAddr(vip), 10*time.Millisecond)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer ping.Stop()
 	var total sample
 	terms := map[string]sample{}
 	for i := range b.runs {
-		f, err := cutOnce(ctx, c, ping, coordinator, cycle*time.Duration(i)/time.Duration(b.runs))
+		f, err := cutOnce(ctx, c, ping, k.coordinator, cycle*time.Duration(i)/time.Duration(b.runs))
 		if err != nil {
-			return fmt.Errorf("cut %d: %w", i+1, err)
+			return "", fmt.Errorf("cut %d: %w", i+1, err)
 		}
 		total = append(total, f.Total())
 		for _, t := range f.Terms() {
 			terms[t.Name] = append(terms[t.Name], t.Took)
 		}
 	}
-	if _, err := c.Audit(); err != nil {
-		return err
-	}
-	word := "no"
-	if coordinator {
-		word = "yes"
-	}
-	b.printf("| %d | %s | %s | %s |", nodes, profile, word, total.row())
+	cells = total.row()
 	for _, name := range []string{"detect", "elect", "fence", "plan", "start"} {
-		b.printf(" %s |", ms(terms[name].at(0.5)))
+		cells += " | " + ms(terms[name].at(0.5))
 	}
-	b.printf("\n")
-	return nil
+	_, err = c.Audit()
+	return cells, err
 }
 
 // calmTime is how long a cluster is left alone before a cut: a member that just missed another takes its own slowness into

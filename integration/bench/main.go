@@ -3,7 +3,7 @@
 // monitors cost, how soon daemons elect a coordinator, what a move by hand costs, what an idle node uses, what a command costs, how all that grows with the number of nodes. It
 // prints tables and writes them as Markdown.
 //
-// Usage: bench -bin DIR [-runs 20] [-only failover,service,election,move,idle,startup,status,events,monitors,growth,busy] [-out FILE]. It needs root, or an
+// Usage: bench -bin DIR [-beside DIR] [-runs 20] [-only failover,service,election,move,idle,startup,status,events,monitors,growth,busy] [-out FILE]. It needs root, or an
 // unprivileged user namespace. Nothing else should run on the machine meanwhile.
 package main
 
@@ -32,6 +32,7 @@ import (
 // bench is one run of the program.
 type bench struct {
 	bin     string
+	beside  string // another build, whose failovers of three nodes are measured in turn; empty: none
 	runs    int
 	keep    bool
 	busyFor time.Duration
@@ -61,6 +62,7 @@ func main() {
 	lab.Main()
 	lab.Enter()
 	bin := flag.String("bin", "bin", "directory with pacelined, paceline and fence_lab")
+	beside := flag.String("beside", "", "directory with another build, whose failovers of three nodes are printed beside these")
 	runs := flag.Int("runs", 20, "how often each is measured")
 	only := flag.String("only", "", "measure only these, separated by commas: failover, service, election, move, idle, startup, status, events, monitors, growth, busy")
 	busyFor := flag.Duration("busy", 0, "for how long a cluster is left alone beside busy loops; 0: not at all")
@@ -74,7 +76,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, &bench{bin: *bin, runs: *runs, keep: *keep, sizes: *sizes, busyFor: *busyFor, out: &strings.Builder{}}, *only, *out); err != nil {
+	if err := run(ctx, &bench{bin: *bin, beside: *beside, runs: *runs, keep: *keep, sizes: *sizes, busyFor: *busyFor, out: &strings.Builder{}}, *only, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}

@@ -212,8 +212,19 @@ func moveOnce(ctx context.Context, c *cluster.Cluster, ping *lab.Pinger) (took, 
 const idleFor = 30 * time.Second
 
 // idle measures what the daemons of a cluster with nothing to do use.
-func (b *bench) idle(ctx context.Context) (err error) {
-	c, err := b.cluster(ctx, 3, "lan", false, nil)
+func (b *bench) idle(ctx context.Context) error {
+	b.text("idle")
+	for _, profile := range []string{"lan", "fast"} {
+		if err := b.idleIn(ctx, profile); err != nil {
+			return err
+		}
+	}
+	b.text("idle terms")
+	return nil
+}
+
+func (b *bench) idleIn(ctx context.Context, profile string) (err error) {
+	c, err := b.cluster(ctx, 3, profile, false, nil)
 	if err != nil {
 		return err
 	}
@@ -238,7 +249,6 @@ func (b *bench) idle(ctx context.Context) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	b.text("idle")
 	var names []string
 	for name := range before {
 		names = append(names, name)
@@ -255,9 +265,8 @@ func (b *bench) idle(ctx context.Context) (err error) {
 			role += " (coordinator)"
 		}
 		share := float64(cpuTime(pid)-before[name]) / float64(time.Since(begin)) * 100
-		b.printf("| %s | %.1f | %.2f |\n", role, float64(pss)/1024, share)
+		b.printf("| %s | %s | %.1f | %.2f |\n", role, profile, float64(pss)/1024, share)
 	}
-	b.text("idle terms")
 	return nil
 }
 
