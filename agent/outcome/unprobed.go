@@ -95,7 +95,7 @@ func activity(st *cib.NodeState, resource string) *cib.RecordOp {
 func configured(c *cib.CIB, kept *cib.RecordOp) bool {
 	id, _, _ := strings.Cut(kept.Resource, ":")
 	r := c.Configuration.Resource(id)
-	return r != nil && r.Kind == cib.KindPrimitive || kept.Agent == cib.Agent{Class: "ocf", Provider: "pacemaker", Type: "remote"} ||
+	return r != nil && r.Kind == cib.KindPrimitive || kept.Agent == settings.RemoteAgent ||
 		slices.ContainsFunc(c.Configuration.Resources, func(r *cib.Resource) bool { return r.Kind == cib.KindBundle && strings.HasPrefix(id, r.ID+"-") })
 }
 
