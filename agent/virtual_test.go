@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -61,6 +62,8 @@ type whole struct {
 	log       []string
 	bad       string
 	judged    map[string]int
+	takes     durations
+	stops     map[string]int // begun, by node
 
 	virtual time.Duration
 	wg      sync.WaitGroup
@@ -393,6 +396,7 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 	plug := a.n.socket()
 	w.mu.Lock()
 	took := time.Millisecond + time.Duration(w.rng.Int64N(int64(50*time.Millisecond)))
+	took = cmp.Or(w.takes.operations[[2]string{req.Resource, req.Operation}], took)
 	fails := !w.over && !w.calm && w.rng.IntN(200) == 0
 	w.mu.Unlock()
 	start := func() {
@@ -421,6 +425,13 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 	switch req.Operation {
 	case resources.Start:
 		start()
+	case resources.Stop:
+		w.mu.Lock()
+		if w.stops == nil {
+			w.stops = map[string]int{}
+		}
+		w.stops[name]++
+		w.mu.Unlock()
 	case resources.Promote:
 		w.mu.Lock()
 		w.leads[name] = true
@@ -482,6 +493,7 @@ func (s wholeSwitch) Do(ctx context.Context, _ fencing.Device, action, target st
 	w.mu.Lock()
 	mode, calm := w.device, w.calm
 	took := 10*time.Millisecond + time.Duration(w.rng.Int64N(int64(200*time.Millisecond)))
+	took = cmp.Or(w.takes.device, took)
 	if mode == "slow" {
 		took = time.Second + time.Duration(w.rng.Int64N(int64(15*time.Second)))
 	}
