@@ -100,7 +100,7 @@ func newLife(n *Node, cg cgroup, order bootOrder) (*life, error) {
 	}
 	go l.read()
 	if l.notify != nil {
-		go l.awaitNotify()
+		go l.readNotify()
 	}
 	return l, nil
 }

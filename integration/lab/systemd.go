@@ -119,18 +119,19 @@ func listenNotify(path string) (*net.UnixConn, error) {
 	return net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 }
 
-// awaitNotify waits for systemd to say that the boot is done.
-func (l *life) awaitNotify() {
+// readNotify reports the end of the boot when systemd announces it. It reads until the socket is closed: systemd also sends
+// status messages during long jobs, and blocks when the socket's queue is full.
+func (l *life) readNotify() {
 	buf := make([]byte, 4096)
-	for {
+	for up := false; ; {
 		k, err := l.notify.Read(buf)
 		if err != nil {
 			return
 		}
 		for line := range strings.Lines(string(buf[:k])) {
-			if strings.TrimSpace(line) == "READY=1" {
+			if !up && strings.TrimSpace(line) == "READY=1" {
+				up = true
 				l.take(report{Event: "up"})
-				return
 			}
 		}
 	}

@@ -1,9 +1,11 @@
 package lab
 
 import (
+	"net"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // A node with systemd is a machine whose first process is systemd, with units that start, stop and are killed on their own.
@@ -51,5 +53,29 @@ func TestSystemdNode(t *testing.T) {
 	}
 	if got, _ := n.Exec(t.Context(), "systemctl", "is-active", "web.service"); strings.TrimSpace(got) != "inactive" {
 		t.Errorf("after a power cut the unit is %q", got)
+	}
+}
+
+// systemd keeps sending status messages after the boot, and blocks if they are not read.
+func TestNotifySocketIsDrained(t *testing.T) {
+	if err := Usable(); err != nil {
+		t.Skip("the lab ", err)
+	}
+	if err := SystemdUsable(); err != nil {
+		t.Skip(err)
+	}
+	n := upLab(t, Options{Nodes: 1, Systemd: true}).Node("node1")
+	c, err := net.Dial("unixgram", n.notifyPath())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.SetWriteDeadline(time.Now().Add(20 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 5000 { // far more than net.unix.max_dgram_qlen
+		if _, err := c.Write([]byte("STATUS=waiting for a job")); err != nil {
+			t.Fatalf("message %d: %v", i, err)
+		}
 	}
 }
