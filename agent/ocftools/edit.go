@@ -183,6 +183,9 @@ func merge(there, given *etree.Element) {
 // replace puts the given element in the place of the object that is there; a document in the place of the whole configuration.
 func (a *cibCall) replace(root, given *etree.Element) error {
 	if given.Tag == "cib" {
+		if err := outdated(given, root); err != nil && a.scope == "" { // --scope configuration is the way to restore an old one
+			return err
+		}
 		if given = given.SelectElement("configuration"); given == nil {
 			return fail(exitData, "there is no <configuration> in the document")
 		}
