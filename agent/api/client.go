@@ -277,15 +277,15 @@ func (c *Client) Watch(ctx context.Context) iter.Seq2[*Status, error] {
 	return func(yield func(*Status, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+		// A stream that is silent for several heartbeats is dead, also before its first byte.
+		silence := time.AfterFunc(3*HeartbeatEvery, cancel)
+		defer silence.Stop()
 		resp, err := c.do(ctx, http.MethodGet, "/v1/watch", nil)
 		if err != nil {
 			yield(nil, err)
 			return
 		}
 		defer resp.Body.Close()
-		// A stream that is silent for several heartbeats is dead.
-		silence := time.AfterFunc(3*HeartbeatEvery, cancel)
-		defer silence.Stop()
 		lines := bufio.NewReader(resp.Body)
 		for {
 			line, err := lines.ReadBytes('\n')

@@ -161,14 +161,8 @@ func refusalText(status string, body []byte) string {
 func DialAccess(ctx context.Context, want Fingerprint, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax)
 	defer cancel()
-	return dialStranger(ctx, ALPNAccess, want, address, func(ctx context.Context, address string) (net.Conn, error) {
-		return (&net.Dialer{KeepAliveConfig: watched}).DialContext(ctx, "tcp", address)
-	})
+	return dialStranger(ctx, ALPNAccess, want, address, dialWatched)
 }
-
-// watched lets a connection over which nothing is said fail within five seconds of its far end: who watches a cluster from elsewhere is
-// to hear of a failover from another member.
-var watched = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 4}
 
 // dialStranger opens a stream to a member without a certificate of one's own.
 func dialStranger(ctx context.Context, alpn string, want Fingerprint, address string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
