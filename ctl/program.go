@@ -32,6 +32,9 @@ type program struct {
 	wait bool   // wait after every change
 	yes  bool   // go on where a confirmation is asked for
 	node string // for the prompt
+
+	dryRun, json bool // given before the command
+	dashN        bool // -n before the command, where it is not --dry-run
 }
 
 // globals takes the program's own flags from before the command. Those of the crm shell are taken as far as they mean something
@@ -77,7 +80,11 @@ func (p *program) globals(args []string) (file string, rest []string, err error)
 			p.yes = true
 			fmt.Fprintf(p.Err, "note: %s is taken as --yes: it goes on where a confirmation is asked for; other refusals name the flag that lifts them\n", word)
 		case "-n", "--no":
-			p.no = true
+			p.no, p.dashN = true, p.dashN || word == "-n" && p.name != "crm"
+		case "--dry-run":
+			p.dryRun = true
+		case "--json":
+			p.json = true
 		case "-d", "--debug": // there is nothing more to tell: errors say all that is known
 		case "-D", "--display":
 			if p.display, err = take(); err != nil {
@@ -157,7 +164,11 @@ func (p *program) once(ctx context.Context, s Streams, words []string) error {
 		return err
 	}
 	app := newApp(s)
-	ordered, err := arrange(app, append([]string{"paceline"}, p.withGlobals(app, words)...))
+	full, err := p.withGlobals(app, words)
+	if err != nil {
+		return err
+	}
+	ordered, err := arrange(app, append([]string{"paceline"}, full...))
 	if err != nil {
 		return answered(err, words)
 	}
@@ -168,20 +179,6 @@ func (p *program) once(ctx context.Context, s Streams, words []string) error {
 		_, _ = io.WriteString(s.Out, render.WrapHelp(help.String(), s.Width))
 	}
 	return err
-}
-
-// withGlobals adds what was asked for every command to one that has it.
-func (p *program) withGlobals(app *cli.App, words []string) []string {
-	row, rest := rowAt(app, words)
-	if row == nil {
-		return words
-	}
-	for _, f := range row.flags {
-		if f.name == "wait" && p.wait || f.name == "yes" && p.yes {
-			words = slices.Concat(words[:len(words)-len(rest)], []string{"--" + f.name}, rest)
-		}
-	}
-	return words
 }
 
 // rowAt finds the row that words name, and the words behind its name.

@@ -106,6 +106,7 @@ func Run(ctx context.Context, args []string, s Streams) int {
 	if len(args) > 0 {
 		if base := filepath.Base(args[0]); base == "crm" {
 			p.name = base
+			p.refuseRedirection()
 		}
 		var err error
 		if file, args, err = p.globals(args[1:]); err != nil {
@@ -115,6 +116,10 @@ func Run(ctx context.Context, args []string, s Streams) int {
 	}
 	level, rest := levelAt(newApp(s), args)
 	switch {
+	case p.dryRun && (file != "" || len(rest) == 0):
+		e := usagef("paceline: --dry-run applies to one command, not to a script or the shell")
+		e.hint = "`paceline configure apply FILE --dry-run` previews a whole configuration"
+		return report(s, e)
 	case file != "":
 		return p.file(ctx, file, level, rest)
 	case len(rest) > 0 || !s.Terminal && !s.Piped:
