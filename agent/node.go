@@ -157,6 +157,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.store, err = store.Open(store.Config{
 		ID: n.id.ID, Name: f.Node, Dir: data, Stream: &raftStream{n.peer, n.links, n.peer.Listener(peer.ALPNRaft)},
 		Address: listen, Resolve: n.raftAddresses, Timings: n.profile.raft, Compaction: d.opt.compaction, Bootstrap: f.Bootstrap, Apply: cib.Apply, Logger: n.log,
+		FormatOf: n.logFormatOf,
 	})
 	if err != nil {
 		return fmt.Errorf("open the cluster's state: %w", err)
@@ -184,7 +185,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.members, err = membership.Start(membership.Config{
 		Name: f.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot, Address: f.Address, Port: f.GossipPort,
 		PeerPort: f.PeerPort, Role: role, Version: d.opt.Version, Keys: n.keys.Gossip(), Cluster: f.Cluster, Profile: n.profile.gossip,
-		Links: f.Links, Transport: gossip, Learn: n.learn, Logger: n.log,
+		Links: f.Links, Transport: gossip, Learn: n.learn, LogFormat: store.Format, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("start the membership: %w", err)

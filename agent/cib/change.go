@@ -1,7 +1,8 @@
 package cib
 
 // Change is one typed change of the CIB: exactly one field is set. It is what a log entry of the replicated store carries,
-// so its JSON form is a promise: fields are added, never renamed or given another meaning.
+// so its JSON form is a promise: fields are added, never renamed or given another meaning. An added field needs a
+// format tag (see store.Format), here and in every type that a Change or a CIB contains.
 type Change struct {
 	// Batch applies several changes as one: all or none.
 	Batch []Change `json:"batch,omitempty"`

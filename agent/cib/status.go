@@ -36,11 +36,11 @@ type FenceEvent struct {
 	Action    string `json:"action"`           // off reboot on
 	Device    string `json:"device,omitempty"` // resource IDs of the devices used, joined by '+'; "manual" for a person's word
 	Executor  string `json:"executor,omitempty"`
-	Origin    string `json:"origin,omitempty"` // who asked: "coordinator", "takeover", "user NAME"
-	State     string `json:"state"`            // pending ok failed
-	Detail    string `json:"detail,omitempty"` // why it failed, in words
-	Cause     string `json:"cause,omitempty"`  // why the coordinator wanted it, in words
-	Started   int64  `json:"started"`          // Unix milliseconds
+	Origin    string `json:"origin,omitempty"`           // who asked: "coordinator", "takeover", "user NAME"
+	State     string `json:"state"`                      // pending ok failed
+	Detail    string `json:"detail,omitempty"`           // why it failed, in words
+	Cause     string `json:"cause,omitempty" format:"2"` // why the coordinator wanted it, in words
+	Started   int64  `json:"started"`                    // Unix milliseconds
 	Completed int64  `json:"completed,omitempty"`
 	Attempt   int    `json:"attempt,omitempty"`
 }

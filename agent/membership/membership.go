@@ -30,6 +30,7 @@ type Config struct {
 	Incarnation string
 	Boot        string
 	Version     string
+	LogFormat   int    // the newest that this node reads
 	Role        string // RoleVoter, RoleWitness, RoleMember
 	Address     string // IP address to bind and to be called at
 	Port        int    // of the gossip, UDP and TCP
@@ -191,7 +192,7 @@ func (m *Membership) tags() map[string]string {
 	c := m.config
 	tags := map[string]string{
 		tagID: c.ID, tagIncarnation: c.Incarnation, tagBoot: c.Boot, tagPeerPort: strconv.Itoa(c.PeerPort),
-		tagRole: c.Role, tagVersion: c.Version,
+		tagRole: c.Role, tagVersion: c.Version, tagLogFormat: strconv.Itoa(c.LogFormat),
 	}
 	if len(c.Links) > 0 {
 		tags[tagLinks] = strings.Join(c.Links, ",")

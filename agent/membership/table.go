@@ -18,6 +18,7 @@ const (
 	tagPeerPort    = "pp"
 	tagRole        = "role"
 	tagVersion     = "ver"
+	tagLogFormat   = "fmt"
 	tagLinks       = "links"
 	// tagLeaving is set by a member that is about to leave. Serf alone would take an old leave message of an earlier
 	// incarnation for the reason of a crash; tags belong to one incarnation.
@@ -179,11 +180,12 @@ func (t *table) renamed(m Member) bool {
 // fromSerf reads a member without its status.
 func fromSerf(m serf.Member) entry {
 	peerPort, _ := strconv.Atoi(m.Tags[tagPeerPort])
+	logFormat, _ := strconv.Atoi(m.Tags[tagLogFormat]) // older releases announce none
 	return entry{
 		Member: Member{
 			Name: m.Name, ID: m.Tags[tagID], Incarnation: m.Tags[tagIncarnation], Boot: m.Tags[tagBoot],
 			Addr: m.Addr.String(), Port: int(m.Port), PeerPort: peerPort,
-			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion],
+			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion], LogFormat: logFormat,
 		},
 		leaving: m.Tags[tagLeaving] != "",
 	}

@@ -35,6 +35,7 @@ type Member struct {
 	Links       string    `json:"links,omitempty"` // further IP addresses on networks of their own, with commas between them
 	Role        string    `json:"role"`
 	Version     string    `json:"version,omitempty"`
+	LogFormat   int       `json:"log_format,omitempty"`
 	Status      Status    `json:"status"`
 	Since       time.Time `json:"since"` // of Status in this incarnation, as seen from here
 }

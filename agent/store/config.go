@@ -28,6 +28,8 @@ type Config struct {
 	// Resolve gives the present addresses of a node, one for each link, the best first; for members that came back with another
 	// address than the voter set says, too. nil, or an empty answer, means the voter set's address. It must not block.
 	Resolve func(id string) []string
+	// FormatOf returns the newest log format that another node reads, or 0 if that is unknown. It must not block, and may be nil.
+	FormatOf func(id string) int
 	// Timings derive from the cluster's profile.
 	Timings Timings
 	// Compaction bounds the log; zero means Compact.

@@ -6,17 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 
 	"paceline/agent/cib"
 )
 
-// entryVersion is the version of the log entries that are written. It rises when an older reader would misread an entry;
-// a reader refuses every version but those it knows.
-const entryVersion = 1
-
 // entry is one command in the log.
 type entry struct {
-	Version int        `json:"v"`
+	Version int        `json:"v"` // its format
 	Change  cib.Change `json:"change"`
 	Base    uint64     `json:"base,omitempty"` // 0, or the configuration's revision that the change was made on
 	User    string     `json:"user,omitempty"`
@@ -31,9 +28,13 @@ type versionError struct{ cause string }
 
 func (e *versionError) Error() string { return e.cause }
 
+// encodeEntry sets e.Version to the lowest format that can hold the entry, and encodes it in that format.
 func encodeEntry(e *entry) ([]byte, error) {
-	e.Version = entryVersion
-	data, err := json.Marshal(e)
+	packed := *e
+	packed.Change = mapChange(e.Change, packCause)
+	packed.Version = formatOf(reflect.ValueOf(packed))
+	e.Version = packed.Version
+	data, err := json.Marshal(packed)
 	if err != nil {
 		return nil, fmt.Errorf("encode log entry: %w", err)
 	}
@@ -51,7 +52,8 @@ func encodeEntry(e *entry) ([]byte, error) {
 func decodeEntry(data []byte) (*entry, error) {
 	var e entry
 	strict := decodeStrictly(data, &e)
-	if strict == nil && e.Version == entryVersion {
+	if strict == nil && readable(e.Version) {
+		e.Change = mapChange(e.Change, unpackCause)
 		return &e, nil
 	}
 	if !json.Valid(data) {
@@ -63,8 +65,8 @@ func decodeEntry(data []byte) (*entry, error) {
 	if err := json.Unmarshal(data, &head); err != nil {
 		return nil, &versionError{fmt.Sprintf("log entry of no readable version: %v", err)}
 	}
-	if head.Version != entryVersion {
-		return nil, &versionError{fmt.Sprintf("log entry of version %d; this program knows version %d", head.Version, entryVersion)}
+	if !readable(head.Version) {
+		return nil, &versionError{fmt.Sprintf("log entry of version %d; this program knows versions up to %d", head.Version, Format)}
 	}
 	return nil, &versionError{fmt.Sprintf("log entry of version %d: %v", head.Version, strict)}
 }

@@ -10,8 +10,8 @@ import (
 
 func TestEntriesOfOtherVersionsAreRefused(t *testing.T) {
 	for text, other := range map[string]bool{
-		`{"v":1,"change":{"set_option":{"name":"a","value":"b"}}}`: false,
-		`{"v":2,"change":{"set_option":{"name":"a","value":"b"}}}`: true,
+		`{"v":1,"change":{"set_option":{"name":"a","value":"b"}}}`:  false,
+		`{"v":99,"change":{"set_option":{"name":"a","value":"b"}}}`: true,
 		`{"change":{}}`:                       true,
 		`{"v":1,"change":{"set_colour":{}}}`:  true,
 		`{"v":1,"change":{},"colour":"blue"}`: true,
@@ -43,6 +43,7 @@ func FuzzDecodeEntry(f *testing.F) {
 	f.Add([]byte(`{"v":1,"change":{"configure":{"configuration":{"resources":[{"kind":"primitive","id":"x"}]}}}}`))
 	f.Add([]byte(`{"v":2}`))
 	f.Add([]byte(`{"v":1,"change":{"record_fence":{"event":{"target":"n","started":1}}}}`))
+	f.Add([]byte(`{"v":1,"change":{"record_fence":{"event":{"target":"n","detail":"a [cause: b]","cause":"c"}}}}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e, err := decodeEntry(data)
 		if err != nil {
@@ -53,8 +54,11 @@ func FuzzDecodeEntry(f *testing.F) {
 			t.Fatalf("%s does not encode: %v", data, err)
 		}
 		back, err := decodeEntry(again)
-		if err != nil || !same(e, back) {
+		if err != nil || back.Version != e.Version || !same(mapChange(e.Change, packCause), mapChange(back.Change, packCause)) {
 			t.Fatalf("%s\nbecame\n%s: %v", data, again, err)
+		}
+		if back.Change = e.Change; !same(e, back) {
+			t.Fatalf("%s\nbecame\n%s", data, again)
 		}
 		next, _, err := newState().step(cib.Apply, e, 1, 1)
 		if p := (*applyPanic)(nil); errors.As(err, &p) {

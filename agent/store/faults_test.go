@@ -329,7 +329,7 @@ func TestNewerEntryStopsApplying(t *testing.T) {
 		a.commit("batch-limit", "1")
 		l.nodes["b"].awaitOption("batch-limit", "1")
 		err := a.operate(context.Background(), "test", func(r *run, bound time.Duration) error {
-			return r.raft.Load().Apply([]byte(`{"v":2,"change":{}}`), bound).Error()
+			return r.raft.Load().Apply([]byte(`{"v":99,"change":{}}`), bound).Error()
 		})
 		mustNot(t, err)
 		if _, err := a.try(Command{Change: option("batch-limit", "2")}); !errors.Is(err, ErrHalted) && !errors.Is(err, ErrNotLeader) {
@@ -368,9 +368,9 @@ func TestSnapshotOfANewerVersionIsNotPassedOver(t *testing.T) {
 			t.Fatal(list, err)
 		}
 		slices.SortFunc(list, func(x, y string) int { return len(x) - len(y) + strings.Compare(x, y) })
-		rewriteSnapshot(t, list[len(list)-1], `{"v":2}`)
+		rewriteSnapshot(t, list[len(list)-1], `{"v":99}`)
 		for range 2 {
-			if err := a.tryStart(false); err == nil || !strings.Contains(err.Error(), "version 2") || !strings.Contains(err.Error(), "upgrade") {
+			if err := a.tryStart(false); err == nil || !strings.Contains(err.Error(), "version 99") || !strings.Contains(err.Error(), "upgrade") {
 				t.Fatalf("opened: %v", err)
 			}
 		}

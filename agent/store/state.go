@@ -18,6 +18,7 @@ type state struct {
 	revision       uint64
 	configRevision uint64
 	index, term    uint64 // of the last command
+	format         int    // the highest of all entries so far
 	cib            *cib.CIB
 	history        history
 	requests       requests
@@ -25,7 +26,7 @@ type state struct {
 }
 
 func newState() *state {
-	return &state{cib: &cib.CIB{}, history: history{base: &cib.Configuration{}}}
+	return &state{format: baseFormat, cib: &cib.CIB{}, history: history{base: &cib.Configuration{}}}
 }
 
 // Applied says what became of a command.
@@ -37,10 +38,11 @@ type Applied struct {
 	Repeated bool
 }
 
-// step applies an entry. With an error the new state differs from the old in index and term only.
+// step applies an entry. With an error the new state differs from the old in index, term and format only.
 func (s *state) step(apply func(*cib.CIB, cib.Change) (*cib.CIB, error), e *entry, index, term uint64) (*state, Applied, error) {
 	next := *s
 	next.index, next.term, next.time = index, term, time.UnixMilli(e.Time)
+	next.format = max(s.format, e.Version)
 	if e.Request != "" {
 		if first, ok := s.requests.find(e.Request); ok {
 			return &next, Applied{Revision: first.Revision, ConfigRevision: first.ConfigRevision, Index: index, Repeated: true}, nil
@@ -124,9 +126,6 @@ func (r requests) with(n request) requests {
 	return append(slices.Clip(r), n) // clipped: states that share the front must not share the new end
 }
 
-// snapshotVersion is the version of the snapshots' form.
-const snapshotVersion = 1
-
 type snapshotFile struct {
 	Version        int                `json:"v"`
 	Revision       uint64             `json:"revision"`
@@ -141,8 +140,8 @@ type snapshotFile struct {
 
 func (s *state) encode() ([]byte, error) {
 	data, err := json.Marshal(snapshotFile{
-		Version: snapshotVersion, Revision: s.revision, ConfigRevision: s.configRevision, Index: s.index, Term: s.term,
-		CIB: s.cib, Base: s.history.base, History: s.history.commits, Requests: s.requests,
+		Version: s.format, Revision: s.revision, ConfigRevision: s.configRevision, Index: s.index, Term: s.term,
+		CIB: mapHistory(s.cib, packCause), Base: s.history.base, History: s.history.commits, Requests: s.requests,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encode snapshot: %w", err)
@@ -188,7 +187,7 @@ func decodeState(r io.Reader) (*state, error) {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	var f snapshotFile
-	if err := decodeStrictly(data, &f); err != nil || f.Version != snapshotVersion {
+	if err := decodeStrictly(data, &f); err != nil || !readable(f.Version) {
 		return nil, unreadable(data, err)
 	}
 	if f.CIB == nil || f.Base == nil {
@@ -196,7 +195,7 @@ func decodeState(r io.Reader) (*state, error) {
 	}
 	s := &state{
 		revision: f.Revision, configRevision: f.ConfigRevision, index: f.Index, term: f.Term,
-		cib: f.CIB, requests: f.Requests,
+		format: f.Version, cib: mapHistory(f.CIB, unpackCause), requests: f.Requests,
 	}
 	s.history, err = restoreHistory(f.Base, f.History)
 	if err != nil {
@@ -216,8 +215,8 @@ func unreadable(data []byte, cause error) error {
 	if err := json.Unmarshal(data, &head); err != nil {
 		return fmt.Errorf("decode snapshot: %w", err)
 	}
-	if head.Version != snapshotVersion {
-		return &versionError{fmt.Sprintf("snapshot of version %d; this program knows version %d", head.Version, snapshotVersion)}
+	if !readable(head.Version) {
+		return &versionError{fmt.Sprintf("snapshot of version %d; this program knows versions up to %d", head.Version, Format)}
 	}
 	return &versionError{fmt.Sprintf("snapshot of version %d: %v", head.Version, cause)}
 }

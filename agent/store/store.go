@@ -23,6 +23,7 @@ type Store struct {
 	streams   *streams
 	state     atomic.Pointer[state] // the newest published
 	publishMu sync.Mutex
+	formatMu  sync.Mutex // see withFormat
 	watchers  topic[Snapshot]
 	followers topic[[]Snapshot]
 	leaders   topic[Leadership]
@@ -301,10 +302,11 @@ func (s *Store) Apply(ctx context.Context, c Command) (Applied, error) {
 	if len(c.RequestID) > RequestIDMax {
 		return Applied{}, fmt.Errorf("%s: request id of %d bytes: at most %d", what, len(c.RequestID), RequestIDMax)
 	}
-	data, err := encodeEntry(&entry{
+	e := &entry{
 		Change: c.Change, Base: c.BaseRevision, User: c.User, Message: c.Message,
 		Time: time.Now().UnixMilli(), Request: c.RequestID,
-	})
+	}
+	data, err := encodeEntry(e)
 	if err != nil {
 		return Applied{}, fmt.Errorf("%s: %w", what, err)
 	}
@@ -314,12 +316,14 @@ func (s *Store) Apply(ctx context.Context, c Command) (Applied, error) {
 		if node.State() != raft.Leader || c.Term != 0 && node.CurrentTerm() != c.Term {
 			return raft.ErrNotLeader
 		}
-		future := node.Apply(data, bound)
-		if err := future.Error(); err != nil {
-			return err
-		}
-		out = future.Response().(outcome)
-		return out.err
+		return s.withFormat(r, e.Version, func() error {
+			future := node.Apply(data, bound)
+			if err := future.Error(); err != nil {
+				return err
+			}
+			out = future.Response().(outcome)
+			return out.err
+		})
 	})
 	if err != nil {
 		return Applied{}, err

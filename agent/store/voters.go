@@ -62,7 +62,9 @@ func member(list []Voter, id string) (Voter, bool) {
 // AddNonvoter makes a node receive the log, at that address.
 func (s *Store) AddNonvoter(ctx context.Context, id, addr string) error {
 	return s.operate(ctx, "add "+id+" without a vote", func(r *run, bound time.Duration) error {
-		return r.raft.Load().AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, bound).Error()
+		return s.withReader(id, func() error {
+			return r.raft.Load().AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, bound).Error()
+		})
 	})
 }
 
