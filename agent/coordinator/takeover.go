@@ -231,8 +231,7 @@ func (t *Takeover) decide(now time.Time) {
 	case t.fence == nil:
 		t.fence = &fence{target: peer, action: settings.FencingAction(t.snap), origin: "takeover", since: now}
 		t.fence.notBefore = unfencedUntil(now, t.snap, peer, settings.Devices(t.snap))
-		if !settings.FencingEnabled(t.snap) {
-			t.fence.blocked = "fencing is disabled: a person must confirm that " + peer + " is off (paceline node fence --confirmed " + peer + ")"
+		if t.fence.blocked = t.forbidden(peer); t.fence.blocked != "" {
 			t.say("error", "this node can not go on alone", "cause", t.fence.blocked)
 		}
 	case t.fence.running():
@@ -241,13 +240,27 @@ func (t *Takeover) decide(now time.Time) {
 		return
 	}
 	switch f := t.fence; {
-	case !settings.FencingEnabled(t.snap):
+	case t.forbidden(peer) != "":
 	case now.Before(f.notBefore):
 		t.wakes = append(t.wakes, f.notBefore)
 	default:
 		t.start(now, f)
 	}
 }
+
+// forbidden says why the peer is not fenced automatically; "" if it is.
+func (t *Takeover) forbidden(peer string) string {
+	confirm := "if " + peer + " is powered off, confirm it (paceline node fence --confirmed " + peer + ")"
+	switch {
+	case !settings.FencingEnabled(t.snap):
+		return "fencing is disabled: " + confirm
+	case t.maintenance():
+		return "no node is fenced automatically in maintenance-mode: " + confirm
+	}
+	return ""
+}
+
+func (t *Takeover) maintenance() bool { return settings.Of(&t.snap.Configuration).Maintenance() }
 
 // restartingUntil returns until when the peer is waited for, because its daemon announced that it starts anew and has not been heard
 // since; the zero time if it did not.

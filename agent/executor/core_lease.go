@@ -17,6 +17,8 @@ type leaseCore struct {
 	paused  bool      // nothing outside may be done until a Hello
 	until   time.Time // while paused: how long the coordinator may take to open a session before the node is cut off
 	binding bool      // a cut-off node ends itself, and the others count on it: a pause gives no more time
+	held    time.Time // when the lease was last held (see Executor.HoldLease); zero if it was not since the last Hello
+	frozen  bool      // the lease has run out while it was held: nothing is started, and nothing is stopped
 }
 
 // leaseEvent is one of the types below.
@@ -26,6 +28,7 @@ type (
 	leaseTick   struct{}
 	leaseRenew  struct{}
 	leaseLost   struct{} // the session ended
+	leaseHold   struct{} // no other node can take this node's resources over without fencing it
 	leasePolicy struct{ policy Policy }
 	leaseHello  struct {
 		lease  time.Duration
@@ -36,6 +39,7 @@ type (
 func (leaseTick) leaseEvent()   {}
 func (leaseRenew) leaseEvent()  {}
 func (leaseLost) leaseEvent()   {}
+func (leaseHold) leaseEvent()   {}
 func (leasePolicy) leaseEvent() {}
 func (leaseHello) leaseEvent()  {}
 
@@ -83,12 +87,19 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) []leaseEffect {
 	}
 	// A renewal that comes when the lease is over is too late, also if it comes before the tick that would have said so.
 	if _, fresh := ev.(leaseHello); !fresh && c.lease > 0 && c.acted == "" && !now.Before(c.due()) {
-		out = append(out, c.expire(now)...)
+		if now.Before(c.held.Add(c.lease)) {
+			out = append(out, c.freeze()...)
+		} else {
+			out = append(out, c.expire(now)...)
+		}
 	}
 	switch e := ev.(type) {
 	case leaseHello:
 		c.lease, c.policy = e.lease, e.policy
 		c.open, c.renewed, c.acted, c.paused = true, now, "", false
+		c.held, c.frozen = time.Time{}, false
+	case leaseHold:
+		c.held = now
 	case leaseRenew:
 		if c.open {
 			c.renewed = now
@@ -108,6 +119,19 @@ func (c *leaseCore) due() time.Time {
 		return c.until
 	}
 	return c.renewed.Add(c.lease)
+}
+
+// whyFrozen is why a node with a frozen lease begins no operation.
+const whyFrozen = "this node has no coordinator: its resources keep running, and no operation begins until there is one"
+
+// freeze ends the session like expire, so that a late renewal revives nothing, but leaves the resources alone.
+func (c *leaseCore) freeze() []leaseEffect {
+	c.frozen = true
+	if !c.open {
+		return nil
+	}
+	c.open = false
+	return []leaseEffect{closeSession{why: whyFrozen}}
 }
 
 func (c *leaseCore) expire(now time.Time) []leaseEffect {
@@ -143,7 +167,11 @@ func (c *leaseCore) wake(now time.Time) time.Time {
 		return now.Add(time.Minute)
 	}
 	tick := now.Add(c.lease / 8)
-	if due := c.due(); c.acted == "" && due.Before(tick) {
+	due := c.due()
+	if c.frozen {
+		due = c.held.Add(c.lease)
+	}
+	if c.acted == "" && due.Before(tick) {
 		return due
 	}
 	return tick
@@ -158,6 +186,8 @@ func (c *leaseCore) mayAct(now time.Time) (bool, string) {
 		return false, "this node was paused for longer than its lease; the session must be opened anew"
 	case c.acted != "":
 		return false, "this node is cut off: " + c.acted
+	case c.frozen:
+		return false, whyFrozen
 	}
 	return true, ""
 }

@@ -24,6 +24,11 @@ func TestLeaseStories(t *testing.T) {
 		{"a hello is the first after a pause", "hello 0, wake 1500, hello 1500, renew 2400, end 3300", "1500 paused"},
 		{"a hello in the last moment", "hello 0, lost 500, wake 1000, hello 1000, renew 1900, end 2800", ""},
 		{"nobody ever said hello", "end 100000", ""},
+		{"held until a hello", "hello 0, hold 500, hold 1400, hold 2300, hello 3000, renew 3900, end 4800", "1000 close"},
+		{"a hold lasts one lease", "hello 0, hold 500, hold 1400, end 5000", "1000 close, 2400 stop"},
+		{"a renewal does not thaw", "hello 0, hold 900, renew 1500, end 5000", "1000 close, 1900 stop"},
+		{"a hold comes too late", "hello 0, hold 1000, hold 1500, end 5000", "1000 close, 1000 stop"},
+		{"a hold after a pause", "hello 0, pause 1500, hold 1600, hold 2500, end 3400", "1500 paused, 1500 close"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			zero := time.Unix(0, 0)
@@ -58,6 +63,8 @@ func TestLeaseStories(t *testing.T) {
 					take(leaseHello{lease: time.Second})
 				case "renew":
 					take(leaseRenew{})
+				case "hold":
+					take(leaseHold{})
 				case "lost":
 					take(leaseLost{})
 				case "pause":
@@ -84,7 +91,7 @@ func TestLeaseNeverActsLate(t *testing.T) {
 			gap := time.Duration(rapid.SampledFrom([]int{0, 1, 125, 125, 125, 400, 999, 1000, 1001, 3000}).Draw(t, "gap")) * time.Millisecond
 			now = now.Add(gap)
 			paused := gap > lease
-			switch rapid.SampledFrom([]string{"tick", "tick", "renew", "lost", "hello"}).Draw(t, "event") {
+			switch rapid.SampledFrom([]string{"tick", "tick", "renew", "lost", "hello", "hold"}).Draw(t, "event") {
 			case "tick":
 				core.step(now, leaseTick{})
 			case "renew":
@@ -92,6 +99,8 @@ func TestLeaseNeverActsLate(t *testing.T) {
 				if open && !paused && now.Sub(good) < lease {
 					good = now
 				}
+			case "hold":
+				core.step(now, leaseHold{})
 			case "lost":
 				core.step(now, leaseLost{})
 				open = false
@@ -105,4 +114,19 @@ func TestLeaseNeverActsLate(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node that is bound to its watchdog is not cut off while its lease is held, and may not act either: that keeps it from being Tied.
+func TestAHeldLeaseIsNoTie(t *testing.T) {
+	now := time.Unix(0, 0)
+	core := newLeaseCore(now, 0, Policy{})
+	core.binding = true
+	core.step(now, leaseHello{lease: time.Second})
+	for range 100 {
+		now = now.Add(500 * time.Millisecond)
+		core.step(now, leaseHold{})
+	}
+	if ok, _ := core.mayAct(now); ok || core.acted != "" {
+		t.Fatalf("may act: %v; cut off: %q", ok, core.acted)
+	}
 }

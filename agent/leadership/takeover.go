@@ -71,6 +71,10 @@ func (m *Monitor) takeoverLoop() {
 		for _, e := range machine.Step(time.Now(), ev) {
 			m.takeoverEffect(e, timer)
 		}
+		// Only a fresh look at the voters holds the lease: if this loop hangs, the lease ends.
+		if _, fresh := ev.(coordinator.LeaderIs); fresh && machine.HoldsLease() {
+			m.c.Exec.HoldLease()
+		}
 		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Restart: machine.Restarting()}
 		if f, ok := machine.Fencing(); ok {
 			now.Fencing = append(now.Fencing, f)

@@ -1,0 +1,46 @@
+package coordinator
+
+import (
+	"slices"
+
+	"paceline/agent/settings"
+	"paceline/fencing"
+)
+
+// HoldsLease reports whether this node keeps its resources running although it has no coordinator. It is asked after each LeaderIs, and
+// the answer is good for one node lease (executor.HoldLease).
+//
+// A node stops its resources when its lease ends because others may count on that, or on its watchdog, by time alone. The peer of two
+// voters cannot:
+//   - It commits nothing without this node's vote, so it can neither change the configuration nor add a voter. A third voter is first
+//     committed as a node without a vote, which this node would have in its log (LeaderIs.Growing).
+//   - It goes on alone only after a device has fenced this node, or an operator has confirmed that it is off. No release counts on a
+//     watchdog with fewer than three voters.
+//   - A poison pill counts by time, but only because a node that cannot read its disks is reset unless it is tied to a coordinator. A
+//     held lease is no such tie.
+//
+// Where fencing is disabled, a peer whose quorum was forced does count on the lease. Where no device reaches the peer, there is no
+// takeover to wait for. The lease ends as usual in both cases.
+func (t *Takeover) HoldsLease() bool {
+	peer := t.nodeByID(t.Verdict().Takeover)
+	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) {
+		return false
+	}
+	if t.maintenance() {
+		return true
+	}
+	devices := settings.Devices(t.snap)
+	// A node that was fenced by access lives on, and all it notices is that its own fencing fails. The peer may run its resources by now.
+	byAccess := func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, t.self) }
+	if t.fence != nil && t.fence.detail != "" && slices.ContainsFunc(devices, byAccess) {
+		return false
+	}
+	return t.mayFence(peer, devices)
+}
+
+// mayFence reports whether this node has a device that may reach the peer.
+func (t *Takeover) mayFence(peer string, devices []fencing.Device) bool {
+	return slices.ContainsFunc(devices, func(d fencing.Device) bool {
+		return settings.MayReach(d, peer) && !slices.Contains(d.Banned, t.self)
+	})
+}
