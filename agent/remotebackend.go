@@ -6,6 +6,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/api/server"
 	"paceline/agent/diagnostics"
+	"paceline/agent/invariants"
 	"paceline/agent/status"
 )
 
@@ -73,6 +74,11 @@ func (b remoteBackend) source() diagnostics.Source {
 // Report collects what this node can say about a span of time, without secrets.
 func (b remoteBackend) Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error) {
 	return diagnostics.Report(ctx, b.source(), span), nil
+}
+
+// AuditPart returns what happened on this node according to its journal.
+func (b remoteBackend) AuditPart(context.Context) (*invariants.Part, error) {
+	return diagnostics.Facts(b.source(), b.n.exec, nil)
 }
 
 // Traces returns what this node keeps of a traced resource.

@@ -114,6 +114,7 @@ type session struct {
 	// for until inFlightBy.
 	inFlight   map[string]int
 	inFlightBy time.Time
+	inventory  *outcome.Inventory // the newest, until it is compared with the status
 }
 
 type fenced struct {
@@ -159,6 +160,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.reconcileNodes(now)
 		c.tendRemotes(now)
 		c.reconcileVoters(now)
+		c.reconcileInventories(now)
 		c.advance(now)
 		c.tendFences(now)
 		c.tendJobs(now)
@@ -170,7 +172,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 // Routine tells whether an event may share its step with those that follow it.
 func Routine(ev Event) bool {
 	switch ev.(type) {
-	case Reported, Committed, Told, Changed:
+	case Reported, Committed, Told, Changed, Inventoried:
 		return true
 	}
 	return false
@@ -187,6 +189,9 @@ func (c *Core) take(now time.Time, ev Event) {
 		c.votersAre(e)
 	case SessionUp:
 		c.sessionUp(now, e)
+		c.session(e.Node).inventory = e.Inventory
+	case Inventoried:
+		c.session(e.Node).inventory = e.Inventory
 	case SessionDown:
 		c.sessionDown(now, e)
 	case Reported:

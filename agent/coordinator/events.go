@@ -6,6 +6,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/jobs"
 	"paceline/agent/membership"
+	"paceline/agent/outcome"
 	"paceline/agent/quorum"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -63,6 +64,8 @@ type SessionUp struct {
 	PillWait time.Duration
 	// Via is the member that relays to a remote node; empty: none does.
 	Via string
+	// Inventory is what the node runs; nil if it does not say. It belongs to the Core from then on.
+	Inventory *outcome.Inventory
 }
 
 // SessionDown says that a session ended, or could not be opened.

@@ -92,7 +92,7 @@ func (c *Core) fenceAsked(now time.Time, e FenceAsked) {
 func (c *Core) fenceConfirmed(now time.Time, e FenceConfirmed) {
 	word := manual.Confirmation{Node: e.Target, User: strings.TrimPrefix(e.Origin, "user "), At: now}
 	ev := eventOf(word.Record())
-	if err := word.Check(heard(c.view, c.snap.CIB, e.Target)); err != nil {
+	if err := word.Check(heard(c.view, c.snap.CIB, e.Target) || c.isRemote(e.Target) && c.isUp(e.Target)); err != nil {
 		ev.State, ev.Detail = fencing.StateFailed, err.Error()
 		c.commit(cib.Change{RecordFence: &cib.RecordFence{Event: ev}}, nil)
 		c.say("error", "a person's word was not taken", "node", e.Target, "cause", err)

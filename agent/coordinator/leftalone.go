@@ -9,7 +9,7 @@ import (
 )
 
 // A node that is cut off leaves running what it was last told to leave alone, whatever the configuration says by then. Where nobody
-// fences it, that would run twice as soon as it is managed again. So the status names, for every member, what it may have been told
+// fences it, that would run twice as soon as it is managed again. So the status names, for every node, what it may have been told
 // (cib.LeftAloneAttribute), and the scheduler takes that for active there. The record grows before anything can end on what it names,
 // and shrinks only when the node has taken a policy that no longer names it; of a node without a session it stays as it is. Being
 // committed, it is known to whoever coordinates next.
@@ -78,7 +78,7 @@ func (c *Core) recordLeftAlone() {
 	c.inform()
 	for _, st := range c.snap.CIB.Status.Nodes {
 		s, key := c.sessions[st.Uname], "alone:"+st.ID
-		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) || c.busy[key] {
+		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) && !(s.remote && c.serves(st)) || c.busy[key] {
 			continue
 		}
 		if ch := c.toldLeftAlone(st, s.told == c.policies.number); ch != nil {

@@ -220,7 +220,7 @@ func (c *Core) tendUnconnected(now time.Time, r settings.RemoteNode, st *cib.Nod
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
 	if r.Lost && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) {
 		// Nobody will ever confirm that it is dead. It has stopped by itself what it ran, as members that are cut off do (safety rule 6).
-		batch = append(outcome.Cleared(c.snap.CIB, st), batch...)
+		batch = append(outcome.SelfStopped(c.snap.CIB, st, attribute(c.snap.CIB, st, cib.LeftAloneAttribute)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is not connected any more", batch)
 }

@@ -14,6 +14,7 @@ import (
 // reported takes a result in: exactly once, and as what it is. A result of an order in flight moves the transition on;
 // any other - late, unasked - is still the truth about its node, is recorded, and leads to a new plan.
 func (c *Core) reported(now time.Time, r transition.Result) {
+	c.session(r.Node).unsettle(r.Resource)
 	st := c.stateOf(r.Node)
 	if st == nil || st.Incarnation != "" && r.Incarnation != "" && st.Incarnation != r.Incarnation && st.Boot != c.session(r.Node).boot {
 		c.say("warn", "a result of a node that is no member was dropped", "node", r.Node, "res", r.Resource, "op", r.Operation)

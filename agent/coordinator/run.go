@@ -97,6 +97,10 @@ func (c *Core) schedule(now time.Time) {
 		c.wakeAt(c.calmTill)
 		return
 	}
+	if c.recallUnprobed(plan.Graph) {
+		c.dirty = why
+		return
+	}
 	c.plan, c.planned = plan, c.snap.Revision
 	c.recheck = c.plan.Recheck
 	if !c.recheck.IsZero() && !c.recheck.After(now) {

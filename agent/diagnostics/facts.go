@@ -20,7 +20,7 @@ import (
 // factsMax is how many facts a node tells, the newest: some days of a busy node.
 const factsMax = 20000
 
-// Facts tells what truly happened on this node, by its journal, and which configurations it has for committed.
+// Facts tells what truly happened on this node, by its journal, and which configurations it has for committed. A remote node has no store.
 func Facts(from Source, exec *executor.Executor, st *store.Store) (*invariants.Part, error) {
 	entries, err := executor.ReadJournals(from.DataDir)
 	var damage *executor.DamageError
@@ -32,6 +32,9 @@ func Facts(from Source, exec *executor.Executor, st *store.Store) (*invariants.P
 	p := journals.Part(from.Node, entries, now, factsMax)
 	if damage != nil {
 		p.Notes = append(p.Notes, damage.Error())
+	}
+	if st == nil {
+		return &p, nil
 	}
 	commits := st.History(0)
 	slices.Reverse(commits)

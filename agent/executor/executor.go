@@ -349,8 +349,7 @@ func (e *Executor) Inventory() []Item {
 	defer e.mu.Unlock()
 	out := []Item{}
 	for _, a := range s.Active {
-		item := Item{Resource: a.Resource, Agent: a.Action.Agent, Role: a.Role, Unmanaged: a.Unmanaged,
-			Digest: a.Action.Digest, RestartDigest: a.Action.RestartDigest}
+		item := itemOf(a)
 		if r := e.resources[a.Resource]; r != nil {
 			if r.last != nil {
 				last := *r.last

@@ -71,11 +71,14 @@ type Renew struct {
 	Seq uint64 `json:"seq"`
 	// Epoch is that of the configuration; 0: nothing is said of it.
 	Epoch int64 `json:"epoch,omitempty"`
+	// Stock asks for the node's inventory. Earlier releases ignore it.
+	Stock bool `json:"stock,omitempty"`
 }
 
 // RenewAck answers the Renew of the same number.
 type RenewAck struct {
-	Seq uint64 `json:"seq"`
+	Seq   uint64 `json:"seq"`
+	Stock *Stock `json:"stock,omitempty"`
 }
 
 // AckResult says that the result of that call number is recorded: it is not sent again.
@@ -132,6 +135,9 @@ type Item struct {
 	// Last is the newest result of a monitor or operation in this incarnation, without output; nil if there is none yet.
 	Last      *transition.Result `json:"last,omitempty"`
 	Recurring []RecurringItem    `json:"recurring,omitempty"`
+	// The timeouts are those of the order that started it.
+	StopTimeoutMS   int64 `json:"stop_timeout_ms,omitempty"`
+	DemoteTimeoutMS int64 `json:"demote_timeout_ms,omitempty"`
 }
 
 // RecurringItem is a recurring monitor that runs on the node.

@@ -26,6 +26,7 @@ type nodeSession struct {
 	renewAck uint64 // number to answer; 0 for none
 	epoch    int64  // of the newest Renew
 	clock    bool   // the coordinator is to be told what this node's clock reads
+	stock    bool   // the coordinator asked for the inventory
 	sent     map[int64]bool
 	refused  []*RunResult // runs that did not begin, to be told
 }
@@ -251,8 +252,12 @@ func (e *Executor) outgoing(s *nodeSession) []any {
 		return nil
 	}
 	if s.renewAck != 0 {
-		out = append(out, &RenewAck{Seq: s.renewAck})
-		s.renewAck = 0
+		ack := &RenewAck{Seq: s.renewAck}
+		if s.stock {
+			ack.Stock = e.stock()
+		}
+		out = append(out, ack)
+		s.renewAck, s.stock = 0, false
 	}
 	if s.clock {
 		out = append(out, &Permitted{Clock: e.cfg.Uptime()})
@@ -303,7 +308,7 @@ func (e *Executor) take(s *nodeSession, m any) error {
 	case *Renew:
 		// A pause is seen first: renewals that waited in the socket while this process stood still prolong nothing.
 		e.stepLease(leaseRenew{})
-		s.renewAck, s.epoch = x.Seq, x.Epoch
+		s.renewAck, s.epoch, s.stock = x.Seq, x.Epoch, s.stock || x.Stock
 		e.wakeSession()
 	case *transition.Order:
 		e.stepLease(leaseTick{})

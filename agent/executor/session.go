@@ -39,6 +39,8 @@ type Session struct {
 	sparse   int // see SetPace
 	patience time.Duration
 
+	stockRound time.Time // see stockDue
+
 	permitting permitting
 }
 
@@ -47,6 +49,7 @@ type Event struct {
 	Result *transition.Result
 	Fence  *fencing.Result
 	Run    *RunResult
+	Stock  *Stock
 	Told   uint64 // the node has taken the policy of that number
 	Lost   error
 }
@@ -257,7 +260,7 @@ func (s *Session) renewal(now time.Time, policy uint64) *Renew {
 	if policy != 0 {
 		s.policies[s.renewSeq] = policy
 	}
-	return &Renew{Seq: s.renewSeq, Epoch: s.epoch}
+	return &Renew{Seq: s.renewSeq, Epoch: s.epoch, Stock: s.stockDue(now)}
 }
 
 // renewed takes the answer to a Renew in, and returns the number of the newest policy that the node has taken before it; 0 is none.
@@ -297,7 +300,11 @@ func (s *Session) read() {
 			s.permitted(x)
 			continue
 		case *RenewAck:
-			if ev.Told = s.renewed(x.Seq); ev.Told == 0 {
+			ev.Told = s.renewed(x.Seq)
+			if x.Stock != nil && !s.deliver(Event{Stock: x.Stock}) {
+				return
+			}
+			if ev.Told == 0 {
 				continue
 			}
 		default:

@@ -24,6 +24,8 @@ type Part struct {
 	// Offset is what has to be added to its times, and Unsure how far that may be wrong. Whoever asked it sets them.
 	Offset time.Duration `json:"-"`
 	Unsure time.Duration `json:"-"`
+	// Remote marks a remote or guest node. Its journal may be as young as its container, and does not shorten the period that is judged.
+	Remote bool `json:"-"`
 }
 
 // Boot is a run of a machine, from when on.
@@ -75,7 +77,9 @@ var unseen = map[string]string{
 func Judge(parts []Part) *Report {
 	rep := &Report{To: told(parts)}
 	for _, p := range parts {
-		rep.From = max(rep.From, p.From+p.Offset)
+		if !p.Remote {
+			rep.From = max(rep.From, p.From+p.Offset)
+		}
 	}
 	rep.To = max(rep.To, rep.From)
 	a := New(slices.Collect(maps.Keys(unseen))...)

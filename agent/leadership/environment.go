@@ -123,7 +123,9 @@ func welcomed(w *executor.Welcome) coordinator.SessionUp {
 		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, PresumedDead: w.PresumedDead, Watchdog: w.Watchdog, PillWait: w.PillWait,
 		Works: w.Works, Unacked: w.Unacked,
 	}
+	up.Inventory = inventoryOf(w.Inventory, w.Unacked)
 	for _, r := range w.Running {
+		up.Inventory.Unsettled[r.Resource] = true
 		if r.IntervalMS == 0 {
 			up.Running = append(up.Running, r.Resource)
 		}
@@ -164,6 +166,8 @@ func (s *session) pump() {
 			s.events <- runOf(s.node, ev.Run)
 		case ev.Fence != nil:
 			s.events <- coordinator.FenceReported{Result: *ev.Fence}
+		case ev.Stock != nil:
+			s.events <- coordinator.Inventoried{Node: s.node, Inventory: inventoryOf(ev.Stock.Items, ev.Stock.Unsettled)}
 		case ev.Told != 0:
 			s.events <- coordinator.Told{Node: s.node, Number: ev.Told}
 		}

@@ -1,9 +1,29 @@
 package outcome
 
 import (
+	"strings"
+
 	"paceline/agent/cib"
 	"paceline/agent/settings"
 )
+
+// SelfStopped returns what it means that a remote node has stopped its resources by itself: only the history of those that it was told to leave
+// running (a value of cib.LeftAloneAttribute) still holds.
+func SelfStopped(c *cib.CIB, st *cib.NodeState, leftAlone string) []cib.Change {
+	var out []cib.Change
+	kept := false
+	for _, h := range st.Resources {
+		if base, _, _ := strings.Cut(h.ID, ":"); settings.IsLeftAlone(leftAlone, base) {
+			kept = true
+		} else {
+			out = append(out, Forget(st, h.ID)...)
+		}
+	}
+	if !kept {
+		return Cleared(c, st)
+	}
+	return out
+}
 
 // Forgetting returns ForgetUntilProbed for what people want forgotten in a state. Of the connection and the container by which a remote node is there it forgets
 // past failures alone: without their histories the node would count as lost, and be fenced.

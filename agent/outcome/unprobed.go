@@ -22,15 +22,25 @@ func ForgetUntilProbed(c *cib.CIB, st *cib.NodeState, resource string) []cib.Cha
 	if kept == nil || !stopsRemoved(c, st) && !configured(c, kept) {
 		return append(out, dropNote(st, resource)...)
 	}
+	return append(out, note(st, kept))
+}
+
+// note makes the change that keeps a record until its resource is probed.
+func note(st *cib.NodeState, kept *cib.RecordOp) cib.Change {
 	text, err := json.Marshal(kept)
 	if err != nil {
 		panic(err) // it has nothing but strings
 	}
-	return append(out, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.UnprobedAttribute + resource, Value: new(string(text))}})
+	return cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.UnprobedAttribute + kept.Resource, Value: new(string(text))}}
 }
 
 // Recall makes the changes that have what was forgotten on a node, and will not be probed, count as running there: then it is stopped.
 func Recall(c *cib.CIB, st *cib.NodeState) []cib.Change {
+	return RecallUnless(st, func(kept *cib.RecordOp) bool { return configured(c, kept) })
+}
+
+// RecallUnless is Recall for a caller that knows which resources will be probed.
+func RecallUnless(st *cib.NodeState, probed func(kept *cib.RecordOp) bool) []cib.Change {
 	var out []cib.Change
 	for _, set := range st.Attributes {
 		for _, p := range set.Pairs {
@@ -42,7 +52,7 @@ func Recall(c *cib.CIB, st *cib.NodeState) []cib.Change {
 			var kept cib.RecordOp
 			void := json.Unmarshal([]byte(p.Value), &kept) != nil || kept.Resource != resource || kept.Record.ID == "" ||
 				history(st, resource) != nil || NewestCall(st, resource) == 0
-			if !void && configured(c, &kept) {
+			if !void && probed(&kept) {
 				continue
 			}
 			if kept.NodeID = st.ID; !void {
@@ -75,20 +85,30 @@ func activity(st *cib.NodeState, resource string) *cib.RecordOp {
 	last := h.Ops[at]
 	number, _ := strconv.Atoi(last.RC)
 	rc, pending := resources.ExitCode(number), last.OpStatus == strconv.Itoa(cib.OpPending)
-	found := resources.OK
+	found := Held{Resource: resource, Agent: h.Agent, Digest: last.OpDigest}
+	found.StopTimeoutMS, found.DemoteTimeoutMS = last.EndTimeouts()
 	switch {
 	case last.Operation == resources.Promote, rc == resources.RunningPromoted, rc == resources.DegradedPromoted:
-		found = resources.RunningPromoted
+		found.Promoted = true
 	case last.Operation == resources.Stop, pending && last.Operation != resources.MigrateTo,
 		last.Operation == resources.Monitor && rc != resources.OK && rc != resources.Degraded:
 		return nil
 	}
-	probe := cib.OpRecord{
-		ID: last.ID, Key: OpKey(resource, resources.Monitor, 0), Operation: resources.Monitor, IntervalMS: "0", CallID: "0",
-		RC: strconv.Itoa(int(found)), OpStatus: strconv.Itoa(cib.OpDone),
+	return foundRecord(found)
+}
+
+// foundRecord is the record of a probe that found a resource running.
+func foundRecord(h Held) *cib.RecordOp {
+	rc := resources.OK
+	if h.Promoted {
+		rc = resources.RunningPromoted
 	}
-	probe.SetEndTimeouts(last.EndTimeouts())
-	return &cib.RecordOp{Resource: resource, Agent: h.Agent, Record: probe}
+	probe := cib.OpRecord{
+		ID: h.Resource + "_last_0", Key: OpKey(h.Resource, resources.Monitor, 0), Operation: resources.Monitor, IntervalMS: "0", CallID: "0",
+		RC: strconv.Itoa(int(rc)), OpStatus: strconv.Itoa(cib.OpDone), OpDigest: h.Digest,
+	}
+	probe.SetEndTimeouts(h.StopTimeoutMS, h.DemoteTimeoutMS)
+	return &cib.RecordOp{Resource: h.Resource, Agent: h.Agent, Record: probe}
 }
 
 // configured says that plans know the resource of a record. Connections to guests and the parts of a bundle have no primitives of their own.

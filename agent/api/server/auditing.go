@@ -12,11 +12,17 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/invariants"
+	"paceline/agent/settings"
 )
 
 func (s *handler) auditPart(ctx context.Context, q *request) (any, error) {
+	return timedPart(ctx, s.Diagnostics.AuditPart)
+}
+
+// timedPart reads this node's part of an audit, with the times by which the asker compares the clocks.
+func timedPart(ctx context.Context, read func(context.Context) (*invariants.Part, error)) (*api.AuditPartReply, error) {
 	heard := time.Now()
-	p, err := s.Diagnostics.AuditPart(ctx)
+	p, err := read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -32,6 +38,8 @@ func (s *handler) auditParts(ctx context.Context, who identity) (parts []invaria
 	}
 	parts = []invariants.Part{*own}
 	others := s.Peers.Others(ctx)
+	members := len(others)
+	others = append(others, s.remoteRoutes(ctx)...)
 	got, errs := make([]*invariants.Part, len(others)), make([]error, len(others))
 	var wg sync.WaitGroup
 	for i, route := range others {
@@ -47,6 +55,7 @@ func (s *handler) auditParts(ctx context.Context, who identity) (parts []invaria
 			unseen = append(unseen, fmt.Sprintf("the journal of %s: %v", route.Coordinator, errs[i]))
 			continue
 		}
+		got[i].Remote = i >= members
 		parts = append(parts, *got[i])
 	}
 	slices.SortFunc(parts, func(a, b invariants.Part) int {
@@ -56,6 +65,23 @@ func (s *handler) auditParts(ctx context.Context, who identity) (parts []invaria
 		return 1
 	})
 	return parts, append(unseen, invariants.Missed(parts)...), nil
+}
+
+// remoteRoutes lists the remote and guest nodes; without Transport those that are not connected.
+func (s *handler) remoteRoutes(ctx context.Context) []Route {
+	snap, err := s.State.Snapshot(ctx)
+	if err != nil {
+		return nil // a node without the configuration knows none
+	}
+	var out []Route
+	for _, r := range settings.RemoteNodes(snap.CIB) {
+		route := Route{Coordinator: r.Name}
+		if way, err := s.Peers.Reach(ctx, r.Name); err == nil {
+			route.Transport = way
+		}
+		out = append(out, route)
+	}
+	return out
 }
 
 // TicketUses tells when this cluster used tickets, for an audit at another site. Nothing else of the journals leaves it.

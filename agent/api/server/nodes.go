@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"time"
 
 	"paceline/agent/api"
@@ -122,6 +123,10 @@ func (s *handler) fence(ctx context.Context, q *request) (any, error) {
 					WithHint("--confirmed is your word that the node has no power; without it a fencing device is used")
 			}
 		}
+		if far, is := settings.RemoteNodeByName(snap.CIB, node.Uname); is && s.answers(ctx, q.who, far.Name) {
+			return nil, api.Errorf(api.CodeRefused, q.what, "remote node %s answers at %s: it is not off", far.Name, far.Address).
+				WithHint("--confirmed states that the node has no power; without it a fencing device is used")
+		}
 	} else if len(settings.DeviceIDs(&snap.CIB.Configuration)) == 0 && !settings.WatchdogFencing(snap.CIB) {
 		return nil, api.Errorf(api.CodeRefused, q.what, "no fencing device is configured").
 			WithHint("cut the node's power by hand, then say so with `paceline node fence --confirmed %s`", node.Uname)
@@ -157,6 +162,25 @@ func (s *handler) fence(ctx context.Context, q *request) (any, error) {
 		reply.Settled, reply.Why = w.Settled, w.Why
 	}
 	return &reply, nil
+}
+
+// answerWait is how long a remote node may take to show that it is not off.
+const answerWait = 2 * time.Second
+
+// answers says whether the daemon of a node replies to a request, whatever the reply is.
+func (s *handler) answers(ctx context.Context, who identity, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	way, err := s.Peers.Reach(ctx, node)
+	if err != nil {
+		return false
+	}
+	resp, err := s.send(ctx, Route{Coordinator: node, Transport: way}, who, http.MethodGet, "/", nil)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // its content does not matter
+	return true
 }
 
 // fencePreview says what the cluster would do if a node were fenced: as if it were lost now.

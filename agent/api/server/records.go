@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"paceline/agent/api"
+	"paceline/agent/invariants"
 )
 
 // Records are what a remote node keeps of its own work; the methods are those of Diagnostics and Jobs.
@@ -13,6 +14,7 @@ type Records interface {
 	Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error)
 	Traces(ctx context.Context, resource, file string) ([]api.TraceFile, error)
 	JobLog(ctx context.Context, job, log string) (string, error)
+	AuditPart(ctx context.Context) (*invariants.Part, error)
 }
 
 // RecordsHandler answers, on a remote node, what members ask about it. The caller guarantees that a member asks, which has checked the rights of its user.
@@ -45,6 +47,7 @@ func RecordsHandler(node string, of Records) http.Handler {
 		text, err := of.JobLog(r.Context(), r.PathValue("job"), r.FormValue("log"))
 		return &api.JobLogReply{Schema: api.Schema, Node: node, Text: text}, err
 	})
+	handle("GET /v1/audit/here", func(r *http.Request) (any, error) { return timedPart(r.Context(), of.AuditPart) })
 	handle("/", func(*http.Request) (any, error) {
 		return nil, api.Errorf(api.CodeRefused, what, "only members answer that")
 	})

@@ -1,0 +1,95 @@
+package coordinator
+
+import (
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/outcome"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+// The status is a belief. Each node sends its inventory when a session starts and at intervals, in order with its results, and the two are compared
+// before the next plan. The comparison waits until no commit is outstanding, and leaves out every resource for which a result has arrived since.
+
+// Inventoried is the inventory of a node that has a session.
+type Inventoried struct {
+	Node      string
+	Inventory *outcome.Inventory
+}
+
+func (Inventoried) event() {}
+
+// unsettle excludes a resource from the inventory that waits for its comparison: the status is newer.
+func (s *session) unsettle(resource string) {
+	if s.inventory == nil {
+		return
+	}
+	if s.inventory.Unsettled == nil {
+		s.inventory.Unsettled = map[string]bool{}
+	}
+	s.inventory.Unsettled[resource] = true
+}
+
+// reconcileInventories has everything probed again on which a node and the status disagree.
+func (c *Core) reconcileInventories(now time.Time) {
+	if c.snap.CIB == nil || len(c.commits) > 0 {
+		return
+	}
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		s := c.sessions[st.Uname]
+		if s == nil || s.inventory == nil || !c.serves(st) {
+			continue
+		}
+		for _, m := range outcome.Reconcile(c.snap.CIB, st, s.inventory) {
+			text := m.Resource + " is probed again on " + st.Uname + ": " + m.Why
+			c.say("warn", text, "node", st.Uname, "res", m.Resource)
+			c.happened(HappenedMembership, now, st.Uname, m.Resource, text)
+			c.replan(text)
+			batch = append(batch, m.Changes...)
+		}
+		s.inventory = nil
+	}
+	if len(batch) > 0 {
+		c.commit(cib.Change{Batch: batch}, nil)
+	}
+}
+
+// serves says whether a node, member or remote, has a session and is committed as joined with the boot and incarnation of that session.
+func (c *Core) serves(st *cib.NodeState) bool {
+	s := c.sessions[st.Uname]
+	return s != nil && s.up && s.id == st.ID && s.boot == st.Boot && s.incarnation == st.Incarnation && st.InCCM == "true"
+}
+
+// recallUnprobed commits as running whatever may be active on a node and is not probed by a plan, whatever the reason: an instance beyond
+// clone-max, resource-discovery, enable-startup-probes. It reports whether the plan is void.
+func (c *Core) recallUnprobed(g *transition.Graph) bool {
+	var probes map[[2]string]bool // by node and resource
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		if !c.serves(st) {
+			continue
+		}
+		batch = append(batch, outcome.RecallUnless(st, func(kept *cib.RecordOp) bool {
+			if probes == nil {
+				probes = probesOf(g)
+			}
+			return probes[[2]string{st.Uname, kept.Resource}]
+		})...)
+	}
+	if len(batch) > 0 {
+		c.commit(cib.Change{Batch: batch}, nil)
+	}
+	return len(batch) > 0
+}
+
+func probesOf(g *transition.Graph) map[[2]string]bool {
+	out := map[[2]string]bool{}
+	for _, a := range g.Actions {
+		if a.Kind == transition.KindResource && a.Operation == resources.Monitor && a.IntervalMS == 0 {
+			out[[2]string{a.Node, outcome.HistoryName(a)}] = true
+		}
+	}
+	return out
+}
