@@ -2,9 +2,6 @@ package executor
 
 import "time"
 
-// inventoryEvery is how often a coordinator asks a node for its inventory. The question and the answer travel with a renewal.
-const inventoryEvery = time.Minute
-
 // Stock is the inventory that a node sends during a session. Results that follow it in the session are newer.
 type Stock struct {
 	Items []Item `json:"items"`
@@ -36,10 +33,20 @@ func itemOf(a Active) Item {
 	}
 }
 
+// AskStock has the node send its inventory at this interval. The question and the answer travel with a renewal.
+func (s *Session) AskStock(every time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stockEvery = every
+}
+
 // stockDue says whether the renewal sent now asks for the inventory; s.mu is held. All sessions ask at the same time, so that the coordinator wakes
 // up once, and less often in a large cluster.
 func (s *Session) stockDue(now time.Time) bool {
-	round := now.Truncate(time.Duration(max(s.sparse, 1)) * inventoryEvery)
+	if s.stockEvery == 0 {
+		return false
+	}
+	round := now.Truncate(time.Duration(max(s.sparse, 1)) * s.stockEvery)
 	due := !s.stockRound.IsZero() && !round.Equal(s.stockRound)
 	s.stockRound = round
 	return due

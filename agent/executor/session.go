@@ -39,7 +39,8 @@ type Session struct {
 	sparse   int // see SetPace
 	patience time.Duration
 
-	stockRound time.Time // see stockDue
+	stockEvery time.Duration // see AskStock
+	stockRound time.Time
 
 	permitting permitting
 }

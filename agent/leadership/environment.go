@@ -107,6 +107,7 @@ func (e *environment) open(ctx context.Context, conn net.Conn, name string, hell
 		conn.Close()
 		return nil, coordinator.SessionUp{}, err
 	}
+	s.AskStock(inventoryEvery)
 	live := &session{Session: s, node: name, term: hello.Term, timing: e.m.c.Timing, events: make(chan coordinator.Event)}
 	e.m.permits.join(live, w.Tickets)
 	e.m.wg.Go(func() {

@@ -1,9 +1,14 @@
 package leadership
 
 import (
+	"time"
+
 	"paceline/agent/executor"
 	"paceline/agent/outcome"
 )
+
+// inventoryEvery is how often the coordinator compares the status with what a node runs.
+const inventoryEvery = time.Minute
 
 // inventoryOf translates what a node runs for the coordinator.
 func inventoryOf(items []executor.Item, unsettled []string) *outcome.Inventory {
