@@ -172,13 +172,15 @@ func TestCutOffPolicies(t *testing.T) {
 	}
 }
 
-// What can not be demoted is stopped all the same, and what was started before it, too, within the budget.
+// What can not be demoted is stopped all the same, and what was started before it, too.
 func TestCutOffGoesOnPastAHangingDemotion(t *testing.T) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))
 		c := dialSilently(t, e, hello(1))
 		c.do(action("a", resources.Start))
-		c.do(action("p", resources.Start))
+		p := action("p", resources.Start)
+		p.DemoteTimeoutMS = 18_000
+		c.do(p)
 		c.do(action("p", resources.Promote))
 		a.slow("p/demote", time.Hour)
 		<-c.served
@@ -223,20 +225,22 @@ func TestCutOffEndsAStartAndGoesOnPastAHangingStop(t *testing.T) {
 		e := start(t, cfg)
 		c := dialSilently(t, e, hello(1))
 		c.do(action("a", resources.Start))
-		c.do(action("b", resources.Start))
+		b := action("b", resources.Start)
+		b.StopTimeoutMS = 20_000
+		c.do(b)
 		a.slow("b/stop", 50*time.Second)
 		a.slow("c/start", time.Hour)
 		c.order(action("c", resources.Start))
 		c.order(action("c", resources.Promote)) // waits, and is void
 		<-c.served
 		time.Sleep(19 * time.Second)
-		if got := a.ran(resources.Stop); !slices.Equal(got, []string{"c", "b", "a"}) {
+		if got := a.ran(resources.Stop); !slices.Equal(got, []string{"c", "b"}) {
 			t.Errorf("stops: %v", got)
 		}
 		if failed.Load() != 0 {
 			t.Error("given up early")
 		}
-		time.Sleep(3 * time.Second) // the budget of 20 s is over
+		time.Sleep(3 * time.Second) // the timeout of 20 s is over
 		if failed.Load() != 1 {
 			t.Errorf("told of %d failures", failed.Load())
 		}

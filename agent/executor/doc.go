@@ -8,7 +8,7 @@
 //
 //   - (1) at most one operation runs per resource instance at any time, whoever asked for it;
 //   - (6) without a session renewed within the node lease the executor obeys the policy it was last told: it stops what it
-//     runs, in the reverse order in which it was started, or keeps, demotes, or ends the node;
+//     runs, dependents first and each within its own timeout, or keeps, demotes, or ends the node;
 //   - (7) a daemon that restarts touches nothing: it reads the journal, asks each resource by a monitor how it is, and goes on
 //     with the recurring monitors;
 //   - (9) orders and fence orders of a term below the highest ever seen are refused, across restarts;

@@ -13,6 +13,8 @@ type Watchdog interface {
 	// Hold ends the feeding after that time, unless Release comes before; a binding one cannot be released.
 	Hold(length time.Duration, binding bool, why string)
 	Release()
+	// Timeout is how long the machine outlives the last feeding.
+	Timeout() time.Duration
 	// StopBudget is how long a node that is bound to end itself may take to stop what it runs before.
 	StopBudget() time.Duration
 	// PresumedDead is how long after its last session a node that is bound to end itself is dead in truth.
@@ -64,23 +66,12 @@ func (e *Executor) ending() string {
 	return "this node ends itself: " + e.lease.acted
 }
 
-// hold limits the feeding of the watchdog for a node that was just cut off: when the time for stopping is over, so is the
-// feeding (safety rule 6). It returns the time that is left for stopping. e.mu is held.
-func (e *Executor) hold(c cutOff) time.Duration {
-	if !e.guarded {
-		return c.budget
+// hold limits the feeding of the watchdog for a node that was just cut off and that the others will presume dead: when its stop budget is
+// over, so is the feeding (safety rule 6). Any other node is fed for as long as its stops stay within their timeouts. e.mu is held.
+func (e *Executor) hold(c cutOff) {
+	if e.guarded && e.lease.binding {
+		e.cfg.Watchdog.Hold(max(e.cfg.Watchdog.StopBudget()-c.late, 0), true, c.why)
 	}
-	if e.lease.binding {
-		c.budget = min(c.budget, e.cfg.Watchdog.StopBudget())
-	}
-	switch {
-	case e.lease.binding:
-		c.budget = max(c.budget-c.late, 0)
-	case c.how == PolicyFreeze || c.how == PolicyIgnore:
-		return c.budget // nothing is to be stopped
-	}
-	e.cfg.Watchdog.Hold(c.budget, e.lease.binding, c.why)
-	return c.budget
 }
 
 // stoppedAll is told that a cut-off node has stopped what it had to: nothing is at risk any more. A node that is bound to

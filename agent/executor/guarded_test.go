@@ -36,6 +36,7 @@ func (g *guard) Hold(length time.Duration, binding bool, _ string) {
 }
 
 func (g *guard) Release()                    { g.mu.Lock(); g.releases++; g.mu.Unlock() }
+func (g *guard) Timeout() time.Duration      { return 5 * time.Second }
 func (g *guard) StopBudget() time.Duration   { return 5 * time.Second }
 func (g *guard) PresumedDead() time.Duration { return 27 * time.Second }
 
@@ -97,7 +98,7 @@ func TestCutOffWithAWatchdog(t *testing.T) {
 				time.Sleep(h.NodeLease + time.Minute)
 				g.mu.Lock()
 				defer g.mu.Unlock()
-				if len(g.holds) != 1 || g.binding != binding {
+				if binding != (len(g.holds) == 1) || g.binding != binding {
 					t.Fatalf("holds %v, binding %v", g.holds, g.binding)
 				}
 				if got := a.ran("stop"); len(got) == 0 {
@@ -118,23 +119,23 @@ func TestCutOffWithAWatchdog(t *testing.T) {
 	}
 }
 
-// A stop that cannot finish in time ends the feeding at the end of the budget, not when the stop gives up (rule 6).
+// Where nobody presumes the node dead, it is fed until a stop has used up its own timeout (rule 6).
 func TestAStopThatHangsEndsTheFeeding(t *testing.T) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		g := &guard{}
 		e := start(t, guarded(dir, a, g))
-		h := hello(1)
-		h.Policy.StopBudget = 10 * time.Second
-		c := dialSilently(t, e, h)
-		c.do(action("web", "start"))
+		c := dialSilently(t, e, hello(1))
+		web := action("web", "start")
+		web.StopTimeoutMS = (5 * time.Minute).Milliseconds()
+		c.do(web)
 		a.slow("web/stop", time.Hour)
-		time.Sleep(h.NodeLease + 12*time.Second)
-		if len(g.holds) != 1 || g.holds[0] != h.Policy.StopBudget || g.releases != 0 {
-			t.Errorf("holds %v, released %d times", g.holds, g.releases)
-		}
-		time.Sleep(time.Minute)
-		if len(g.ended) == 0 {
-			t.Error("a node that could not stop its services was not ended")
+		<-c.served
+		at := time.Now()
+		time.Sleep(6 * time.Minute)
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if len(g.holds) != 0 || len(g.ended) != 1 || g.endedAt.Sub(at) != 5*time.Minute {
+			t.Errorf("holds %v, ended %v after %v", g.holds, g.ended, g.endedAt.Sub(at))
 		}
 	})
 }

@@ -42,6 +42,9 @@ const (
 	// runnerGrace is how long after the end of its time-out a Runner may take to return before its order is answered
 	// without it. It is shorter than transition.Grace, so that the answer is not late.
 	runnerGrace = 5 * time.Second
+	// selfStopGrace is how long a self-stop waits for an operation beyond its timeout: for the agent that it had to end first, for the
+	// journal, and for its own agent.
+	selfStopGrace = 2*runnerGrace + 2*journalWait
 	// eventGapMin is the least time between two monitors that events asked for: a storm of events costs at most 20 a second.
 	eventGapMin = 50 * time.Millisecond
 	// reasonGapMin is the least time between two reports that differ in nothing but why a resource is degraded.

@@ -37,6 +37,7 @@ type guardian struct {
 	*watchdog.Feeder
 }
 
+func (g guardian) Timeout() time.Duration      { return g.Times().Timeout }
 func (g guardian) StopBudget() time.Duration   { return g.Times().StopBudget }
 func (g guardian) PresumedDead() time.Duration { return g.Times().PresumedDead() }
 

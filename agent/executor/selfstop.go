@@ -1,0 +1,185 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+// A self-stop is how a node stops resources without orders: at the end of its lease, when its site loses a ticket, and at a shutdown
+// without a coordinator. transition.StopOrder decides what may begin; this file carries that out.
+
+var errClosing = errors.New("the daemon is exiting")
+
+// stopGoals says what a self-stop is to make of an active resource, managed or not. It is called with e.mu held.
+type stopGoals func(Active) transition.StopGoal
+
+// stopEverything stops all that is managed.
+func stopEverything(a Active) transition.StopGoal {
+	if a.Unmanaged {
+		return transition.GoalUnmanaged
+	}
+	return transition.GoalStop
+}
+
+// stopAttempt names the stop or the demotion of an instance.
+type stopAttempt struct{ resource, operation string }
+
+// attemptEnded is the outcome of a stopAttempt: AttemptFailed, or AttemptNone after a success or an order that never ran.
+type attemptEnded struct {
+	stopAttempt
+	state transition.Attempt
+}
+
+// selfStop stops or demotes resources as goals says, and with them their mandatory dependents. Dependents go first, independent resources
+// in parallel, and each operation has its own timeout. A stop or demotion that is already in flight is waited for, whoever ordered it.
+// Several self-stops may run at once.
+//
+// It returns nil when all goals are reached, and an error when nothing more can be done because a stop failed; each operation is tried once.
+// When ctx ends it begins nothing more and returns; operations in flight go on.
+func (e *Executor) selfStop(ctx context.Context, why string, goals stopGoals) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	attempts := map[stopAttempt]transition.Attempt{}
+	ended := make(chan attemptEnded)
+	running := 0
+	watch := func(j *job) {
+		key := stopAttempt{j.action.Resource, j.action.Operation}
+		if attempts[key] != transition.AttemptNone {
+			return
+		}
+		attempts[key] = transition.AttemptRunning
+		running++
+		limit := j.action.Budget() + selfStopGrace
+		e.wg.Go(func() {
+			select {
+			case ended <- attemptEnded{key, awaitAttempt(ctx, j, limit)}:
+			case <-ctx.Done():
+			}
+		})
+	}
+	for {
+		left, err := e.selfStopRound(ctx, why, goals, attempts, watch)
+		switch {
+		case err != nil:
+			return fmt.Errorf("self-stop: %w", err)
+		case len(left) == 0:
+			return nil
+		case running == 0:
+			return fmt.Errorf("%s did not stop (%s)", strings.Join(left, ", "), why)
+		}
+		select {
+		case x := <-ended:
+			attempts[x.stopAttempt] = x.state
+			running--
+		case <-ctx.Done():
+		}
+	}
+}
+
+// selfStopRound begins what may begin now, hands every job that has to be waited for to watch, and returns what has not reached its goal.
+func (e *Executor) selfStopRound(ctx context.Context, why string, goals stopGoals, attempts map[stopAttempt]transition.Attempt, watch func(*job)) ([]string, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closing {
+		return nil, errClosing
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	var list []transition.StopInstance
+	started := map[string]*transition.Action{}
+	for _, a := range e.active() {
+		if r := e.resources[a.Resource]; r != nil && r.running != nil && stopsOrDemotes(r.running) {
+			watch(r.running)
+		}
+		x := transition.StopInstance{
+			Name: a.Resource, Goal: goals(a),
+			Demote: attempts[stopAttempt{a.Resource, resources.Demote}], Stop: attempts[stopAttempt{a.Resource, resources.Stop}],
+			StopTimeoutMS: a.Action.StopTimeoutMS, DemoteTimeoutMS: a.Action.DemoteTimeoutMS,
+		}
+		x.Promoted = a.Role == RolePromoted || a.Role == RoleUnsure && x.Goal == transition.GoalDemote
+		list, started[a.Resource] = append(list, x), a.Action
+	}
+	begin, left := e.lease.policy.StopOrder.Next(list)
+	for _, op := range begin {
+		watch(e.selfStopJob(started[op.Instance], op, why))
+	}
+	return left, nil
+}
+
+// active lists what may be active, in the order of the starts. A fencing device is only a record: nothing runs.
+func (e *Executor) active() []Active {
+	var out []Active
+	e.j.view(func(s *State) {
+		for _, a := range s.Active {
+			if a.Action.Agent.Class != "stonith" {
+				out = append(out, a)
+			}
+		}
+	})
+	return out
+}
+
+func stopsOrDemotes(j *job) bool {
+	return j.action.Operation == resources.Stop || j.action.Operation == resources.Demote
+}
+
+// awaitAttempt waits for a job. One that has not ended within limit has failed: its agent, or the one before it, does not return.
+func awaitAttempt(ctx context.Context, j *job, limit time.Duration) transition.Attempt {
+	t := time.NewTimer(limit)
+	defer t.Stop()
+	select {
+	case <-j.done:
+		r := j.result
+		if r.Status == cib.OpCancelled && j.kind == jobOrdered || r.Status == cib.OpDone && r.RC == int(resources.OK) {
+			return transition.AttemptNone
+		}
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return transition.AttemptFailed
+}
+
+// selfStopJob queues an operation ahead of everything, and ends whatever else runs on the resource unless that is a stop or a
+// demotion; e.mu is held.
+func (e *Executor) selfStopJob(started *transition.Action, op transition.StopOperation, why string) *job {
+	r := e.resource(op.Instance)
+	for _, j := range r.queue {
+		if j.kind == jobAlone && j.action.Operation == op.Operation {
+			return j // of an earlier attempt, or of another self-stop
+		}
+	}
+	x := *started
+	x.Operation, x.IntervalMS, x.StartDelayMS, x.TargetRC = op.Operation, 0, 0, int(resources.OK)
+	x.TimeoutMS = op.Timeout.Milliseconds()
+	x.Own, x.Notify, x.NotifyLists = nil, "", nil
+	x.Meta = untold(x.Meta)
+	x.Meta["timeout"] = strconv.FormatInt(x.TimeoutMS, 10)
+	j := &job{kind: jobAlone, action: &x, why: why}
+	e.enqueue(r, j)
+	if p := r.running; p != nil && !stopsOrDemotes(p) {
+		p.preempted = true
+		p.cancel()
+	}
+	e.pump(r)
+	return j
+}
+
+// untold returns meta attributes without what a start was told of the other instances of its clone: nobody knows what became of them.
+func untold(meta map[string]string) map[string]string {
+	out := map[string]string{}
+	for k, v := range meta {
+		if !strings.HasPrefix(k, "notify_") {
+			out[k] = v
+		}
+	}
+	return out
+}
