@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/api"
@@ -28,6 +29,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 		d.log.Error("this node could not leave in good order; its resources keep running and the others will treat it as lost", "err", err)
 		return
 	}
+	n.guard.Release()
 	n.goodbye(ctx)
 }
 
@@ -156,9 +158,15 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	}
 	defer release()
 	what := "leave the cluster"
+	if err := n.refuseUnmanaged(what); err != nil {
+		return api.LeaveReply{}, err
+	}
 	alone := len(n.leadership.Voters()) == 1 && n.Leads()
 	if err := n.drain(ctx); err != nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err).WithHint("paceline status says what holds it up; nothing was forgotten")
+	}
+	if err := n.refuseUnmanaged(what); err != nil { // it became unmanaged while the node was drained
+		return api.LeaveReply{}, err
 	}
 	if !alone {
 		// Another coordinator forgets this node, and sees before that it was let go: it does not take it in again.
@@ -170,6 +178,26 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	n.goodbye(ctx)
 	d.abandon()
 	return api.LeaveReply{Node: req.Node}, nil
+}
+
+// refuseUnmanaged refuses to remove this node while an unmanaged resource may be active on it: the record of that would go with the node, and
+// the resource would be started a second time. The last node may leave, because no other is left to start anything.
+func (n *node) refuseUnmanaged(what string) error {
+	if c := n.State(); c != nil && len(c.Configuration.Nodes) == 1 && c.NodeByID(n.id.ID) != nil {
+		return nil
+	}
+	var names []string
+	for _, x := range n.exec.Inventory() {
+		if x.Unmanaged && x.Agent.Class != "stonith" {
+			names = append(names, x.Resource)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return api.Errorf(api.CodeRefused, what, "unmanaged resources may be active on %s, and another node would start them a second time: %s",
+		n.file.Node, strings.Join(names, ", ")).
+		WithHint("end the maintenance or manage them again, so that the cluster can move them; then repeat this command")
 }
 
 // askToBeForgotten has the coordinator take this node out of the configuration. Nobody tells a witness without a vote which node that is: it

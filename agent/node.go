@@ -61,6 +61,7 @@ type node struct {
 	asked      *nodeapi.Server // answers the other nodes
 	store      *store.Store
 	exec       *executor.Executor
+	guard      *selffencing.Guard
 	registry   *resources.Registry
 	members    *membership.Membership
 	leadership *leadership.Monitor
@@ -273,6 +274,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	if n.exec, err = executor.New(c); err != nil {
 		return nil, fmt.Errorf("start the executor: %w", err)
 	}
+	n.guard = guard
 	guard.Start(n.exec)
 	n.parts.onStop("executor", func() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

@@ -6,6 +6,7 @@ package selffencing
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -56,6 +57,7 @@ type Guard struct {
 	watchdog *watchdog.Feeder // nil: there is none
 	station  *sbd.Station     // nil: there are no shared disks
 	exec     Executor
+	released atomic.Bool // the coordinator has committed this node's departure
 }
 
 // New makes the guard of a machine whose run is called boot. Nothing is armed and no disk is read before Start.
@@ -112,13 +114,20 @@ func (g *Guard) Start(e Executor) {
 	}
 }
 
+// Release records that the coordinator has committed this node's graceful departure: the cluster will not fence it, so unmanaged resources
+// that keep running are no reason to leave the watchdog armed.
+func (g *Guard) Release() { g.released.Store(true) }
+
 // Stop ends the feeding with the daemon. The watchdog is disarmed where nothing runs here that would go on without a daemon, and
 // where the others do not count on it; else it counts on, and the daemon that follows arms it in time, or the machine is reset.
 func (g *Guard) Stop() {
 	if g.watchdog == nil {
 		return
 	}
-	idle := len(g.exec.Inventory()) == 0
+	idle := true
+	for _, x := range g.exec.Inventory() {
+		idle = idle && (x.Agent.Class == "stonith" || x.Unmanaged && g.released.Load())
+	}
 	if g.station != nil {
 		g.station.Close(idle)
 	}

@@ -79,8 +79,15 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 		name    string
 		running []executor.Item
 		disarms int
-	}{{"idle", nil, 1}, {"with a service", make([]executor.Item, 1), 0}} {
+		release bool
+	}{
+		{"idle", nil, 1, false},
+		{"with a service", make([]executor.Item, 1), 0, true},
+		{"unmanaged, not released", []executor.Item{{Unmanaged: true}}, 0, false},
+		{"unmanaged, after a graceful leave", []executor.Item{{Unmanaged: true}}, 1, true},
+	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			var w timer
 			f := config.File{Node: "n1", Address: "10.0.0.1", Watchdog: &config.Watchdog{Device: w.serve(t), Timeout: 2}}
 			f.Profile = "fast"
@@ -114,6 +121,9 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 				if now := w.times("feed"); now != fed {
 					t.Errorf("it was fed %d times more while the executor was stuck", now-fed)
 				}
+			}
+			if c.release {
+				g.Release()
 			}
 			g.Stop()
 			if got := w.times("disarm"); got != c.disarms {

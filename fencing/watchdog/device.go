@@ -9,11 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// sysrqTrigger resets the machine when "b" is written to it, whatever kernel.sysrq says (Documentation/admin-guide/sysrq.rst).
+const sysrqTrigger = "/proc/sysrq-trigger"
+
 // device is a timer of the kernel's watchdog interface (Documentation/watchdog/watchdog-api.rst).
 type device struct {
 	f       *os.File
 	timeout time.Duration
-	kept    bool // the kernel never stops it: a keeper feeds it on after a good end
+	sysrq   *os.File // nil if it could not be opened
+	kept    bool     // the kernel never stops it: a keeper feeds it on after a good end
 }
 
 func openDevice(path string, timeout, pretimeout time.Duration) (_ *device, err error) {
@@ -61,6 +65,8 @@ func openDevice(path string, timeout, pretimeout time.Duration) (_ *device, err 
 	if d.timeout = time.Duration(seconds) * time.Second; d.timeout > timeout+time.Second {
 		return nil, fmt.Errorf("watchdog %s counts to %v whatever it is told, not to %v: set the time-out to that", path, d.timeout, timeout)
 	}
+	// Only now is it known to be a real watchdog. Without the trigger, as in a container, the timer alone resets the machine.
+	d.sysrq, _ = os.OpenFile(sysrqTrigger, os.O_WRONLY, 0)
 	return d, d.Feed()
 }
 
@@ -73,21 +79,20 @@ func (d *device) Feed() error {
 
 func (d *device) Timeout() time.Duration { return d.timeout }
 
-// Reset restarts the machine at once, without writing anything back: what the timer would do a moment later.
+// Reset resets the machine at once, as the timer would a moment later. It must not call reboot(2): that stops the watchdog's timer, and then
+// waits for every disk while all processes keep running.
 func (d *device) Reset(string) error {
-	if err := unix.Reboot(unix.LINUX_REBOOT_CMD_RESTART); err != nil {
-		return fmt.Errorf("restart the machine: %w", err)
+	if d.sysrq == nil {
+		return errors.New("reset the machine: " + sysrqTrigger + " could not be opened")
+	}
+	if _, err := d.sysrq.WriteString("b"); err != nil {
+		return fmt.Errorf("reset the machine: %w", err)
 	}
 	return nil
 }
 
-// Off powers the machine off at once, without writing anything back.
-func (d *device) Off(string) error {
-	if err := unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF); err != nil {
-		return fmt.Errorf("power the machine off: %w", err)
-	}
-	return nil
-}
+// Off resets the machine too: every power-off by the kernel shuts the devices down first, and can hang like reboot(2).
+func (d *device) Off(why string) error { return d.Reset(why) }
 
 // Close disarms by the magic character: the kernel stops the count at the close that follows it. One that it never stops goes to a keeper.
 func (d *device) Close(disarm bool) error {
@@ -97,6 +102,9 @@ func (d *device) Close(disarm bool) error {
 		err = keep(d.f, d.timeout)
 	case disarm:
 		_, err = d.f.Write([]byte("V"))
+	}
+	if d.sysrq != nil {
+		err = errors.Join(err, d.sysrq.Close())
 	}
 	return errors.Join(err, d.f.Close())
 }
