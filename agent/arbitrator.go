@@ -143,6 +143,7 @@ func RunArbitrator(ctx context.Context, opt Options, leave, restart <-chan struc
 	})
 	opt.Logger.Info("an arbitrator between sites starts", "version", opt.Version, "name", a.name, "address", how.File.Place().Listen)
 	opt.Ready()
+	leave, restart = reloadGate{opt: &opt}.watch(ctx, leave, restart)
 	select {
 	case <-ctx.Done():
 	case <-leave:

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"paceline/agent/api"
 	"paceline/agent/api/server"
@@ -25,6 +26,8 @@ type Daemon struct {
 	server *server.Server
 	notify topic
 
+	reloadRefused atomic.Pointer[error] // why the last reload was refused
+
 	ctx context.Context
 	wg  sync.WaitGroup
 
@@ -39,8 +42,8 @@ type Daemon struct {
 // ErrRemoteNode is the error of Run on a machine that is a remote node, or has just become one: RunRemote is its daemon.
 var ErrRemoteNode = errors.New("this machine is a remote node")
 
-// Run runs a daemon until ctx ends or restart is closed (its resources then keep running; with restart the others are told to
-// wait for the daemon that follows), or until leave is closed (it then leaves in good order first). It returns when everything
+// Run runs a daemon until ctx ends or a reload that was requested through restart proceeds (its resources then keep running; in a reload
+// the others are told to wait for the daemon that follows), or until leave is closed (it then leaves in good order first). It returns when everything
 // that it started has ended.
 func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error {
 	opt.complete()
@@ -78,6 +81,7 @@ func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error
 	err = d.startConfigured()
 	if err == nil {
 		opt.Ready()
+		leave, restart := d.reloadGate().watch(ctx, leave, restart)
 		select {
 		case <-ctx.Done():
 		case <-leave:
@@ -230,7 +234,7 @@ func (d *Daemon) abandon() {
 		n.stop()
 	}
 	d.forgetCluster()
-	if err := os.Remove(filepath.Join(d.opt.DataDir, "node-id")); err != nil {
+	if err := os.Remove(d.opt.idPath()); err != nil {
 		d.log.Error("this node keeps its ID", "err", err)
 	}
 	if id, err := d.opt.identity(); err == nil {

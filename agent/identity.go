@@ -25,7 +25,7 @@ type identity struct {
 func (o *Options) identity() (identity, error) {
 	id := identity{Incarnation: randomName(8)}
 	var err error
-	if id.ID, err = keptName(filepath.Join(o.DataDir, "node-id"), 8); err != nil {
+	if id.ID, err = keptName(o.idPath(), 8); err != nil {
 		return id, err
 	}
 	if err := o.forgetOldBoot(machineStart()); err != nil {
@@ -35,6 +35,7 @@ func (o *Options) identity() (identity, error) {
 	return id, err
 }
 
+func (o *Options) idPath() string   { return filepath.Join(o.DataDir, "node-id") }
 func (o *Options) bootPath() string { return filepath.Join(o.RunDir, "boot-id") }
 
 // forgetOldBoot removes the boot identity if the machine started anew since it was drawn, for run folders that survive that: those of some
@@ -63,17 +64,20 @@ func machineStart() string {
 	return fmt.Sprintf("%s %d", strings.TrimSpace(string(kernel)), first.Start)
 }
 
+// readName returns the name kept in a file.
+func readName(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	name := strings.TrimSpace(string(data))
+	if err == nil && !config.ValidName(name) {
+		return "", fmt.Errorf("read %s: %q is no identity; remove the file only if this node may be forgotten", path, name)
+	}
+	return name, err
+}
+
 // keptName returns the name kept in a file; it draws one and keeps it where there is none.
 func keptName(path string, bytes int) (string, error) {
-	data, err := os.ReadFile(path)
-	if name := strings.TrimSpace(string(data)); err == nil && config.ValidName(name) {
-		return name, nil
-	}
-	if err == nil {
-		return "", fmt.Errorf("read %s: %q is no identity; remove the file only if this node may be forgotten", path, strings.TrimSpace(string(data)))
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return "", err
+	if name, err := readName(path); !errors.Is(err, fs.ErrNotExist) {
+		return name, err
 	}
 	name := randomName(bytes)
 	return name, durable.Write(path, 0o640, []byte(name+"\n"))

@@ -37,6 +37,8 @@ type Options struct {
 	Devices  fencing.Driver
 	// Ready is called once when the daemon answers on its socket.
 	Ready func()
+	// Reload examines the daemon that follows in a reload.
+	Reload Reload
 	// Stirred is told the number of members when one came or went, if it has room: work follows. It may be nil.
 	Stirred chan int
 	// Page makes what browsers see where the option web-listen has the cluster serve its page; nil: there is none.
@@ -91,6 +93,12 @@ func (o *Options) remoteNode() bool {
 	_, member := os.Stat(o.filePath())
 	_, remote := os.Stat(o.remotePath())
 	return remote == nil && errors.Is(member, fs.ErrNotExist)
+}
+
+// RemoteOrArbitrator reports whether the files on disk make this machine a remote node or an arbitrator.
+func RemoteOrArbitrator(opt Options) bool {
+	opt.complete()
+	return opt.remoteNode() || opt.arbitrates()
 }
 
 // logPath and snapshotsPath are what the store makes in the data folder.

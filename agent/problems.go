@@ -10,7 +10,7 @@ import (
 
 // problems lists what this daemon finds wrong beside what follows from the CIB.
 func (n *node) problems() []api.Problem {
-	var out []api.Problem
+	out := n.fileProblems()
 	for _, find := range n.finders {
 		out = append(out, find()...)
 	}

@@ -77,16 +77,12 @@ func RunRemote(ctx context.Context, opt Options, how RemoteOptions, leave, resta
 		return err
 	}
 	opt.Ready()
+	leave, restart = reloadGate{opt: &opt, executor: func() *executor.Executor { return n.exec }}.watch(ctx, leave, restart)
 	select {
 	case <-ctx.Done():
 	case <-leave:
 		n.leave(ctx)
 	case <-restart:
-		quiet, cancel := context.WithTimeout(ctx, closeTimeout)
-		defer cancel()
-		if err := n.exec.Quiesce(quiet); err != nil {
-			opt.Logger.Warn("operations are ended with the daemon", "err", err)
-		}
 	}
 	cancel()
 	return nil

@@ -10,8 +10,8 @@ import (
 	"paceline/agent/nodeapi"
 )
 
-// announceRestart does what comes before a daemon ends to start anew, while its resources run on: it hands over what it led, lets
-// operations in flight end, and has the coordinator commit that it is to be waited for. What does not work within the limits
+// announceRestart does what comes before a daemon ends to start anew, while its resources run on: it hands over what it led,
+// and has the coordinator commit that it is to be waited for. What does not work within the limits
 // is left to the others: they treat the node as one whose daemon just ended.
 func (d *Daemon) announceRestart(ctx context.Context) {
 	n := d.current()
@@ -19,11 +19,6 @@ func (d *Daemon) announceRestart(ctx context.Context) {
 		return
 	}
 	n.handOver(ctx)
-	quiet, cancel := context.WithTimeout(ctx, closeTimeout)
-	defer cancel()
-	if err := n.exec.Quiesce(quiet); err != nil {
-		d.log.Warn("operations are ended with the daemon", "err", err)
-	}
 	if n.file.Witness {
 		return // it runs nothing: nobody is in a hurry to have it fenced
 	}

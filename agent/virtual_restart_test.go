@@ -20,8 +20,17 @@ func (n *wholeNode) reload(away time.Duration) {
 	n.on()
 }
 
+// requestReload returns when the daemon may exit, or has refused.
+func (n *wholeNode) requestReload() error {
+	d := n.daemon()
+	return d.reloadGate().prepare(d.ctx)
+}
+
 // hangUp ends the daemon with its announcement.
 func (n *wholeNode) hangUp() {
+	if err := n.requestReload(); err != nil {
+		n.w.violate("%s refuses the reload: %v", n.name, err)
+	}
 	n.daemon().announceRestart(context.Background())
 	n.off(false, "SIGHUP")
 	n.mu.Lock()

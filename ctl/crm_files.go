@@ -12,6 +12,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/encoding"
 	"paceline/ctl/crm"
 	"paceline/ctl/draft"
 	"paceline/ctl/render"
@@ -57,26 +58,28 @@ func isXML(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n\xef\xbb\xbf"), []byte("<"))
 }
 
-func isJSON(text []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n"), []byte("{")) }
+func isJSON(text []byte) bool { return encoding.IsJSON(text) }
 
 // parseJSON reads what --json prints: a configuration, by itself or in a reply.
 func parseJSON(name string, text []byte) (*cib.Configuration, []string, error) {
 	wrong := func(err error) error {
 		return api.Errorf(api.CodeInvalid, "read "+name, "%v", err).WithHint("nothing was changed")
 	}
-	var reply struct {
-		Configuration *json.RawMessage `json:"configuration"`
-	}
-	if err := json.Unmarshal(text, &reply); err != nil {
+	var fields map[string]json.RawMessage
+	if err := encoding.JSON(text, &fields); err != nil {
 		return nil, nil, wrong(err)
 	}
-	if reply.Configuration != nil {
-		text = *reply.Configuration
+	if inner := fields["configuration"]; inner != nil && string(inner) != "null" {
+		before := text[:bytes.Index(text, inner)] // becomes white space, so that errors have their position in the file
+		text = append(bytes.Map(func(r rune) rune {
+			if r == '\n' {
+				return r
+			}
+			return ' '
+		}, before), inner...)
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
 	conf := &cib.Configuration{}
-	if err := d.Decode(conf); err != nil {
+	if err := encoding.JSON(text, conf); err != nil {
 		return nil, nil, wrong(err)
 	}
 	objects, err := cibxml.EncodeObjects(conf)

@@ -6,7 +6,6 @@
 package config
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 
 	"paceline/agent/encoding"
 	"paceline/agent/links"
@@ -174,9 +172,7 @@ func Load(path string) (File, error) {
 	if data, err = encoding.Decode(data); err != nil {
 		return f, fmt.Errorf("read %s: %w", path, err)
 	}
-	d := json.NewDecoder(strings.NewReader(string(data)))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&f); err != nil {
+	if err := encoding.JSON(data, &f); err != nil {
 		return f, fmt.Errorf("read %s: %w", path, err)
 	}
 	if err := f.Validate(); err != nil {

@@ -69,6 +69,10 @@ type Runner struct {
 	log     *slog.Logger
 	changed func() // called after each step; must not block
 
+	supervision Supervision
+	lease       time.Duration
+	stalled     chan chan struct{} // yields what is closed when the stalled step ends
+
 	in      chan Event
 	inspect chan func(*Core)
 	dials   chan struct{} // holds one for each session whose turn it is
@@ -86,9 +90,10 @@ type liveSession struct {
 }
 
 // NewRunner returns a Runner for one term.
-func NewRunner(cfg Config, out Outside, log *slog.Logger, changed func()) *Runner {
+func NewRunner(cfg Config, out Outside, supervision Supervision, log *slog.Logger, changed func()) *Runner {
 	return &Runner{
 		core: NewCore(cfg), out: out, log: log, changed: changed,
+		supervision: supervision, lease: cfg.Timing.NodeLease, stalled: make(chan chan struct{}),
 		in: make(chan Event, queueMax), inspect: make(chan func(*Core)), dials: make(chan struct{}, dialsAtOnce),
 		sessions: map[string]*liveSession{}, kick: make(chan struct{}, 1),
 	}
@@ -115,8 +120,17 @@ func (r *Runner) Progress(ctx context.Context) (Progress, error) {
 	}
 }
 
-// Run leads until ctx ends. It returns when every goroutine it started has ended.
+// Run leads until ctx ends. It returns when every goroutine it started has ended, unless the loop is stalled.
 func (r *Runner) Run(ctx context.Context, first Elected) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		r.loop(ctx, first)
+	}()
+	r.supervise(ctx, ended)
+}
+
+func (r *Runner) loop(ctx context.Context, first Elected) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
 		cancel()
@@ -156,6 +170,7 @@ func (r *Runner) gather(first Event) []Event {
 }
 
 func (r *Runner) step(ctx context.Context, timer *time.Timer, events ...Event) {
+	defer r.watchStep()()
 	heard := r.heard()
 	now := time.Now()
 	r.core.Hear(heard)

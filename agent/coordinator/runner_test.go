@@ -76,7 +76,7 @@ func lead(s *stage) (stop func()) {
 	r := NewRunner(Config{
 		Self: "a", SelfID: "id-a", Timing: TimingFor(time.Second, 5*time.Second), Rand: rand.New(rand.NewPCG(1, 2)),
 		Plan: func(*cib.CIB, time.Time) *scheduler.Result { return &scheduler.Result{Graph: &transition.Graph{}} },
-	}, s, slog.New(slog.NewTextHandler(io.Discard, nil)), func() {})
+	}, s, Supervision{Times: new(StepTimes), StepDown: func(context.Context) error { return nil }}, slog.New(slog.NewTextHandler(io.Discard, nil)), func() {})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -23,6 +23,7 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 	if o.Budget <= 0 || o.Delay < 0 {
 		return errors.New("the order has no time to run in")
 	}
+	defer e.countFencing()()
 	arrived, lease := e.leaseTime()
 	if o.Delay > 0 {
 		t := time.NewTimer(o.Delay)

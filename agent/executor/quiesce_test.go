@@ -9,7 +9,7 @@ import (
 	"paceline/resources"
 )
 
-// A daemon that is to end lets what runs come to its end, begins nothing that was ordered, and goes on with its monitors.
+// A daemon that is to end lets what runs come to its end, then begins nothing that was ordered, and goes on with its monitors.
 func TestQuiesce(t *testing.T) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))
@@ -25,7 +25,7 @@ func TestQuiesce(t *testing.T) {
 			t.Error("a start that runs was not waited for")
 		}
 		cancel()
-		c.send(action("c", resources.Start))
+		c.do(action("urgent", resources.Start)) // not held back by the wait
 		began := time.Now()
 		if err := e.Quiesce(context.Background()); err != nil {
 			t.Error(err)
@@ -33,6 +33,7 @@ func TestQuiesce(t *testing.T) {
 		if took := time.Since(began); took != 2*time.Second {
 			t.Errorf("it took %v", took)
 		}
+		c.send(action("c", resources.Start))
 		time.Sleep(1500 * time.Millisecond)
 		monitors := 0
 		for _, x := range a.history() {

@@ -76,7 +76,8 @@ type Monitor struct {
 	fenced  []cib.FenceEvent // confirmed while there was no coordinator; for the next Elected
 	tally   Tally
 
-	permits permits
+	permits   permits
+	stepTimes coordinator.StepTimes
 }
 
 // Tally counts what this node did as coordinator since its daemon started.
@@ -179,7 +180,9 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	r := coordinator.NewRunner(coordinator.Config{
 		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: source(),
 		FenceAgent: func(agent string) (string, bool) { return m.c.FenceAgent(m.ctx, agent, m.wg.Go) },
-	}, out, m.log, m.c.Changed)
+	}, out, coordinator.Supervision{
+		Times: &m.stepTimes, StepDown: func(ctx context.Context) error { return m.c.Store.TransferLeadership(ctx, "") },
+	}, m.log, m.c.Changed)
 	m.mu.Lock()
 	m.runner = r
 	fenced := m.fenced

@@ -5,17 +5,28 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/coreos/go-systemd/v22/journal"
 )
 
-// newLog writes to standard error. Where the journal takes that in, lines bear their priority as it reads it (sd-daemon(3)), and leave the
-// time to it.
-func newLog(level slog.Level) *slog.Logger {
+// newLog writes to standard error, through a queue that the caller flushes before it exits.
+func newLog(level slog.Level) (*slog.Logger, *logQueue) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // Go exits when the reader of standard error is gone; Ignore would be inherited
+	direct := slog.New(newHandler(os.Stderr, level))
+	queue := &logQueue{out: os.Stderr, report: func(dropped int) {
+		direct.Error("log lines were dropped because the reader of the log did not keep up", "lines", dropped)
+	}}
+	return slog.New(newHandler(queue, level)), queue
+}
+
+// newHandler formats lines. Where the journal takes them in, they bear their priority as it reads it (sd-daemon(3)), and leave the time to it.
+func newHandler(w io.Writer, level slog.Level) slog.Handler {
 	if toJournal() {
-		return slog.New(newJournalHandler(os.Stderr, level))
+		return newJournalHandler(w, level)
 	}
-	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: level})
 }
 
 func toJournal() bool {

@@ -7,9 +7,9 @@
 // "pacelined remote" is the daemon of a remote node: a machine that runs services for a cluster without being a member. In the container of a bundle
 // the program is the first process (as pacemaker-remoted) and the command line (as paceline).
 //
-// Signals: SIGTERM and SIGINT leave the cluster in good order, which moves the node's resources away first; SIGHUP ends the
-// daemon with status 75 and leaves its resources running, for upgrades and restarts: it tells the others to wait for it, and the
-// shipped unit starts it anew. A second signal ends it at once.
+// Signals: SIGTERM and SIGINT leave the cluster in good order, which moves the node's resources away first; a second one ends the daemon
+// at once. SIGHUP reloads, for upgrades and changes of paceline.json: once the installed program has passed --check and no operation is in
+// flight, the daemon asks the others to wait for it and exits with status 75. Its resources keep running, and the shipped unit starts it again.
 package main
 
 import (
@@ -17,11 +17,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -66,6 +68,7 @@ func run() int {
 	flags.StringVar(&opt.DataDir, "data-dir", agent.DataDir, "folder of the cluster's state and the journal; must survive a power cut")
 	flags.StringVar(&opt.RunDir, "run-dir", agent.RunDir, "folder of the control socket; must be emptied by a reboot")
 	logLevel := flags.String("log-level", "info", "debug, info, warn or error")
+	checkOnly := flags.Bool("check", false, "check that the daemon could start with the files on disk, and exit")
 	showVersion := flags.Bool("version", false, "print the version and exit")
 	args, usage := os.Args[1:], "usage: pacelined [flags]\n       pacelined remote [flags]\n\nThe daemon of a paceline cluster node; with remote, that of a remote node. It is administered with paceline(8).\n\n"
 	if remote {
@@ -97,20 +100,25 @@ func run() int {
 		fmt.Fprintf(os.Stderr, "error: --log-level %q: debug, info, warn or error\n", *logLevel)
 		return 2
 	}
+	if *checkOnly {
+		return check(opt)
+	}
 	opt.Version = version
 	opt.Program, _ = os.Executable() // without one there are no tools for agents, and the daemon says so
-	opt.Logger = newLog(level)
+	var queue *logQueue
+	opt.Logger, queue = newLog(level)
+	defer queue.flush()
 	opt.Ready = func() { daemon.SdNotify(false, daemon.SdNotifyReady) } // nobody listening is no error
 
 	if remote {
-		return serve(opt, func(ctx context.Context, leave, restart <-chan struct{}) error {
+		return serve(opt, queue, func(ctx context.Context, opt agent.Options, leave, restart <-chan struct{}) error {
 			return agent.RunRemote(ctx, opt, how, leave, restart)
 		})
 	}
 	ctl.Version = version
 	opt.Page = ctl.Page
 	opt.Stirred = make(chan int, 1)
-	return serve(opt, func(ctx context.Context, leave, restart <-chan struct{}) error {
+	return serve(opt, queue, func(ctx context.Context, opt agent.Options, leave, restart <-chan struct{}) error {
 		for {
 			err := agent.Run(ctx, opt, leave, restart)
 			if errors.Is(err, agent.ErrRemoteNode) {
@@ -127,40 +135,55 @@ func run() int {
 }
 
 // serve runs a daemon until a signal ends it, and returns the exit status.
-func serve(opt agent.Options, run func(ctx context.Context, leave, restart <-chan struct{}) error) int {
+func serve(opt agent.Options, stderr io.Writer, run func(ctx context.Context, opt agent.Options, leave, reload <-chan struct{}) error) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	leave, anew := make(chan struct{}), make(chan struct{})
+	leave, reload := make(chan struct{}), make(chan struct{}, 1)
+	hungUp, hangUp := context.WithCancel(ctx)
+	defer hangUp()
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	var restart atomic.Bool
+	var leaving, reloading atomic.Bool
 	go func() {
-		first := <-signals
-		restart.Store(first == syscall.SIGHUP)
-		if first == syscall.SIGHUP {
-			opt.Logger.Info("the daemon ends to start anew, and leaves its resources running", "signal", first)
-			close(anew)
-		} else {
-			daemon.SdNotify(false, daemon.SdNotifyStopping)
-			close(leave)
-		}
 		for s := range signals {
-			opt.Logger.Warn("asked a second time: the daemon ends now and leaves its resources running", "signal", s)
-			restart.Store(s == syscall.SIGHUP)
-			cancel()
+			switch {
+			case s == syscall.SIGHUP:
+				opt.Logger.Info("a reload was requested")
+				hangUp()
+				select {
+				case reload <- struct{}{}:
+				default: // one is pending
+				}
+			case !leaving.Swap(true):
+				daemon.SdNotify(false, daemon.SdNotifyStopping)
+				close(leave)
+			default:
+				opt.Logger.Warn("asked a second time: the daemon ends now and leaves its resources running", "signal", s)
+				cancel()
+			}
 		}
 	}()
+	opt.Reload = agent.Reload{Verify: newSuccessor(opt).verify, Decided: func(refusal error) {
+		reloading.Store(refusal == nil)
+		if refusal != nil {
+			_, _ = daemon.SdNotify(false, "STATUS=reload refused: "+strings.ReplaceAll(refusal.Error(), "\n", " ")) // the log has it, too
+		}
+	}}
 	go tune(ctx, opt.Stirred)
-	good := pace(opt.RunDir, opt.Logger, ctx.Done(), leave, anew)
-	if err := run(ctx, leave, anew); err != nil {
+	good := pace(opt.RunDir, opt.Logger, ctx.Done(), leave, hungUp.Done())
+	err := run(ctx, opt, leave, reload)
+	if err == nil && ctx.Err() == nil && leaving.Load() && reloading.Swap(false) {
+		err = run(ctx, opt, leave, nil) // the stop came too late to cancel the reload, and no successor will follow
+	}
+	if err != nil {
 		opt.Logger.Error("pacelined can not go on", "err", err)
 		if !toJournal() {
-			fmt.Fprintf(os.Stderr, "error: %v\n", err)
+			_, _ = fmt.Fprintf(stderr, "error: %v\n", err) // the queue never fails
 		}
 		return 1
 	}
 	good()
-	if restart.Load() {
+	if reloading.Load() && !leaving.Load() {
 		return exitRestart
 	}
 	return 0

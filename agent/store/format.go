@@ -64,6 +64,9 @@ func fieldFormat(field reflect.StructField) int {
 
 func readable(format int) bool { return format >= baseFormat && format <= Format }
 
+// LogFormat returns the format that a release must read to open this node's log.
+func (s *Store) LogFormat() int { return s.state.Load().format }
+
 // requireFormat returns ErrFormat unless the node is known to read the format.
 func (s *Store) requireFormat(id string, format int) error {
 	if format <= baseFormat || id == s.cfg.ID || s.cfg.FormatOf != nil && s.cfg.FormatOf(id) >= format {
@@ -92,7 +95,7 @@ func (s *Store) withFormat(r *run, format int, write func() error) error {
 func (s *Store) withReader(id string, add func() error) error {
 	s.formatMu.Lock()
 	defer s.formatMu.Unlock()
-	if err := s.requireFormat(id, s.state.Load().format); err != nil {
+	if err := s.requireFormat(id, s.LogFormat()); err != nil {
 		return err
 	}
 	return add()

@@ -1,0 +1,88 @@
+package executor
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// quiescePoll is how often Quiesce looks again while a fencing or a self-stop is in progress. It also bridges the gaps between their steps.
+const quiescePoll = 100 * time.Millisecond
+
+// Quiesce waits until no operation or fencing is in flight; each is bounded by its own timeout. From that moment no ordered operation
+// begins, so the daemon can exit without cutting one short. Until then orders are carried out as usual: a recovery must not wait for an
+// unrelated slow operation. Monitors continue. Orders that arrive later are answered by Close, or run after Resume.
+func (e *Executor) Quiesce(ctx context.Context) error {
+	for {
+		what, ended := e.tryQuiesce()
+		if what == "" {
+			return nil
+		}
+		var poll <-chan time.Time
+		if ended == nil {
+			poll = time.After(quiescePoll)
+		}
+		select {
+		case <-ended:
+		case <-poll:
+		case <-ctx.Done():
+			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
+		}
+	}
+}
+
+// tryQuiesce holds further orders back if nothing is in flight. Otherwise it names what is, with the end of it if that is an order.
+func (e *Executor) tryQuiesce() (what string, ended <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, name := range e.names() {
+		j := e.resources[name].running
+		if j == nil || j.kind != jobOrdered && j.kind != jobAlone {
+			continue
+		}
+		select {
+		case <-j.done: // it timed out, and its agent does not return
+			continue
+		default:
+		}
+		if what = j.action.Operation + " of " + j.action.Resource; j.kind == jobOrdered {
+			return what, j.done
+		}
+	}
+	if e.fencings > 0 {
+		what = "a fencing"
+	}
+	if what != "" {
+		e.sequelDue = time.Now().Add(2 * quiescePoll)
+		return what, nil
+	}
+	if time.Now().Before(e.sequelDue) {
+		return "the next step of a fencing or a self-stop", nil
+	}
+	e.quiescing = true
+	return "", nil
+}
+
+// Resume undoes Quiesce.
+func (e *Executor) Resume() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.quiescing = false
+	for _, name := range e.names() {
+		if r := e.resources[name]; r != nil {
+			e.pump(r)
+		}
+	}
+}
+
+// countFencing makes Quiesce wait until done is called.
+func (e *Executor) countFencing() (done func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.fencings++
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.fencings--
+	}
+}

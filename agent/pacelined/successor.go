@@ -1,0 +1,133 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent"
+)
+
+// checkPassed is what --check prints. The daemons of other releases read the number in it.
+const checkPassed = "pacelined can start with these files; it reads log formats up to %d\n"
+
+// verifyTimeout bounds the examination of a successor, whose file may have to be read from a busy disk.
+const verifyTimeout = time.Minute
+
+// check is --check.
+func check(opt agent.Options) int {
+	if err := agent.Check(context.Background(), opt); err != nil {
+		fmt.Fprintf(os.Stderr, "error: %v\n", err)
+		return 1
+	}
+	fmt.Printf(checkPassed, agent.LogFormat)
+	return 0
+}
+
+// successor is the daemon that the service manager starts after this one: whichever program is installed at the path by then.
+type successor struct {
+	path string
+	args []string // as in os.Args
+	opt  agent.Options
+}
+
+// newSuccessor must be called at startup, before the program's file is replaced. It prefers the path that the daemon was started with,
+// because an upgrade may redirect a symbolic link in it.
+func newSuccessor(opt agent.Options) successor {
+	s := successor{path: opt.Program, args: os.Args, opt: opt}
+	if path, err := exec.LookPath(os.Args[0]); err == nil {
+		named, err1 := os.Stat(path)
+		running, err2 := os.Stat(opt.Program)
+		if err1 == nil && (err2 != nil || os.SameFile(named, running)) {
+			s.path = path
+		}
+	}
+	return s
+}
+
+// verify is agent.Reload.Verify.
+func (s successor) verify(ctx context.Context) (logFormat int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	out, err := s.run(ctx, "--check")
+	if err != nil && strings.Contains(out, "flag provided but not defined: -check") {
+		return 1, s.verifyOlder(ctx)
+	}
+	if err != nil {
+		return 0, s.cannotStart(out, err)
+	}
+	for line := range strings.Lines(out) {
+		if _, err := fmt.Sscanf(line, checkPassed, &logFormat); err == nil {
+			return logFormat, nil
+		}
+	}
+	return 0, fmt.Errorf("%s --check gave an unexpected answer: %.200q", s.path, out)
+}
+
+// verifyOlder examines a release that has no --check. This release checks what both need. The older one is then started in an empty
+// directory with a copy of paceline.json and without the key: it parses the file by its own rules, and exits at the missing key, before it
+// opens a port or a device.
+func (s successor) verifyOlder(ctx context.Context) (err error) {
+	if err := agent.Check(ctx, s.opt); err != nil {
+		return err
+	}
+	file, err := os.ReadFile(filepath.Join(s.opt.ConfigDir, "paceline.json"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return s.verifyOlderRole(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "pacelined-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	if err := os.WriteFile(filepath.Join(dir, "paceline.json"), file, 0o600); err != nil {
+		return err
+	}
+	out, err := s.run(ctx, "--config-dir", dir, "--data-dir", dir, "--run-dir", dir)
+	if strings.Contains(out, filepath.Join(dir, "key")+": no such file") {
+		return nil
+	}
+	return s.cannotStart(strings.ReplaceAll(out, dir, s.opt.ConfigDir), err)
+}
+
+// verifyOlderRole refuses a release that knows only members on a remote node or an arbitrator. Both roles came with "pacelined remote".
+func (s successor) verifyOlderRole(ctx context.Context) error {
+	if !agent.RemoteOrArbitrator(s.opt) {
+		return nil
+	}
+	if out, _ := s.run(ctx, "--help"); !strings.Contains(out, "pacelined remote") { // the text decides, whatever the exit status
+		return fmt.Errorf("%s supports neither remote nodes nor arbitrators; install a newer release", s.path)
+	}
+	return nil
+}
+
+// run runs the successor with this daemon's arguments and more.
+func (s successor) run(ctx context.Context, more ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, s.path)
+	cmd.Args = slices.Concat(s.args, more)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
+	cmd.WaitDelay = time.Second
+	out, err := cmd.CombinedOutput()
+	return string(out), cmp.Or(ctx.Err(), err)
+}
+
+func (s successor) cannotStart(out string, err error) error {
+	why, _, _ := strings.Cut(out, "\n")
+	for line := range strings.Lines(out) {
+		if text, ok := strings.CutPrefix(line, "error: "); ok {
+			why = strings.TrimSpace(text)
+		}
+	}
+	return fmt.Errorf("%s could not start: %s", s.path, cmp.Or(why, fmt.Sprint(err)))
+}
