@@ -32,6 +32,7 @@ import (
 	"paceline/agent/overview"
 	"paceline/agent/peer"
 	"paceline/agent/selffencing"
+	"paceline/agent/settings"
 	"paceline/agent/sites"
 	"paceline/agent/sites/bulletin"
 	"paceline/agent/stonith"
@@ -49,6 +50,7 @@ import (
 type node struct {
 	d       *Daemon
 	id      identity // who this machine is in this cluster: it gets another one when it leaves
+	vitals  settings.Vitals
 	file    config.File
 	profile profile
 	log     *slog.Logger
@@ -263,10 +265,11 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 		RunDir: opt.RunDir, Connections: n.remotes, ConnectGuest: n.remotes.ConnectGuest,
 		StartMax: max(2*time.Second, n.profile.gossip.Detect(2)), // over slow links a machine needs seconds to enrol
 	}))
+	n.vitals = opt.vitals(n.file.Node, n.file.Addresses())
 	c, err := guard.Protect(executor.Config{
 		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot,
 		Registry: n.registry, Dir: opt.DataDir, Fence: fencer.CarryOut, Uptime: opt.uptime, Logger: n.log,
-		Permits: filepath.Join(opt.RunDir, "permits.json"),
+		Permits: filepath.Join(opt.RunDir, "permits.json"), Screen: n.screen,
 	})
 	if err != nil {
 		return nil, err

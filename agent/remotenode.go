@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paceline/agent/api"
@@ -15,6 +16,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/agent/peer"
 	"paceline/agent/remote"
+	"paceline/agent/settings"
 	"paceline/resources"
 	"paceline/resources/builtin"
 	"paceline/resources/cgroup"
@@ -49,12 +51,13 @@ func (d *Daemon) becomeRemote(req api.JoinRequest) (api.JoinReply, error) {
 
 // remoteNode is this machine as a remote node: an executor and agents behind one port. It has no gossip, log, votes or cluster key.
 type remoteNode struct {
-	opt   Options
-	creds *remote.Credentials
-	far   *remote.Far
-	exec  *executor.Executor
-	parts stack
-	wg    sync.WaitGroup
+	opt    Options
+	creds  *remote.Credentials
+	far    *remote.Far
+	exec   *executor.Executor
+	parts  stack
+	vitals atomic.Pointer[settings.Vitals]
+	wg     sync.WaitGroup
 }
 
 // RunRemote runs the daemon of a remote node until ctx ends or restart is closed (its resources then keep running), or until leave is closed
@@ -106,8 +109,10 @@ func (n *remoteNode) start(ctx context.Context, how RemoteOptions) error {
 	if registry == nil {
 		registry = n.agents()
 	}
+	n.vitals.Store(new(n.opt.vitals(name, nil)))
 	n.exec, err = executor.New(executor.Config{
-		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
+		Screen: n.screen,
+		Node:   name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
 	})
 	if err != nil {
 		return fmt.Errorf("start the executor: %w", err)
@@ -127,6 +132,7 @@ func (n *remoteNode) start(ctx context.Context, how RemoteOptions) error {
 		Credentials: n.creds, Listener: l, Release: n.opt.Version, Boot: id.Boot, Incarnation: id.Incarnation, Logger: n.opt.Logger,
 		Answer: server.RecordsHandler(name, remoteBackend{n}),
 		Execute: func(ctx context.Context, c net.Conn) {
+			n.reachedAt(c.LocalAddr())
 			if err := n.exec.Serve(ctx, c); err != nil && ctx.Err() == nil {
 				n.opt.Logger.Debug("a coordinator's session ended", "err", err)
 			}

@@ -45,6 +45,8 @@ type Config struct {
 	// Permits is a file that survives the daemon and not the machine's boot: for how long the site holds its tickets. Empty: a daemon that starts
 	// anew ends what hangs on tickets unless a coordinator comes at once.
 	Permits string
+	// Screen answers an operation in the place of its agent, or returns nil to let it run; nil lets all run.
+	Screen func(resources.Request) *resources.Result
 	// Rand draws the phase of recurring monitors; nil means a source seeded by node and incarnation.
 	Rand *rand.Rand
 	// Parallel bounds operations at once; 0 means ParallelDefault.

@@ -222,6 +222,11 @@ func (e *Executor) call(ctx context.Context, runner resources.Runner, req resour
 	if refused != nil {
 		return *refused, nil
 	}
+	if e.cfg.Screen != nil {
+		if answer := e.cfg.Screen(req); answer != nil {
+			return req.HideIn(*answer).Trim(), nil
+		}
+	}
 	return e.callAgent(ctx, runner, req)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/settings"
 	"paceline/resources/cluster"
 )
 
@@ -52,6 +53,8 @@ type Live struct {
 	Restarting []Restarting
 	// Connections are those of the members that serve behind balancers, by balancer and node, as far as they said at once.
 	Connections map[string]map[string]int
+	// Vitals are what the members need in order to stay in the cluster.
+	Vitals []settings.Vitals
 }
 
 // Restarting is a member whose daemon announced that it starts anew, and is not back yet.

@@ -48,7 +48,7 @@ func Summarize(snap Snapshot, live Live, p Plan, now time.Time) *api.Status {
 	st.Data = data(c, live, st)
 	st.Counts = count(st)
 	st.Links, st.Alerts, st.Sites = live.Links, live.Alerts, live.Sites
-	st.Problems = problems(c, live, p, st)
+	st.Problems = append(problems(c, live, p, st), Hazards(c, live)...)
 	st.Protected = protection(c, st)
 	return st
 }

@@ -51,6 +51,9 @@ func (r *Runner) find(resource string, s settings) (ours, foreign []netlink.Addr
 			return ours, foreign, nil
 		}
 	}
+	if r.protected(s.ip) {
+		return nil, all, nil
+	}
 	made, err := s.maker()
 	if err != nil {
 		return nil, nil, err

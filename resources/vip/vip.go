@@ -74,6 +74,7 @@ type Config struct {
 type Runner struct {
 	*native.Agent
 	notes   native.Notes // held, by resource
+	node    native.Notes // see Protect
 	log     *slog.Logger
 	oneShot bool
 	events  events
@@ -88,7 +89,7 @@ func New(c Config) *Runner {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), log: c.Logger, oneShot: c.OneShot, announcing: map[string]*announcer{}}
+	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), node: protectedNotes(c.RunDir), log: c.Logger, oneShot: c.OneShot, announcing: map[string]*announcer{}}
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{
@@ -382,6 +383,9 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		if err := unset(s.ip); err != nil {
 			return failure(err)
 		}
+	}
+	if r.protected(s.ip) { // an earlier release may have adopted it
+		have = nil
 	}
 	for _, a := range have {
 		native.Doing(ctx, "removing %s", a.IPNet)

@@ -52,7 +52,13 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if nothing(e.change) {
 		return s.unchanged(ctx, snap, e)
 	}
-	next, warnings, err := outcomeOf(q, snap.CIB, e.change)
+	var live status.Live
+	if !e.statusOnly {
+		if live, err = s.daemon.Live(ctx); err != nil {
+			return nil, err
+		}
+	}
+	next, warnings, err := outcomeOf(q, snap.CIB, e.change, live)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +185,7 @@ func (s *handler) settle(ctx context.Context, reply *api.ChangeReply, wait time.
 
 // outcomeOf returns the state after a change, and what it brings that people should know. It refuses a change that the user may not make,
 // and one that leads to a configuration with new errors.
-func outcomeOf(q *request, before *cib.CIB, change cib.Change) (*cib.CIB, []api.Problem, error) {
+func outcomeOf(q *request, before *cib.CIB, change cib.Change, live status.Live) (*cib.CIB, []api.Problem, error) {
 	next, err := cib.Apply(before, change)
 	if err != nil {
 		return nil, nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
@@ -188,6 +194,7 @@ func outcomeOf(q *request, before *cib.CIB, change cib.Change) (*cib.CIB, []api.
 		return nil, nil, err
 	}
 	warnings, faults := status.NewProblems(before, next)
+	faults = append(faults, status.NewHazards(before, next, live)...)
 	if len(faults) > 0 {
 		return nil, nil, &api.Error{
 			Code: api.CodeInvalid, What: q.what, Why: countFaults(faults), Problems: append(faults, warnings...),

@@ -1,0 +1,154 @@
+package settings
+
+import (
+	"fmt"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"paceline/agent/cib"
+)
+
+// Vitals are what a node needs in order to stay in the cluster. A resource that takes one of them over destroys the node when it starts or stops.
+// The system's own directories and units count for every node, also for the zero value.
+type Vitals struct {
+	Node        string
+	Addresses   []string // at which the cluster reaches it
+	Directories []string // of the daemon
+}
+
+// Hazard is a resource that would take over something that a node needs.
+type Hazard struct {
+	Resource  string
+	Parameter string // empty if it is the agent itself
+	Value     string
+	Why, Hint string
+}
+
+var (
+	// addressParameters and mountParameters name, by provider and type of an OCF agent, the parameter with what the agent takes over.
+	addressParameters = map[string]string{
+		"paceline:vip": "ip", "paceline:balancer": "ip", "paceline:postgres": "ip",
+		"heartbeat:IPaddr2": "ip", "heartbeat:IPaddr": "ip", "heartbeat:IPv6addr": "ipv6addr",
+	}
+	mountParameters = map[string]string{"paceline:mount": "directory", "heartbeat:Filesystem": "directory"}
+	// systemDirectories hold the daemon, its agents and their view of the kernel.
+	systemDirectories = []string{"/bin", "/dev", "/lib", "/proc", "/sbin", "/sys", "/usr/bin", "/usr/lib", "/usr/sbin"}
+	systemUnits       = map[string]string{"pacelined": "the cluster's own daemon", "dbus": "the bus by which the cluster controls systemd"}
+)
+
+// Hazard says whether a resource of this agent, with these parameters, would take over something that the node needs.
+func (v Vitals) Hazard(a cib.Agent, params map[string]string) (Hazard, bool) {
+	name := claimedBy(a)
+	return v.hazard(a, name, params[name])
+}
+
+// claimedBy returns the parameter that says what an agent takes over; empty if it has none.
+func claimedBy(a cib.Agent) string {
+	if a.Class != "ocf" {
+		return ""
+	}
+	return addressParameters[a.Provider+":"+a.Type] + mountParameters[a.Provider+":"+a.Type]
+}
+
+func (v Vitals) hazard(a cib.Agent, parameter, value string) (Hazard, bool) {
+	h := Hazard{Parameter: parameter, Value: value}
+	switch {
+	case a.Class == "systemd" || a.Class == "service" || a.Class == "lsb":
+		h.Value, h.Hint = a.Type, "leave this unit to systemd"
+		if what := systemUnits[strings.TrimSuffix(a.Type, ".service")]; what != "" {
+			h.Why = fmt.Sprintf("%s is %s: stopping it would get the node fenced", a.Type, what)
+		} else if point, is := strings.CutSuffix(a.Type, ".mount"); is {
+			h.Why = v.hides("/" + strings.ReplaceAll(point, "-", "/"))
+		}
+	case parameter == "":
+	case addressParameters[a.Provider+":"+a.Type] != "":
+		if ip := addressIn(value); ip.IsValid() && slices.ContainsFunc(v.Addresses, func(own string) bool { return addressIn(own) == ip }) {
+			h.Why = fmt.Sprintf("%s is the cluster address of %s: moving it would get that node fenced", ip, v.Node)
+			h.Hint = "choose an address that no node has, or give " + v.Node + " another address first"
+		}
+	case strings.HasPrefix(strings.TrimSpace(value), "/"):
+		h.Why, h.Hint = v.hides(strings.TrimSpace(value)), "choose a directory that only the service uses"
+	}
+	return h, h.Why != ""
+}
+
+// addressIn reads an address as agents take it; the zero value if the text is none.
+func addressIn(text string) netip.Addr {
+	text, _, _ = strings.Cut(strings.TrimSpace(text), "/")
+	ip, _ := netip.ParseAddr(text) // what is invalid is the agent's to refuse
+	return ip.WithZone("").Unmap()
+}
+
+// hides says which directory a mount on a directory would hide, and an unmount take away; empty if none that is needed.
+func (v Vitals) hides(point string) string {
+	point = path.Clean(point)
+	if point == "/" {
+		return "/ is the root file system: unmounting it would destroy the node"
+	}
+	resolved := point
+	if rest, is := strings.CutPrefix(point+"/", "/var/run/"); is { // a link to /run
+		resolved = path.Clean("/run/" + rest)
+	}
+	for _, dir := range slices.Concat(v.Directories, systemDirectories) {
+		if dir = path.Clean(dir); strings.HasPrefix(dir+"/", resolved+"/") {
+			return fmt.Sprintf("a mount on %s would hide %s, which pacelined needs", point, dir)
+		}
+	}
+	return ""
+}
+
+// Hazards lists the primitives of a configuration that would destroy one of these nodes or a remote node. A parameter counts with every value that
+// it can have, whatever its rules say.
+func Hazards(c *cib.CIB, nodes []Vitals) []Hazard {
+	nodes = append(slices.Clone(nodes), Vitals{})
+	for _, r := range RemoteNodes(c) {
+		if at, err := netip.ParseAddrPort(r.Address); err == nil && r.Guest == nil && !r.Former {
+			nodes = append(nodes, Vitals{Node: r.Name, Addresses: []string{at.Addr().String()}})
+		}
+	}
+	s := Of(&c.Configuration)
+	var out []Hazard
+	s.Primitives(func(r *cib.Resource, _ []*cib.Resource) {
+		a := s.Agent(r)
+		name := claimedBy(a)
+		for _, value := range s.possibleValues(r, name) {
+			for _, v := range nodes {
+				if h, is := v.hazard(a, name, value); is {
+					h.Resource = r.ID
+					out = append(out, h)
+					break
+				}
+			}
+		}
+	})
+	return out
+}
+
+// possibleValues lists what a parameter of a primitive is without rules, and then under each rule.
+func (s *Settings) possibleValues(r *cib.Resource, name string) []string {
+	if name == "" {
+		return []string{""}
+	}
+	out, sets := []string{s.Params(r)[name]}, r.Params
+	if t := s.template(r); t != nil {
+		sets = slices.Concat(sets, t.Params)
+	}
+	for _, set := range sets {
+		if set.IDRef != "" {
+			s.index()
+			if to := s.sets[set.IDRef]; to != nil {
+				set = *to
+			}
+		}
+		if set.Rule == nil {
+			continue
+		}
+		set.Rule = nil
+		if value, ok := s.Value([]cib.NVSet{set}, name); ok && !slices.Contains(out, value) {
+			out = append(out, value)
+		}
+	}
+	return out
+}

@@ -1,0 +1,31 @@
+package status
+
+import (
+	"slices"
+	"strconv"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/settings"
+)
+
+// Hazards lists the resources that would destroy a node.
+func Hazards(c *cib.CIB, live Live) []api.Problem {
+	var out []api.Problem
+	for _, h := range settings.Hazards(c, live.Vitals) {
+		out = append(out, api.Problem{
+			Name: "destroys-node", Severity: api.SeverityError, Object: "primitive " + strconv.Quote(h.Resource), Attribute: h.Parameter, What: h.Why, Hint: h.Hint,
+		})
+	}
+	return out
+}
+
+// NewHazards lists those that a change brings. One that was there before stops no change, so that it can be repaired.
+func NewHazards(old, next *cib.CIB, live Live) []api.Problem {
+	found := Hazards(next, live)
+	if len(found) == 0 {
+		return nil
+	}
+	before := Hazards(old, live)
+	return slices.DeleteFunc(found, func(p api.Problem) bool { return slices.Contains(before, p) })
+}
