@@ -57,13 +57,11 @@ func (d *Daemon) init(ctx context.Context, req api.InitRequest) (api.InitReply, 
 
 // setDefaults gives a new cluster what most people want and would have to find out: services stay where they are unless
 // there is a reason to move them (resource-stickiness, as crmsh sets it, too), and one that fails again and again is tried
-// again at growing intervals (failure-backoff; a configuration that is imported has none, as Pacemaker has not).
+// again at growing intervals (failure-backoff; a configuration that is imported has none, as Pacemaker has not), and then
+// on another node (failure-move-after).
 func (n *node) setDefaults(ctx context.Context) error {
 	c := n.State().Configuration
-	c.RscDefaults = []cib.NVSet{{ID: "rsc-options", Pairs: []cib.NVPair{
-		{ID: "rsc-options-resource-stickiness", Name: "resource-stickiness", Value: "1"},
-		{ID: "rsc-options-failure-backoff", Name: "failure-backoff", Value: "1s"},
-	}}}
+	c.RscDefaults = []cib.NVSet{cib.NewClusterDefaults()}
 	_, err := n.Commit(ctx, store.Command{
 		Change: cib.Change{Configure: &cib.Configure{Configuration: c}}, User: "pacelined", Message: "defaults of a new cluster",
 	})

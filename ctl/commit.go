@@ -170,7 +170,7 @@ func runApply(in *invocation) error {
 	}
 	pending := false
 	err = in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
-		next, notes, err := applyFile(base, file, text, true)
+		next, notes, err := applyWanted(base, file, text)
 		if err == nil {
 			pending = len(cibxml.Diff(base, next)) > 0
 		}
@@ -421,7 +421,7 @@ func (in *invocation) compared() (from, to *cib.Configuration, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	to, notes, err := applyFile(s.Configuration(), in.arg(0), text, true)
+	to, notes, err := applyWanted(s.Configuration(), in.arg(0), text)
 	for _, n := range notes {
 		fmt.Fprintln(in.Err, "note: "+n)
 	}

@@ -56,7 +56,7 @@ func runPlan(in *invocation) error {
 		if err != nil {
 			return err
 		}
-		if next, notes, err = applyFile(next, in.arg(0), text, true); err != nil {
+		if next, notes, err = applyWanted(next, in.arg(0), text); err != nil {
 			return err
 		}
 	}

@@ -177,6 +177,11 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 				promote.block(why)
 			}
 		}
+		if r.role != rolePromoted || r.failed {
+			if why := w.promotionPauses(r, n); why != "" {
+				promote.block(why)
+			}
+		}
 		switch {
 		case r.role != rolePromoted || !stay || restart:
 			w.needOp(promote, "")

@@ -144,6 +144,7 @@ func (w *world) applyThresholds() {
 			if r.primitive() {
 				w.applyThreshold(r, n)
 				w.avoidFailedStart(r, n)
+				w.avoidCrashes(r, n)
 			}
 		}
 	}

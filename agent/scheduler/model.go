@@ -175,6 +175,7 @@ type rsc struct {
 	target      role          // target-role; roleUnknown when not given
 	threshold   int           // migration-threshold; 0 means never
 	backoff     time.Duration // failure-backoff; 0 means that what failed is tried again at once
+	moveAfter   int           // failure-move-after; 0 is never
 	backoffMax  time.Duration // failure-backoff-max
 	failTimeout int64
 	reconnect   int64 // connection: milliseconds to wait until a lost one is made again; 0: none

@@ -194,6 +194,7 @@ func (w *world) unpackSettings(r *rsc) {
 	}
 	r.sticky = score("resource-stickiness", sticky)
 	r.threshold = max(0, score("migration-threshold", infinity))
+	r.moveAfter = score("failure-move-after", 0)
 	r.managed = w.flag(r, "is-managed", true)
 	r.maintenance = w.flag(r, "maintenance", false)
 	if r.maintenance || w.opts.maintenance {

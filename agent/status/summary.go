@@ -32,7 +32,8 @@ func Summarize(snap Snapshot, live Live, p Plan, now time.Time) *api.Status {
 	for _, f := range failuresShown(c, live) {
 		st.Failures = append(st.Failures, f.Failure)
 		if !f.harmless {
-			failedAt[[2]string{f.Node, f.instance}] = true
+			at := [2]string{f.Node, f.instance} // the key marks the resource until a cleanup, the value the instance until it has recovered
+			failedAt[at] = failedAt[at] || !recovered(c, f)
 		}
 	}
 	st.Nodes = nodes(c, live, p)

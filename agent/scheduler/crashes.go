@@ -1,0 +1,63 @@
+package scheduler
+
+import (
+	"fmt"
+	"time"
+)
+
+// promotionPause is the first pause between failed promotions where failure-backoff is not set.
+const promotionPause = time.Second
+
+// crashes is how often an instance failed on a node other than in a start.
+func (w *world) crashes(r *rsc, n *node) int {
+	if !n.failCounts || w.failedOtherwise(r, n) {
+		return 0
+	}
+	return max(0, w.effective(r, n).count-rawFailures(r, n, taskStart).count)
+}
+
+// avoidCrashes keeps a resource off a node where it has failed failure-move-after times, if another node has done better. The node is avoided for
+// the length of its pause, and after that only while the resource runs elsewhere: unlike migration-threshold, this never leaves it without a node.
+func (w *world) avoidCrashes(r *rsc, n *node) {
+	if r.moveAfter <= 0 || r.backoff <= 0 || r.removed || r.isRemote || r.inClone() != nil || r.ignoresFailure(n) || r.isRunningOn(n) && !r.failedOn[n] {
+		return
+	}
+	count := w.crashes(r, n)
+	if count < r.moveAfter {
+		return
+	}
+	if w.runsElsewhere(r, n) {
+		if !w.neededOn(r, n, 0) {
+			w.banFailed(r, n, fmt.Sprintf("it failed there %d times (failure-move-after %d), and it runs elsewhere", count, r.moveAfter))
+		}
+		return
+	}
+	due := unixTime(w.effective(r, n).last).Add(backoffAfter(max(count, 3), r.backoff, r.backoffMax))
+	if !w.now.Before(due) {
+		return
+	}
+	for _, m := range w.nodes {
+		if m != n && m.usable() && r.scores[m.idx] > banned && w.crashes(r, m)/r.moveAfter < count/r.moveAfter {
+			w.recheckAt(due)
+			w.banFailed(r, n, fmt.Sprintf("it failed there %d times (failure-move-after %d): it may run there again at %s", count, r.moveAfter, w.clock(due)))
+			return
+		}
+	}
+}
+
+// promotionPauses tells why an instance without failure-backoff is not promoted on a node yet; empty if it may be. The first retry does not wait.
+func (w *world) promotionPauses(r *rsc, n *node) string {
+	if r.backoff > 0 || !n.failCounts {
+		return ""
+	}
+	f := rawFailures(r, n, taskPromote)
+	if f.count < 2 || f.count >= infinity || f.last > w.now.Unix() || w.effective(r, n).count == 0 {
+		return ""
+	}
+	due := unixTime(f.last).Add(backoffAfter(f.count, promotionPause, r.backoffMax))
+	if !w.now.Before(due) {
+		return ""
+	}
+	w.recheckAt(due)
+	return fmt.Sprintf("its promotion failed on %s %d times: it is tried again at %s", n.name, f.count, w.clock(due))
+}
