@@ -75,10 +75,27 @@ type plug struct {
 
 	mu   sync.Mutex
 	dead bool
+	cut  chan struct{} // made by whoever waits for the loss of power
+}
+
+// powerLost returns a channel that is closed when the machine has no power.
+func (p *plug) powerLost() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cut == nil {
+		p.cut = make(chan struct{})
+		if p.dead {
+			close(p.cut)
+		}
+	}
+	return p.cut
 }
 
 func (p *plug) kill() {
 	p.mu.Lock()
+	if !p.dead && p.cut != nil {
+		close(p.cut)
+	}
 	p.dead = true
 	p.mu.Unlock()
 	for _, ip := range p.ips {

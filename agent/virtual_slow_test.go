@@ -6,6 +6,8 @@ import "time"
 type durations struct {
 	device     time.Duration
 	operations map[[2]string]time.Duration // by resource and operation
+	long       time.Duration               // of the one long stop of a drawn run
+	longLeft   bool
 }
 
 // setDeviceTime makes every fencing take d; the power is cut at some moment within it. 0 restores the default.

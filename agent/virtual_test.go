@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -64,6 +65,9 @@ type whole struct {
 	judged    map[string]int
 	takes     durations
 	stops     map[string]int // begun, by node
+	troubled  bool           // the faults of a drawn run have begun
+
+	known []invariants.Fact // what no journal tells
 
 	virtual time.Duration
 	wg      sync.WaitGroup
@@ -135,11 +139,12 @@ func runWhole(t *testing.T, seed uint64) (sum *whole) {
 			}
 		}
 		dir := wholeDir(t)
-		for i := range 2 + rng.IntN(6) {
+		for i := range []int{2, 2, 2, 2, 3, 3, 3, 4, 5, 6, 7}[rng.IntN(11)] {
 			n := &wholeNode{w: w, name: fmt.Sprintf("n%d", i+1), ip: fmt.Sprintf("10.0.0.%d", i+1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
 			w.nodes = append(w.nodes, n)
 			n.write(i == 0)
 		}
+		w.drawDurations(rng)
 		defer func() {
 			w.virtual = time.Since(w.began)
 			w.end()
@@ -155,7 +160,7 @@ func runWhole(t *testing.T, seed uint64) (sum *whole) {
 		}
 		w.trouble()
 		w.heal()
-		w.settle(4*time.Minute, false, "come to rest after all is healed")
+		w.settle(4*time.Minute+w.takes.long, false, "come to rest after all is healed")
 		w.audit()
 	})
 	return sum
@@ -327,9 +332,7 @@ func (n *wholeNode) leave() {
 	if d == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
-	defer cancel()
-	d.leaveInGoodOrder(ctx)
+	d.leaveInGoodOrder(d.ctx)
 	n.off(false, "it left in good order")
 }
 
@@ -396,7 +399,7 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 	plug := a.n.socket()
 	w.mu.Lock()
 	took := time.Millisecond + time.Duration(w.rng.Int64N(int64(50*time.Millisecond)))
-	took = cmp.Or(w.takes.operations[[2]string{req.Resource, req.Operation}], took)
+	took = cmp.Or(w.longStop(req, name), w.takes.operations[[2]string{req.Resource, req.Operation}], took)
 	fails := !w.over && !w.calm && w.rng.IntN(200) == 0
 	w.mu.Unlock()
 	start := func() {
@@ -445,8 +448,15 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 	defer t.Stop()
 	select {
 	case <-t.C:
+	case <-plug.powerLost():
 	case <-ctx.Done():
-		return resources.Result{Code: resources.GenericError, Reason: "it took too long"}
+		w.mu.Lock()
+		routine := w.troubled && w.calm && !w.ended
+		w.mu.Unlock()
+		if routine && req.Operation == resources.Stop {
+			w.violate("the stop of %s on %s is cut short, and nothing was wrong", req.Resource, name)
+		}
+		return resources.Result{Code: resources.GenericError, Reason: "it took too long", TimedOut: errors.Is(ctx.Err(), context.DeadlineExceeded)}
 	}
 	if plug.isDead() {
 		return resources.Result{Code: resources.GenericError, Reason: "no power"}
@@ -623,7 +633,7 @@ func (w *whole) configure(what string) bool {
 <primitive id="power" class="stonith" type="fence_whole"/>
 <primitive id="r1" class="ocf" provider="whole" type="Service"><operations><op id="r1-m" name="monitor" interval="5s" timeout="20s"/></operations></primitive>
 <primitive id="r2" class="ocf" provider="whole" type="Service"><operations><op id="r2-m" name="monitor" interval="5s" timeout="20s"/></operations></primitive>
-<group id="g"><primitive id="g1" class="ocf" provider="whole" type="Service"/><primitive id="g2" class="ocf" provider="whole" type="Service"/></group>
+<group id="g"><primitive id="g1" class="ocf" provider="whole" type="Service"/><primitive id="g2" class="ocf" provider="whole" type="Service">` + w.longOperations() + `</primitive></group>
 <clone id="c"><primitive id="cp" class="ocf" provider="whole" type="Service"/></clone>
 <clone id="q"><meta_attributes id="qm"><nvpair id="qm1" name="promotable" value="true"/></meta_attributes><primitive id="cq" class="ocf" provider="whole" type="Service"><operations><op id="cq-m" name="monitor" interval="7s" role="Promoted" timeout="20s"/></operations></primitive></clone>
 </resources><constraints><rsc_colocation id="col" rsc="r1" with-rsc="r2" score="-100"/><rsc_order id="ord" first="r2" then="r1"/>
@@ -669,17 +679,20 @@ func (w *whole) audit() {
 	for _, r := range rep.Rules {
 		w.judged[r.Name] = r.Judged
 	}
+	w.judgeStops(parts)
 }
 
 // trouble makes faults for a while.
 func (w *whole) trouble() {
 	w.mu.Lock()
 	rng := rand.New(rand.NewPCG(w.rng.Uint64(), 1))
+	w.troubled = true
 	w.mu.Unlock()
 	if w.calm {
 		time.Sleep(20 * time.Second)
 		return
 	}
+	w.opening(rng)
 	between := func(lo, hi time.Duration) time.Duration { return lo + time.Duration(rng.Int64N(int64(hi-lo))) }
 	cut := func(a, b *wholeNode, d time.Duration, both bool) {
 		if a == b {
@@ -702,7 +715,7 @@ func (w *whole) trouble() {
 	for time.Now().Before(end) {
 		time.Sleep(between(100*time.Millisecond, 6*time.Second))
 		n, m := w.nodes[rng.IntN(len(w.nodes))], w.nodes[rng.IntN(len(w.nodes))]
-		kind := []string{"power cut", "daemon killed", "node cut off", "link cut", "link cut one way", "device", "restart", "operator", "node leaves", "all leave", "disk lost", "change", "maintenance"}[rng.IntN(13)]
+		kind := []string{"power cut", "daemon killed", "node cut off", "link cut", "link cut one way", "device", "restart", "operator", "node leaves", "all leave", "disk lost", "change", "maintenance", "reload", "reload", "network outage"}[rng.IntN(16)]
 		switch {
 		case kind == "disk lost" && (!wipes || len(w.votersOf()) < 3): // a fencing takes a vote away until another node has it
 			kind = "power cut"
@@ -726,6 +739,12 @@ func (w *whole) trouble() {
 		case "restart":
 			n.off(false, kind)
 			n.on()
+		case "reload":
+			away := between(50*time.Millisecond, 2*time.Second)
+			w.wg.Go(func() { n.reloadNow(away) })
+		case "network outage":
+			d := between(time.Second, 10*time.Second)
+			w.wg.Go(func() { w.outage(d) })
 		case "disk lost":
 			back := between(50*time.Millisecond, 8*time.Second)
 			w.wg.Go(func() { n.replace(back) })

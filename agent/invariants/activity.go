@@ -29,8 +29,9 @@ func (p places) list(resource string) []string { return slices.Sorted(maps.Keys(
 
 // active follows where what may be active: from the moment a start begins to the end of a stop that succeeded.
 type active struct {
-	at     places
-	config *Config
+	at       places
+	config   *Config
+	revision uint64 // of config
 }
 
 func newActive() *active { return &active{at: places{}, config: &Config{}} }
@@ -48,7 +49,7 @@ func starts(operation string) bool {
 func (a *active) see(f *Fact) {
 	switch {
 	case f.Kind == Configure:
-		a.config = f.Config
+		a.config, a.revision = f.Config, f.Revision
 	case begins(f), f.Kind == Found:
 		a.at.add(f.Resource, f.Node)
 	case f.Kind == End && f.RC == 0 && (f.Operation == resources.Stop || f.Operation == resources.MigrateTo),

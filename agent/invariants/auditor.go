@@ -43,6 +43,10 @@ type Auditor struct {
 	rules  []Rule
 	checks []check
 	judged []int
+
+	// The fact and the verdict at hand are kept here, so that See allocates nothing.
+	fact    Fact
+	verdict verdict
 }
 
 // New returns an Auditor that has seen nothing. Rules that are named are left out: those of which not all facts will come.
@@ -58,9 +62,11 @@ func New(without ...string) *Auditor {
 // See judges one fact; it returns the first rule that it breaks, or nil.
 func (a *Auditor) See(f Fact) *Finding {
 	var found *Finding
+	a.fact = f
 	for i, c := range a.checks {
-		v := verdict{}
-		c(&f, &v)
+		v := &a.verdict
+		*v = verdict{}
+		c(&a.fact, v)
 		a.judged[i] += v.judged
 		if v.broken != "" && found == nil {
 			found = &Finding{Rule: a.rules[i].Name, Detail: v.broken, Fact: f}
@@ -105,5 +111,8 @@ func Rules() []Rule {
 		{"S29 bounded queues", "what waits on a node stays within its bounds", boundedQueues},
 		{"S35 no slot runs twice", "a job's run begins again only when the one before failed, or its machine lost power", slotsOnce},
 		{"S32 no needless kill", "nobody is fenced while nothing is wrong", noNeedlessKill},
+		{survivorRule, "a healthy node does not stop its own resources because another node has failed, however long the fencing takes", survivorKeepsRunning},
+		{stopTimeoutRule, "no stop is killed before its configured timeout, unless a watchdog ends the node", stopGetsItsTimeout},
+		{stopOrderRule, "on one node nothing is stopped while a dependent is active, also in a self-stop, and no dependent starts during that stop", dependentsStopFirst},
 	}
 }

@@ -3,6 +3,7 @@ package invariants
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/settings"
@@ -23,6 +24,10 @@ type Config struct {
 	Needs     map[string]map[string]int  // utilization of resources; nil where placement does not look at it
 	Room      map[string]map[string]int  // of nodes
 	Tickets   map[string][]Hangs         // what hangs on tickets
+
+	StopTimeouts map[string]time.Duration // of the primitives that state one
+	Needed       map[string][]string      // by dependent: what must not be stopped while it is active
+	Watchdog     bool                     // a partitioned node is ended by its watchdog
 }
 
 // Hangs is that a resource is active, or only promoted, with a ticket.
@@ -119,6 +124,7 @@ func ConfigOf(c *cib.CIB) *Config {
 		}
 	}
 	out.capacity(c)
+	out.stops(c)
 	return out
 }
 

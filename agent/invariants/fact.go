@@ -8,7 +8,7 @@ type Kind string
 // The kinds of facts, with the fields they use beside At and Node.
 const (
 	Begin     Kind = "begin"      // an operation's agent begins: Resource, Operation, Interval, Unasked; of an order also Term and Revision
-	End       Kind = "end"        // it ended: Resource, Operation, RC as it truly was
+	End       Kind = "end"        // it ended: Resource, Operation, RC as it truly was, Killed
 	Found     Kind = "found"      // something was found active that was not known to be: Resource, RC (8: promoted)
 	RunBegins Kind = "run begins" // of a job: Resource, Number (Unix seconds at which it was due; 0 for one that a person wants)
 	RunEnds   Kind = "run ends"   // as before, with RC; one that never began, too
@@ -34,6 +34,7 @@ const (
 	Queues    Kind = "queues"     // how much waits on the node: Number
 	Rest      Kind = "rest"       // nothing is in flight, nothing is wrong, and nobody asked for anything that is not done
 	Troubled  Kind = "troubled"   // from now on things go wrong that justify a fencing
+	Survives  Kind = "survives"   // Node is healthy and entitled to go on, until the next Troubled: only another node or the link to it has failed
 )
 
 // Fact is one thing that truly happened.
@@ -55,6 +56,7 @@ type Fact struct {
 	Index     uint64
 	Number    uint64
 	Until     time.Duration
+	Killed    time.Duration // how long the operation had run when its executor killed it; 0 if it ended by itself
 	Digest    string
 	Voters    []string
 	Config    *Config

@@ -44,6 +44,18 @@ func TestRulesFindWhatBreaksThem(t *testing.T) {
 			{Site: "east", Kind: Begin, Node: "a", Resource: "r", Operation: "start"}, {Site: "east", Kind: End, Node: "a", Resource: "r", Operation: "stop", RC: 1},
 			{Site: "west", Kind: Begin, Node: "b", Resource: "q", Operation: "start"},
 		},
+		survivorRule: {
+			{Kind: Survives, Node: "b"}, {Kind: Troubled}, {Kind: Begin, Node: "b", Resource: "r", Operation: "stop", Unasked: true},
+			{Kind: Survives, Node: "a"}, {Kind: Begin, Node: "a", Resource: "q", Operation: "stop"}, {Kind: Begin, Node: "a", Resource: "r", Operation: "stop", Unasked: true},
+		},
+		stopTimeoutRule: {
+			{Kind: Configure, Config: &Config{Resources: []string{"r"}, StopTimeouts: map[string]time.Duration{"r": 5 * time.Minute}}},
+			{Kind: End, Node: "a", Resource: "r", Operation: "stop", RC: 1, Killed: 5 * time.Minute}, {Kind: End, Node: "a", Resource: "r", Operation: "stop", RC: 1, Killed: time.Minute},
+		},
+		stopOrderRule: {
+			{Kind: Configure, Config: &Config{Needed: map[string][]string{"r": {"q"}}}}, {Kind: Found, Node: "a", Resource: "q"}, start("a"),
+			{Kind: Begin, Node: "a", Resource: "q", Operation: "stop", Unasked: true},
+		},
 		"S32 no needless kill": {{Kind: FenceActs, Node: "a", Target: "b"}},
 	} {
 		a := New()

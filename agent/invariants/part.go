@@ -69,6 +69,8 @@ var unseen = map[string]string{
 	ticketRule:                              "no other site told what ran there",
 	"S29 bounded queues":                    "no journal tells what waits",
 	"S32 no needless kill":                  "whether something was wrong nobody on a node can tell for sure",
+	survivorRule:                            "no node can tell for sure that it was the healthy one",
+	stopTimeoutRule:                         "which timeouts were configured is not kept for long",
 }
 
 // Judge puts the parts of a cluster's nodes to the rules. What happened before the last of them begins is only taken in, and what

@@ -243,10 +243,15 @@ func (w *world) everyday(from, length time.Duration) {
 		w.after(10*time.Second, func() { w.agents = "" })
 	})
 	for range 1 + own.IntN(3) {
-		do := own.IntN(3)
+		do := own.IntN(6)
 		w.after(at(), func() {
 			switch {
 			case w.over:
+			case do >= 3 && !w.whole():
+			case do == 3 && w.configured().Resource(uselessName) == nil: // which can not be stopped
+				w.reboot()
+			case do > 3:
+				w.reloadInOperation()
 			case do == 0 && w.profile.changes:
 				w.changeOfWhatRuns()
 			case do == 1:

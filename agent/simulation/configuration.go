@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
@@ -20,13 +21,16 @@ func (w *world) configuration(nodes int) *cib.CIB {
 	if policy := []string{"stop", "stop", "freeze", "demote"}[w.rng.IntN(4)]; w.profile.fencing {
 		option("no-quorum-policy", policy)
 	}
-	if w.chance(0.4) {
+	if w.chance(0.4) && w.takes.device < time.Second {
 		option("stonith-timeout", []string{"2s", "4s", "8s"}[w.rng.IntN(3)])
 	}
 	if w.chance(0.3) {
 		option("stonith-action", "off")
 	}
 	count := 1 + w.rng.IntN(3)
+	if w.takes.resource == "r2" {
+		count = max(count, 2)
+	}
 	// What came later is drawn of its own: the runs of seeds that have none of it stay what they were.
 	own := rand.New(rand.NewPCG(w.out.Seed, 3))
 	perhaps := func(p float64) bool { return own.Float64() < p }
@@ -49,9 +53,10 @@ func (w *world) configuration(nodes int) *cib.CIB {
 	if w.opt.Broken.NoCourtesy { // left to the lot, and the lot is always the same
 		lot = `<nvpair id="power-d" name="pcmk_delay_max" value="1ms"/>`
 	}
-	b.WriteString(`<primitive id="power" class="stonith" type="fence_sim"><instance_attributes id="power-p"><nvpair id="power-h" name="pcmk_host_check" value="none"/>` + lot + `</instance_attributes></primitive>`)
+	b.WriteString(`<primitive id="power" class="stonith" type="fence_sim"><instance_attributes id="power-p"><nvpair id="power-h" name="pcmk_host_check" value="none"/>` + lot + `</instance_attributes>` + w.takes.deviceOperations() + `</primitive>`)
 	ops := func(id string) string {
-		return fmt.Sprintf(`<operations><op id="%s-m" name="monitor" interval="10s" timeout="20s"/><op id="%s-s" name="start" interval="0" timeout="20s"/><op id="%s-t" name="stop" interval="0" timeout="20s"/></operations>`, id, id, id)
+		return fmt.Sprintf(`<operations><op id="%[1]s-m" name="monitor" interval="10s" timeout="20s"/><op id="%[1]s-s" name="start" interval="0" timeout="%[2]dms"/>`+
+			`<op id="%[1]s-t" name="stop" interval="0" timeout="%[2]dms"/></operations>`, id, w.takes.timeout(id).Milliseconds())
 	}
 	primitive := func(id string) string {
 		return fmt.Sprintf(`<primitive id="%s" class="ocf" provider="sim" type="Service">%s</primitive>`, id, ops(id))
@@ -69,7 +74,7 @@ func (w *world) configuration(nodes int) *cib.CIB {
 	if w.profile.changes && perhaps(0.3) {
 		b.WriteString(strings.Replace(primitive(uselessName), `type="Service"`, `type="Useless"`, 1))
 	}
-	if w.chance(0.5) || w.profile.changes && !w.profile.fencing {
+	if w.chance(0.5) || w.profile.changes && !w.profile.fencing || strings.HasPrefix(w.takes.resource, "g") {
 		b.WriteString(`<group id="g">` + primitive("g1") + primitive("g2") + `</group>`)
 	}
 	if w.chance(0.3) {

@@ -19,7 +19,7 @@ type device struct {
 // askPower has the device tell the takeover whether the peer has power. It looks at some moment before it answers.
 func (n *node) askPower(o fencing.Order) {
 	w, inc := n.w, n.inc
-	took := w.between(20*time.Millisecond, 300*time.Millisecond)
+	took := w.statusTakes()
 	w.after(w.between(0, took), func() {
 		r := fencing.Result{Fence: o.Fence, Step: o.Step, Node: n.name}
 		switch mode := w.device.mode; {
@@ -37,8 +37,10 @@ func (n *node) askPower(o fencing.Order) {
 func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func(ok bool, detail string)) {
 	w := d.w
 	target := w.node(o.Target)
-	took := w.between(20*time.Millisecond, 300*time.Millisecond)
-	if d.mode == "fails" || d.mode == "hangs" || d.mode == "slow" {
+	took := w.fencingTakes()
+	w.lasts(took)
+	unmeasured := w.takes.quickStatus && took > 300*time.Millisecond
+	if d.mode == "fails" || d.mode == "hangs" || d.mode == "slow" || unmeasured {
 		w.fact(invariants.Fact{Kind: invariants.FenceSlow, Node: by.name, Target: o.Target})
 	}
 	switch {
@@ -61,9 +63,11 @@ func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func
 		return
 	}
 	// The agent dies with its node; what it has sent by then the device carries out.
-	sent, acts := w.between(0, 20*time.Millisecond), w.between(20*time.Millisecond, took)
+	sent, acts := w.between(0, min(took, 20*time.Millisecond)), w.between(min(took, 20*time.Millisecond), took)
 	if d.mode == "slow" {
 		sent = acts
+	} else if w.takes.device > 0 { // logging in takes its share
+		sent = w.between(sent, acts)
 	}
 	gone := false
 	w.after(sent, func() { gone = by.boot != boot || !by.power })

@@ -36,6 +36,9 @@ type executor struct {
 	session  *session
 	policy   string
 	leased   time.Duration // when the lease was last prolonged
+	held     time.Duration // until when the takeover of two holds the lease
+	config   *cib.CIB      // the newest that a coordinator sent
+	stopping *selfStop
 	cut      bool
 	queue    map[string][]job
 	monitors map[string]*monitor
@@ -71,7 +74,7 @@ func (e *executor) reset() {
 }
 
 func (e *executor) daemonEnds() {
-	e.session = nil
+	e.session, e.stopping, e.held = nil, nil, 0
 	e.queue = map[string][]job{}
 	if e.run != nil {
 		e.run.asked = nil
@@ -126,7 +129,7 @@ func (e *executor) hello(s *session) string {
 	if e.cut { // what it would have stopped by itself is the coordinator's to decide again
 		e.queue = map[string][]job{}
 	}
-	e.session, e.cut = s, false
+	e.session, e.cut, e.stopping, e.held = s, false, nil, 0
 	e.told(s.from.snapshot().CIB)
 	e.renewed()
 	return ""
@@ -134,6 +137,7 @@ func (e *executor) hello(s *session) string {
 
 // told takes in what the configuration wants of the node when it is cut off.
 func (e *executor) told(c *cib.CIB) {
+	e.config = c
 	e.policy, e.handsOff = settings.NoQuorumPolicy(c), settings.Unmanaged(c, e.n.name)
 	if e.n.w.opt.Broken.OwnReading {
 		e.handsOff = anyLevel(c.Configuration.Resources, settings.Of(&c.Configuration).Maintenance())
@@ -172,11 +176,26 @@ func (e *executor) renewed() {
 	at := e.leased
 	e.n.w.fact(invariants.Fact{Kind: invariants.Renewed, Node: e.n.name, Until: at + nodeLease})
 	e.n.w.fact(invariants.Fact{Kind: invariants.Queues, Node: e.n.name, Number: uint64(e.waiting())})
-	e.n.later(nodeLease, func() {
-		if e.leased == at && !e.cut && !e.n.w.opt.Broken.NoLease {
-			e.cutOff()
-		}
-	})
+	e.n.later(nodeLease, func() { e.leaseEnds(at) })
+}
+
+// leaseEnds acts on the end of the lease that began at a moment. While the lease is held the node only gives up its session.
+func (e *executor) leaseEnds(at time.Duration) {
+	switch w := e.n.w; {
+	case e.leased != at || e.cut || w.opt.Broken.NoLease:
+	case w.now < e.held:
+		e.endSession()
+		e.n.later(e.held-w.now, func() { e.leaseEnds(at) })
+	default:
+		e.cutOff()
+	}
+}
+
+func (e *executor) endSession() {
+	if e.session != nil {
+		e.session.endTo()
+		e.session = nil
+	}
 }
 
 func (e *executor) leaseOver() bool {
@@ -197,39 +216,18 @@ func (e *executor) cutOff() {
 		return
 	}
 	e.cut = true
-	if e.session != nil {
-		e.session.endTo()
-		e.session = nil
-	}
+	e.endSession()
 	for _, name := range sorted(e.queue) {
 		for _, j := range e.queue[name] {
 			e.void(j)
 		}
 		delete(e.queue, name)
 	}
-	if len(e.active) == 0 || e.policy == "freeze" || e.policy == "ignore" {
+	if len(e.active) == 0 || e.config == nil || e.policy == "freeze" || e.policy == "ignore" {
 		return
 	}
 	e.n.w.say("%s is cut off and stops what it runs", e.n.name)
-	all := sorted(e.active)
-	slices.SortStableFunc(all, func(a, b string) int { return e.active[b].order - e.active[a].order })
-	for _, name := range all {
-		a := *e.active[name].action
-		if a.Agent.Class == "stonith" || slices.Contains(e.handsOff, name) {
-			continue
-		}
-		a.Operation, a.IntervalMS, a.TargetRC = resources.Stop, 0, 0
-		if e.policy == "demote" && promotable(name) {
-			if !e.active[name].promoted {
-				continue
-			}
-			a.Operation = resources.Demote
-		}
-		if runs := e.runs[name]; runs != nil && runs.job.order.Action.Operation != resources.Stop {
-			runs.end() // what the node wants being cut off ends what runs
-		}
-		e.enqueue(name, job{order: transition.Order{Action: &a}, unasked: true})
-	}
+	e.stopAlone()
 }
 
 // void answers an order that was not begun.
@@ -246,7 +244,7 @@ func (e *executor) order(o transition.Order, s *session) {
 		return
 	}
 	if e.leaseOver() { // it woke from a pause: the lease is looked at before anything is done
-		e.cutOff()
+		e.leaseEnds(e.leased)
 		return
 	}
 	e.n.w.fact(invariants.Fact{Kind: invariants.Ordered, Node: e.n.name, Term: o.Numbers.Term})
@@ -295,7 +293,17 @@ func (e *executor) begin(name string, j job) {
 	op := &operation{job: j}
 	e.runs[name], e.begun[name] = op, a
 	boot, inc := n.boot, n.inc
+	began := w.now
 	took, rc, status := w.ends(a)
+	if long := e.long(a); long > 0 && status == cib.OpDone {
+		took = long
+	}
+	if took > a.Budget() {
+		took, rc, status = a.Budget(), 1, cib.OpTimeout
+	}
+	if a.Resource == w.takes.resource || a.Agent.Class == "stonith" {
+		w.lasts(took)
+	}
 	if rc == 0 {
 		rc = e.meets(name, a)
 	}
@@ -363,6 +371,9 @@ func (e *executor) begin(name string, j job) {
 		case a.Operation == resources.Demote && e.active[name] != nil:
 			e.active[name].promoted = false
 		}
+		if status == cib.OpTimeout {
+			told.Killed = w.now - began
+		}
 		tell(invariants.End, truly)
 		delete(e.runs, name)
 		if n.up && n.inc == inc {
@@ -378,6 +389,7 @@ func (e *executor) begin(name string, j job) {
 			}
 		}
 		if n.up { // of the daemon before: the present one asks how it ended, in its turn
+			e.stopEnded(name, a.Operation, rc != 0)
 			e.pump(name)
 		}
 	}
@@ -392,7 +404,7 @@ func (e *executor) begin(name string, j job) {
 func (w *world) ends(a *transition.Action) (took time.Duration, rc, status int) {
 	took, status = w.between(time.Millisecond, 60*time.Millisecond), cib.OpDone
 	if a.Agent.Class == "stonith" { // the device is asked: that takes as long as its other work
-		return w.between(250*time.Millisecond, 350*time.Millisecond), 0, status
+		return w.statusTakes(), 0, status
 	}
 	if w.agents == "busy" { // every agent has its time-out for itself, all of it
 		if took = w.between(8*time.Second, 15*time.Second); w.opt.Broken.GivesUpEarly && took > 10*time.Second {
@@ -411,7 +423,7 @@ func (w *world) ends(a *transition.Action) (took time.Duration, rc, status int) 
 	case !w.profile.fencing && (a.Operation == resources.Stop || a.Operation == resources.Demote):
 		// Without fencing nobody can make good a stop that fails on a node that is cut off: nothing is promised then.
 	case w.agents == "hang" && w.chance(0.3):
-		took, rc, status = max(a.Budget(), 5*time.Second), 1, cib.OpTimeout
+		took, rc, status = a.Budget(), 1, cib.OpTimeout
 	case w.agents == "no start" && a.Operation == resources.Start:
 		rc = 1
 	case w.chance(0.01) || w.agents == "fail" && w.chance(0.3):

@@ -223,6 +223,28 @@ var faults = []fault{
 		}
 		return true
 	}},
+	{"network outage", func(w *world) bool {
+		d := w.between(time.Second, 12*time.Second)
+		w.say("the whole network is down for %v", d)
+		for i, n := range w.nodes {
+			for _, m := range w.nodes[:i] {
+				w.cutFor(n, m, true, true, d)
+			}
+		}
+		return len(w.nodes) > 1
+	}},
+	{"partition in maintenance", func(w *world) bool {
+		n, on, d := w.any(), "true", w.between(time.Second, 12*time.Second)
+		w.after(time.Second, func() {
+			w.say("%s is cut off for %v", n.name, d)
+			for _, m := range w.nodes {
+				w.cutFor(n, m, true, true, d)
+			}
+		})
+		return w.operator("maintenance", cib.Change{SetOption: &cib.SetOption{Name: "maintenance-mode", Value: &on}})
+	}},
+	{"graceful reboot", (*world).reboot},
+	{"cold start", (*world).coldStart},
 	{"wiped disk", func(w *world) bool {
 		var lost []*node // those that lie without power and have no vote any more
 		for _, n := range w.nodes {
@@ -313,6 +335,7 @@ func (w *world) cutFor(a, b *node, there, back bool, d time.Duration) {
 		}
 		w.hearing()
 	}
+	w.disturb()
 	count(1)
 	w.after(d, func() { count(-1) })
 }
@@ -453,7 +476,7 @@ func (w *world) settle() {
 		if why != justNow {
 			kept = why
 		}
-		if w.now > deadline {
+		if w.now > max(deadline, min(w.takes.until, healed+slowMax)+settleMax) {
 			w.violate(atRest, "after %v: %s", settleMax, kept)
 			return
 		}
@@ -491,6 +514,12 @@ func (w *world) unrest() string {
 	for _, n := range w.nodes {
 		if !n.up {
 			return n.name + " is down"
+		}
+		if n.leaving {
+			return n.name + " shuts down"
+		}
+		if len(n.executor.runs) > 0 {
+			return n.name + " runs an operation"
 		}
 		if n.paused > w.now {
 			return n.name + " stands still"

@@ -23,11 +23,17 @@ const (
 	bootMax     = 1500 * time.Millisecond
 	takeLook    = 200 * time.Millisecond // agent's takeoverPoll
 
+	// warmMin and warmMax bound when the first fault happens.
+	warmMin, warmMax = 3 * time.Second, 8 * time.Second
+	// wholeAfter is how long nothing must have happened to nodes and links before the next failure counts as a single one.
+	wholeAfter = 2 * time.Second
 	// quietFor is how long nothing may happen at the end before the cluster counts as at rest.
 	quietFor = 3 * time.Second
 	// settleMax is the longest that a healed cluster may take to come to rest: start-up fencing waits 20 s, fencing
 	// retries up to a minute, and the calm after circles of plans.
 	settleMax = 4 * time.Minute
+	// slowMax bounds how much longer slow devices and long operations can make that.
+	slowMax = (longOperationsMax + 1) * operationMax * 5 / 4
 	// clearEvery is how often a person looks after failures that nothing else ends.
 	clearEvery = 30 * time.Second
 	// circlesMax is how often in a row a transition that ran to its end may be followed by another. One is ordinary: what

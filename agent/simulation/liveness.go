@@ -99,7 +99,7 @@ func (w *world) lively() {
 		}
 		w.judgedLive(idleInTime)
 		// A person's all clear is news, and what hangs on a fencing lasts as long as that.
-		if p := n.core.Progress(); !p.Idle && len(p.Fences) == 0 && w.now-w.cleared > idleMax {
+		if p := n.core.Progress(); !p.Idle && len(p.Fences) == 0 && w.now-max(w.cleared, w.takes.until) > idleMax {
 			w.violate(idleInTime, "%v after the last change %s has %d operations in flight", quiet, n.name, len(p.InFlight))
 		}
 	}
@@ -113,8 +113,14 @@ func (w *world) back(quiet time.Duration) {
 			lead = n
 		}
 	}
-	late := quiet > viewMax+coordinatorMax+rejoinMax && len(lead.core.Progress().Fences) == 0
+	if len(lead.core.Progress().Fences) > 0 {
+		w.fencing = w.now
+	}
+	late := quiet > viewMax+coordinatorMax+rejoinMax && w.now-w.fencing > time.Second // to join after the fencing's end
 	for _, n := range w.nodes {
+		if n.leaving {
+			continue
+		}
 		st := lead.snapshot().CIB.NodeState(n.id)
 		if in := st != nil && st.CRMD == "online" && st.Join == "member" && st.Incarnation == n.incarnation(); in || late {
 			w.judgedLive(rejoined)

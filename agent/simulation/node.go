@@ -11,6 +11,7 @@ import (
 	"paceline/agent/coordinator"
 	"paceline/agent/invariants"
 	"paceline/agent/membership"
+	"paceline/agent/settings"
 	"paceline/fencing"
 )
 
@@ -20,13 +21,14 @@ type node struct {
 	i        int
 	name, id string
 
-	power  bool
-	up     bool // the daemon runs
-	boot   int
-	inc    int           // of the daemon; 0 before its first start
-	paused time.Duration // until when the process stands still
-	mute   bool          // the daemon is being killed: what it sends does not go out any more
-	wiped  bool          // its disk was emptied, and it has not caught up since
+	power   bool
+	up      bool // the daemon runs
+	boot    int
+	inc     int           // of the daemon; 0 before its first start
+	paused  time.Duration // until when the process stands still
+	mute    bool          // the daemon is being killed: what it sends does not go out any more
+	leaving bool          // the daemon is shutting down gracefully
+	wiped   bool          // its disk was emptied, and it has not caught up since
 
 	log      raftLog
 	executor executor
@@ -107,6 +109,7 @@ func (w *world) powerOff(n *node, why string) {
 	}
 	w.say("%s loses power: %s", n.name, why)
 	w.busy()
+	w.lost(n)
 	n.stop()
 	n.power = false
 	n.paused = 0
@@ -120,7 +123,7 @@ func (n *node) stop() {
 		return
 	}
 	n.endCore()
-	n.up, n.mute = false, false
+	n.up, n.mute, n.leaving = false, false, false
 	n.w.stir()
 	n.takeover = nil
 	n.fenced = nil
@@ -235,7 +238,7 @@ func (n *node) hears(m *node, alive bool) {
 	status := membership.Failed
 	if alive {
 		status = membership.Alive
-	} else if !ok {
+	} else if !ok || known.Status == membership.Left {
 		return
 	}
 	if ok && known.Status == status && known.Incarnation == m.incarnation() {
@@ -306,7 +309,13 @@ func (n *node) takeLook() {
 	if g := n.log.growing(); g != "" && !n.w.opt.Broken.GrowthUnknown {
 		is.Growing = []string{g}
 	}
+	if n.w.opt.Broken.TakeoverInMaintenance && settings.Of(&is.CIB.Configuration).Maintenance() {
+		is.CIB, _ = cib.Apply(is.CIB, cib.Change{SetOption: &cib.SetOption{Name: "maintenance-mode"}})
+	}
 	n.tellTakeover(is)
+	if n.takeover != nil && n.takeover.HoldsLease() && !n.w.opt.Broken.SurvivorStops {
+		n.executor.held = n.w.now + nodeLease
+	}
 }
 
 func (n *node) pollTakeover() {
@@ -326,6 +335,7 @@ func (n *node) tellTakeover(ev coordinator.Event) {
 				continue
 			}
 			n.w.lossOf(n.w.node(e.Order.Target), n)
+			n.w.takesOver(n, e.Order.Target)
 			n.w.say("%s, alone, orders: %s %s", n.name, e.Order.Action, e.Order.Target)
 			n.later(0, func() {
 				n.executor.fence(e.Order, 0, func(r fencing.Result) { n.tellTakeover(coordinator.FenceReported{Result: r}) })

@@ -40,6 +40,7 @@ func (w *world) setTraps(from, length time.Duration) {
 		w.after(at, func() {
 			if !w.over {
 				w.out.Plan = append(w.out.Plan, Planned{number, w.now, killedAtAPoint})
+				w.disturb()
 				w.traps = append(w.traps, t)
 			}
 		})

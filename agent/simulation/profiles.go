@@ -18,6 +18,9 @@ type profile struct {
 	gap     [2]time.Duration
 	changes bool // what runs is changed, too
 	unaided bool // nobody looks after failures: what failed is tried again by itself (failure-backoff)
+
+	slowDevice     bool // the fence device mostly takes seconds
+	longOperations bool // one resource takes up to minutes
 }
 
 // profiles are the families. Where fencing is off, a lost node's services are taken over after twice the lease. That is
@@ -27,6 +30,12 @@ var profiles = []profile{
 	{name: "mixed", share: 10, nodes: []int{1, 2, 2, 2, 3, 3, 3, 4, 5}, fencing: true},
 	{name: "pair", share: 3, nodes: []int{2}, fencing: true, gap: [2]time.Duration{time.Second, 6 * time.Second}, kinds: []string{
 		"power cut", "power cut of the coordinator", "link cut", "cut off as it returns", "long cut", "daemon killed", "device", "pause", "operator"}},
+	{name: "pair with a BMC", share: 3, nodes: []int{2}, fencing: true, slowDevice: true, gap: [2]time.Duration{8 * time.Second, 30 * time.Second}, kinds: []string{
+		"power cut", "power cut of the coordinator", "long cut", "cut off as it returns", "daemon killed", "device", "partition in maintenance"}},
+	{name: "long operations", share: 2, nodes: []int{2, 2, 3, 3}, fencing: true, longOperations: true, always: true, gap: [2]time.Duration{4 * time.Second, 15 * time.Second}, kinds: []string{
+		"network outage", "graceful reboot", "announced restart", "move", "short pause of the coordinator"}},
+	{name: "cold start", share: 1, nodes: []int{2, 3, 3, 4, 5}, fencing: true, always: true, gap: [2]time.Duration{20 * time.Second, 60 * time.Second}, kinds: []string{
+		"cold start"}},
 	{name: "growth", share: 3, nodes: []int{3, 3, 4}, fencing: true, always: true, gap: [2]time.Duration{time.Second, 4 * time.Second}, kinds: []string{
 		"power cut", "cut at an admission", "power cut of the coordinator", "daemon killed"}},
 	{name: "restarts", share: 3, nodes: []int{2, 3, 3, 4, 5}, fencing: true, always: true, gap: [2]time.Duration{500 * time.Millisecond, 4 * time.Second}, kinds: []string{
@@ -72,7 +81,7 @@ func (p profile) takes(f fault) bool {
 
 // plan draws the faults of the run, and says when they are over.
 func (w *world) plan() time.Duration {
-	warm := w.between(3*time.Second, 8*time.Second)
+	warm := w.between(warmMin, warmMax)
 	length := w.opt.Faults
 	if length == 0 {
 		length = w.between(5*time.Second, 40*time.Second)
@@ -119,7 +128,7 @@ func (w *world) plan() time.Duration {
 			// What a fault draws is its own: it stays what it is when others are left out.
 			shared := w.rng
 			w.rng = rand.New(rand.NewPCG(own, 2))
-			hit := f.do(w)
+			hit := w.inject(f)
 			w.rng = shared
 			if hit {
 				w.out.Faults[f.name]++

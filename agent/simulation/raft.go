@@ -51,6 +51,8 @@ type raftLog struct {
 	timer     uint64 // number of the newest election timer
 	ready     bool   // leader: the entries of terms before are committed
 	changing  bool   // leader: a voter change is not committed
+
+	handedOver uint64 // the term for which the node stands at the leader's request: voters do not hold on to that leader
 }
 
 func (l *raftLog) restart() {
@@ -293,7 +295,7 @@ func (n *node) hearTerm(term uint64) {
 
 func (n *node) voteAsked(from *node, term uint64, index int, last uint64) {
 	l := &n.log
-	if l.ghost == from.id || !l.knows(from.id) || l.leader != "" && l.leader != from.id {
+	if l.ghost == from.id || !l.knows(from.id) || l.leader != "" && l.leader != from.id && from.log.handedOver != term {
 		return
 	}
 	n.hearTerm(term)

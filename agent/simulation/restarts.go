@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"time"
 
 	"paceline/agent/cib"
@@ -61,6 +62,35 @@ func (w *world) announce(n *node, again func()) bool {
 	}
 	w.after(10*time.Millisecond, look)
 	return true
+}
+
+// reloadInOperation has an operator stop a resource and reload the daemon of its node, which is back in time.
+func (w *world) reloadInOperation() {
+	name := cmp.Or(w.takes.resource, "r1")
+	n, stopped := w.activeAt(name), "Stopped"
+	if n == nil || !w.operator("stop "+name, cib.Change{SetMeta: &cib.SetMeta{Resource: name, Name: "target-role", Value: &stopped}}) {
+		return
+	}
+	w.holds++
+	n.leaving = true
+	away := w.between(50*time.Millisecond, time.Second)
+	w.after(w.between(0, time.Second), func() {
+		n.leaving = w.announce(n, func() {
+			if w.opt.Broken.ReloadLingers && len(n.executor.runs) > 0 {
+				away += 5 * time.Second
+			}
+			w.revive(n, away)
+		})
+	})
+	var again func()
+	again = func() {
+		if !w.operator("start "+name, cib.Change{SetMeta: &cib.SetMeta{Resource: name, Name: "target-role"}}) {
+			w.after(time.Second, again)
+			return
+		}
+		w.holds--
+	}
+	w.after(2*restartTime, again)
 }
 
 // announcedIn says whether a state holds the announcement of this very daemon.

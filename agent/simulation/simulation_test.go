@@ -155,7 +155,7 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("%s is never put to the test", r.Name)
 		}
 	}
-	for _, name := range []string{oneView, oneCoordinator, idleInTime, rejoined, movesOnce, staysPut, fencingPaced, healsItself, nothingLeft, foreignLeftAlone, restartAwaited, restartBounded, silenceIsLoss} {
+	for _, name := range []string{oneView, oneCoordinator, idleInTime, rejoined, movesOnce, staysPut, fencingPaced, healsItself, nothingLeft, foreignLeftAlone, restartAwaited, restartBounded, silenceIsLoss, noTakeoverInMaintenance} {
 		t.Logf("  judged %9d times: %s", sum.Live[name], name)
 		if *seeds >= 1000 && sum.Live[name] == 0 {
 			t.Errorf("%s is never put to the test", name)
@@ -221,6 +221,12 @@ func TestWallClocksChangeNothing(t *testing.T) {
 func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 	const within = 1000
 	calm := map[string]bool{"an operation is given up before its time-out": true} // they show where nothing else is wrong
+	// Rules that only one family of runs is likely to find: the seeds of the other families are skipped, to save time.
+	family := map[Broken]string{
+		{SelfStopBudget: true}: "long operations", {FixedShutdownLimit: true}: "long operations", {ReloadLingers: true}: "long operations",
+		{SurvivorStops: true}: "pair with a BMC", {TakeoverInMaintenance: true}: "pair with a BMC",
+	}
+	calm["a shutdown is given up after three minutes"], calm["a reload waits for operations after its announcement"] = true, true
 	for _, c := range []struct {
 		name   string
 		broken Broken
@@ -266,13 +272,19 @@ func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 		{"a failed stop counts though nothing was started", Broken{StopOfNothing: true}},
 		{"a daemon forgets which runs of jobs began", Broken{ForgetsRuns: true}},
 		{"agents take foreign things for theirs", Broken{ForeignIsOurs: true}},
+		{"the survivor of two stops its resources while it fences", Broken{SurvivorStops: true}},
+		{"two nodes fence each other in maintenance mode", Broken{TakeoverInMaintenance: true}},
+		{"a self-stop has one minute for everything", Broken{SelfStopBudget: true}},
+		{"a self-stop knows no dependencies", Broken{SelfStopAtOnce: true}},
+		{"a shutdown is given up after three minutes", Broken{FixedShutdownLimit: true}},
+		{"a reload waits for operations after its announcement", Broken{ReloadLingers: true}},
 	} {
 		if *chosenRule != "" && !strings.Contains(c.name, *chosenRule) {
 			continue
 		}
 		began := time.Now()
 		runs, found := 0, Outcome{}
-		sweep(0, within, func(uint64) Options { return Options{Broken: c.broken, Calm: calm[c.name]} }, func(o Outcome) bool {
+		sweep(0, within, func(uint64) Options { return Options{Broken: c.broken, Calm: calm[c.name], Family: family[c.broken]} }, func(o Outcome) bool {
 			runs++
 			if o.Violation != nil && found.Violation == nil {
 				found = o

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -19,6 +18,7 @@ type Options struct {
 	Only    []int // numbers of the faults that happen; nil: all
 	Verbose bool  // keep every line of the trace
 	Clocks  Clocks
+	Family  string                // if set, a seed that draws another family of runs ends at once
 	Watch   func(invariants.Fact) // is told what truly happens
 }
 
@@ -76,6 +76,13 @@ type Broken struct {
 	StopOfNothing      bool // a stop that fails counts, though nothing was ever started
 	ForgetsRuns        bool // a daemon that begins anew does not know which runs of jobs began
 	ForeignIsOurs      bool // agents take what others have put in the place for theirs
+
+	FixedShutdownLimit    bool // a graceful shutdown is given up after three minutes
+	ReloadLingers         bool // a daemon that has announced its restart first waits for its operations
+	TakeoverInMaintenance bool // the takeover of two does not look at maintenance mode
+	SurvivorStops         bool // the lease of the survivor of two ends while it fences its peer
+	SelfStopBudget        bool // a self-stop has one minute for everything
+	SelfStopAtOnce        bool // a self-stop knows no dependencies
 }
 
 // Violation is an invariant that did not hold.
@@ -117,28 +124,6 @@ type Outcome struct {
 	Trace      []string
 }
 
-type event struct {
-	at  time.Duration
-	seq uint64
-	do  func()
-}
-
-type eventQueue []event
-
-func (q eventQueue) Len() int { return len(q) }
-func (q eventQueue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
-}
-func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *eventQueue) Push(x any)   { *q = append(*q, x.(event)) }
-func (q *eventQueue) Pop() any {
-	old := *q
-	x := old[len(old)-1]
-	old[len(old)-1] = event{}
-	*q = old[:len(old)-1]
-	return x
-}
-
 // world is one run.
 type world struct {
 	rng  *rand.Rand
@@ -172,10 +157,17 @@ type world struct {
 	begun   map[string]begun // of fencings, by target
 	asked   map[string]bool  // whom a person has fenced
 	cleared time.Duration    // when a person last looked after failures
+	fencing time.Duration    // when a healed cluster was last seen to fence
 	traps   []*trap
 	moves   map[string]int // starts since nothing changed from outside, by resource
 
 	reloads map[string]*reload // by node
+
+	takes        durations
+	holds        int     // faults that the healing has to wait for
+	survivors    []*node // of a single failure
+	disturbances int     // failures of nodes and links so far
+	wasWhole     bool    // when the newest fault began
 }
 
 // Run runs one seed to its end, or to the first violation.
@@ -185,9 +177,15 @@ func Run(seed uint64, opt Options) Outcome {
 		auditor: invariants.New(), moves: map[string]int{}, out: Outcome{Seed: seed, Faults: map[string]int{}},
 		reloads: map[string]*reload{},
 	}
+	if w.profile = w.draw(); opt.Family != "" && opt.Family != w.profile.name {
+		return w.out
+	}
 	w.build()
 	end := w.plan()
 	w.until(end)
+	for w.holds > 0 && w.out.Violation == nil {
+		w.next()
+	}
 	if w.out.Violation == nil {
 		w.heal()
 		w.settle()
@@ -208,7 +206,7 @@ func (w *world) until(end time.Duration) {
 }
 
 func (w *world) next() {
-	e := heap.Pop(&w.q).(event)
+	e := w.q.pop()
 	w.now = e.at
 	w.out.Events++
 	if w.out.Events > eventsMax {
@@ -220,7 +218,7 @@ func (w *world) next() {
 
 func (w *world) after(d time.Duration, do func()) {
 	w.seq++
-	heap.Push(&w.q, event{at: w.now + max(d, 0), seq: w.seq, do: do})
+	w.q.push(event{at: w.now + max(d, 0), seq: w.seq, do: do})
 }
 
 // timing is that of all coordinators.
@@ -285,12 +283,12 @@ func (w *world) names(ids []string) []string {
 func (w *world) reaches(from, to *node) bool { return from == to || w.cuts[from.i][to.i] == 0 }
 
 func (w *world) build() {
-	w.profile = w.draw()
 	w.out.Profile = w.profile.name
 	count := w.opt.Nodes
 	if count == 0 {
 		count = w.profile.nodes[w.rng.IntN(len(w.profile.nodes))]
 	}
+	w.drawDurations()
 	first := w.configuration(count)
 	w.states = []coordinator.Snapshot{{Revision: 1, ConfigRevision: 1, CIB: first}}
 	var all []string

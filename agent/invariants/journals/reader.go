@@ -164,6 +164,9 @@ func (r *Reader) known(at time.Duration, s *executor.State) []invariants.Fact {
 func (r *Reader) end(f invariants.Fact, e *executor.Entry) []invariants.Fact {
 	f.Kind, f.RC = invariants.End, -1
 	idle := r.idle[e.CallID]
+	if begun, known := r.begun[e.CallID]; known && e.Result != nil && e.Result.Status == cib.OpTimeout {
+		f.Killed = max(time.Duration(e.Result.TookMS)*time.Millisecond, f.At-begun.At, time.Millisecond)
+	}
 	delete(r.idle, e.CallID)
 	delete(r.begun, e.CallID)
 	switch {
