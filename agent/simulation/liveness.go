@@ -91,6 +91,7 @@ func (w *world) lively() {
 	w.judgedLive(oneCoordinator)
 	if why := w.coordinated(); why != "" {
 		w.violate(oneCoordinator, "%v after the last change %s", quiet, why)
+		return
 	}
 	w.back(quiet)
 	for _, n := range w.nodes {

@@ -95,6 +95,7 @@ func (n *node) handOver() {
 		if heir == n || !heir.up || w.now < heir.paused || !w.reaches(n, heir) || n.log.match[id] < n.log.commit {
 			continue
 		}
+		w.stir()
 		n.replicate()
 		n.ledBy(follower, "")
 		n.later(2*latencyMax, func() {

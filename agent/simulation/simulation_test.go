@@ -224,7 +224,7 @@ func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 	// Rules that only one family of runs is likely to find: the seeds of the other families are skipped, to save time.
 	family := map[Broken]string{
 		{SelfStopBudget: true}: "long operations", {FixedShutdownLimit: true}: "long operations", {ReloadLingers: true}: "long operations",
-		{SurvivorStops: true}: "pair with a BMC", {TakeoverInMaintenance: true}: "pair with a BMC",
+		{SurvivorStops: true}: "pair with a BMC", {TakeoverInMaintenance: true}: "pair with a BMC", {GrowthUnknown: true}: "growth",
 	}
 	calm["a shutdown is given up after three minutes"], calm["a reload waits for operations after its announcement"] = true, true
 	for _, c := range []struct {
