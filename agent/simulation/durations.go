@@ -23,6 +23,7 @@ const (
 type durations struct {
 	device      time.Duration // a fencing at most; 0: between 20 and 300 ms
 	quickStatus bool          // only switching is slow, so the cluster can not measure the device beforehand
+	measured    bool          // the time of one of its answers has reached every node
 
 	resource  string // "" if every operation is quick
 	operation time.Duration

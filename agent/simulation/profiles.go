@@ -30,12 +30,6 @@ var profiles = []profile{
 	{name: "mixed", share: 10, nodes: []int{1, 2, 2, 2, 3, 3, 3, 4, 5}, fencing: true},
 	{name: "pair", share: 3, nodes: []int{2}, fencing: true, gap: [2]time.Duration{time.Second, 6 * time.Second}, kinds: []string{
 		"power cut", "power cut of the coordinator", "link cut", "cut off as it returns", "long cut", "daemon killed", "device", "pause", "operator"}},
-	{name: "pair with a BMC", share: 3, nodes: []int{2}, fencing: true, slowDevice: true, gap: [2]time.Duration{8 * time.Second, 30 * time.Second}, kinds: []string{
-		"power cut", "power cut of the coordinator", "long cut", "cut off as it returns", "daemon killed", "device", "partition in maintenance"}},
-	{name: "long operations", share: 2, nodes: []int{2, 2, 3, 3}, fencing: true, longOperations: true, always: true, gap: [2]time.Duration{4 * time.Second, 15 * time.Second}, kinds: []string{
-		"network outage", "graceful reboot", "announced restart", "move", "short pause of the coordinator"}},
-	{name: "cold start", share: 1, nodes: []int{2, 3, 3, 4, 5}, fencing: true, always: true, gap: [2]time.Duration{20 * time.Second, 60 * time.Second}, kinds: []string{
-		"cold start"}},
 	{name: "growth", share: 3, nodes: []int{3, 3, 4}, fencing: true, always: true, gap: [2]time.Duration{time.Second, 4 * time.Second}, kinds: []string{
 		"power cut", "cut at an admission", "power cut of the coordinator", "daemon killed"}},
 	{name: "restarts", share: 3, nodes: []int{2, 3, 3, 4, 5}, fencing: true, always: true, gap: [2]time.Duration{500 * time.Millisecond, 4 * time.Second}, kinds: []string{
@@ -52,19 +46,38 @@ var profiles = []profile{
 		"maintenance", "maintenance", "maintenance ends during a cut", "long cut", "move", "service dies"}},
 }
 
-// profile draws the family of a run.
+// slowProfiles are the families in which things take long. One run in slowOf is of these.
+var slowProfiles = []profile{
+	{name: "pair with a BMC", share: 3, nodes: []int{2}, fencing: true, slowDevice: true, gap: [2]time.Duration{8 * time.Second, 30 * time.Second}, kinds: []string{
+		"power cut", "power cut of the coordinator", "long cut", "cut off as it returns", "daemon killed", "device", "partition in maintenance"}},
+	{name: "long operations", share: 3, nodes: []int{2, 2, 3, 3}, fencing: true, longOperations: true, always: true, gap: [2]time.Duration{4 * time.Second, 15 * time.Second}, kinds: []string{
+		"network outage", "graceful reboot", "announced restart", "move", "short pause of the coordinator"}},
+	{name: "cold start", share: 1, nodes: []int{2, 3, 3, 4, 5}, fencing: true, always: true, gap: [2]time.Duration{20 * time.Second, 60 * time.Second}, kinds: []string{
+		"cold start"}},
+}
+
+const slowOf = 5
+
+// draw draws the family of a run.
 func (w *world) draw() profile {
+	if own := rand.New(rand.NewPCG(w.out.Seed, 8)); own.IntN(slowOf) == 0 {
+		return pick(own, slowProfiles)
+	}
+	return pick(w.rng, profiles)
+}
+
+func pick(rng *rand.Rand, from []profile) profile {
 	sum := 0
-	for _, p := range profiles {
+	for _, p := range from {
 		sum += p.share
 	}
-	k := w.rng.IntN(sum)
-	for _, p := range profiles {
+	k := rng.IntN(sum)
+	for _, p := range from {
 		if k -= p.share; k < 0 {
 			return p
 		}
 	}
-	return profiles[0]
+	return from[0]
 }
 
 func (p profile) takes(f fault) bool {

@@ -61,18 +61,23 @@ func (w *world) lost(n *node) {
 // whole says that every node has been a member for a while, that all who should vote do, and that no fault is still at work.
 func (w *world) whole() bool {
 	lead := w.leading()
-	if lead == nil || w.now-max(w.stirred, lead.coreSince) < wholeAfter || w.late > 0 || w.slow > 0 || w.snipers+len(w.traps)+w.device.pending > 0 ||
+	if lead == nil || !w.connected() || w.now-max(w.stirred, lead.coreSince) < wholeAfter || w.late > 0 || w.slow > 0 || w.snipers+len(w.traps)+w.device.pending > 0 ||
 		len(lead.core.Progress().Fences) > 0 || !lead.log.settled() || len(lead.log.latest()) < min(len(w.nodes), 3) {
 		return false
 	}
 	for _, n := range w.nodes {
 		st := lead.snapshot().CIB.NodeState(n.id)
-		if !n.up || n.leaving || w.now < n.paused+wholeAfter || slices.Max(w.cuts[n.i]) > 0 || n.executor.session == nil || w.now-n.executor.leased > 2*renewEvery ||
+		if n.leaving || w.now < n.paused+wholeAfter || n.executor.session == nil || w.now-n.executor.leased > 2*renewEvery ||
 			!settings.Online(st) || st.Incarnation != n.incarnation() {
 			return false
 		}
 	}
 	return true
+}
+
+// connected says that every daemon runs and no link is cut.
+func (w *world) connected() bool {
+	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.up || w.now < n.paused || slices.Max(w.cuts[n.i]) > 0 })
 }
 
 // takesOver judges a fence order of one of two voters by the configuration that the node has.

@@ -58,6 +58,9 @@ func (w *world) told(c *cib.CIB, ch *cib.Change) {
 			var number int64
 			fmt.Sscan(r.Record.CallID, &number)
 			k := call{r.NodeID, r.Resource, r.Record.Operation, r.Record.IntervalMS}
+			if r.Resource == "power" && r.Record.Operation == "start" && r.Record.RC == "0" {
+				w.after(2*heartbeat, func() { w.takes.measured = w.takes.measured || w.connected() })
+			}
 			if forgets(c, r) {
 				return
 			}
