@@ -169,7 +169,7 @@ func TestOperationsOfCoordinatorsBeforeAreAwaited(t *testing.T) {
 		t.Fatal("it waits for a node that is lost")
 	}
 	w = elected()
-	w.sleep(inFlightMax)
+	w.sleep(inFlightMax + transition.TimeoutDefault)
 	if w.plans == 0 {
 		t.Fatal("it waits for ever")
 	}

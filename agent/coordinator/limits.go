@@ -56,8 +56,8 @@ const (
 	courtesyMax = 10 * time.Second
 	// surveyTime bounds asking a device for the power of a living peer. One that takes longer could end no such delay.
 	surveyTime = courtesyMax
-	// inFlightMax bounds how long a plan waits for results of operations that a node has from a coordinator before: they end by
-	// their own time-outs, which are 20 s unless they are configured.
+	// inFlightMax is the least bound of how long a plan waits for results of operations that a node has from a coordinator before; see
+	// inFlightLimit.
 	inFlightMax = 30 * time.Second
 	// sessionPatience is how long a session may fail to open before people are told: a daemon that starts is heard a little earlier than it
 	// answers.

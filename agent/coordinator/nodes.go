@@ -434,7 +434,7 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.jobs.forgetAsked(e.Node)
 	c.tied[e.Node] = now
 	s.incarnation, s.boot, s.downSince, s.retryAt = e.Incarnation, e.Boot, time.Time{}, time.Time{}
-	s.inFlight, s.inFlightBy = map[string]int{}, now.Add(inFlightMax)
+	s.inFlight, s.inFlightBy = map[string]int{}, now.Add(c.inFlightLimit(now, e))
 	for _, r := range slices.Concat(e.Running, e.Unacked) {
 		s.inFlight[r]++
 	}

@@ -301,6 +301,11 @@ func (c *Core) clusterAction(now time.Time, a *transition.Action) {
 		c.say("error", "nobody knows how to do what the plan asks for", "op", a.Operation, "node", a.Node)
 		m.Fail(a.ID)
 		return
+	case a.Operation == outcome.Shutdown && len(m.OnNode(a.Node)) > 0:
+		// A probe may yet find something there, and a node that was let go would be fenced for it. The next plan lets it go.
+		m.Confirm(a.ID)
+		c.replan(a.Node + " is being probed before it may leave")
+		return
 	case len(changes) == 0:
 		m.Confirm(a.ID)
 		return
