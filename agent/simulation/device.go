@@ -80,6 +80,9 @@ func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func
 		if w.now > expires && !w.opt.Broken.LateFences {
 			return // the agent was ended when its time was over
 		}
+		if unmeasured { // the two may have met since the order
+			w.fact(invariants.Fact{Kind: invariants.FenceSlow, Node: by.name, Target: o.Target})
+		}
 		w.out.Fencings++
 		w.fact(invariants.Fact{Kind: invariants.FenceActs, Node: by.name, Target: target.name, Until: expires})
 		if w.out.Violation != nil {

@@ -127,7 +127,7 @@ func (e *executor) hello(s *session) string {
 		e.session.endTo()
 	}
 	if e.cut { // what it would have stopped by itself is the coordinator's to decide again
-		e.queue = map[string][]job{}
+		e.dropQueued()
 	}
 	e.session, e.cut, e.stopping, e.held = s, false, nil, 0
 	e.told(s.from.snapshot().CIB)
@@ -217,17 +217,28 @@ func (e *executor) cutOff() {
 	}
 	e.cut = true
 	e.endSession()
-	for _, name := range sorted(e.queue) {
-		for _, j := range e.queue[name] {
-			e.void(j)
-		}
-		delete(e.queue, name)
-	}
+	e.dropQueued()
 	if len(e.active) == 0 || e.config == nil || e.policy == "freeze" || e.policy == "ignore" {
 		return
 	}
 	e.n.w.say("%s is cut off and stops what it runs", e.n.name)
 	e.stopAlone()
+}
+
+// dropQueued voids what has not begun, except the monitors by which a new daemon finds out how an operation has ended.
+func (e *executor) dropQueued() {
+	for _, name := range sorted(e.queue) {
+		var kept []job
+		for _, j := range e.queue[name] {
+			if j.unasked && j.order.Action.Operation == resources.Monitor {
+				kept = append(kept, j)
+			}
+			e.void(j)
+		}
+		if e.queue[name] = kept; kept == nil {
+			delete(e.queue, name)
+		}
+	}
 }
 
 // void answers an order that was not begun.

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/membership"
+	"paceline/agent/scheduler"
 )
 
 // The times of a graceful shutdown, as the daemon has them.
@@ -35,6 +36,9 @@ func (w *world) shutDown(n *node, then func(graceful bool)) bool {
 			return
 		}
 		w.busy()
+		if w.configured().Resource(uselessName) != nil { // it can not be stopped, so the daemon waits to its limit
+			w.lasts(leavePoll)
+		}
 		lead := w.leading()
 		answers := lead != nil && w.reaches(n, lead) && w.reaches(lead, n)
 		switch {
@@ -167,5 +171,5 @@ func (n *node) leaveLimit() time.Duration {
 	if n.w.opt.Broken.FixedShutdownLimit {
 		return 3 * time.Minute
 	}
-	return time.Hour
+	return time.Minute + scheduler.StopOrder(n.snapshot().CIB, n.w.clock()).Patience()
 }
