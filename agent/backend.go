@@ -111,7 +111,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		l.Planned = p.Planned
 		l.Transition = transitionOf(p)
 		for _, u := range p.Unseen {
-			l.Missing = append(l.Missing, status.Missing{Node: u.Node, Lost: u.Lost})
+			l.Missing = append(l.Missing, status.Missing{Node: u.Node, Lost: u.Lost, Holds: u.Holds, Powered: u.Powered})
 		}
 	}
 	l.Connections = n.balancing.Connections(ctx)

@@ -24,6 +24,9 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 	origin := "user " + req.User
 	began := time.Now()
 	if !here {
+		if req.Confirmed && n.leadership.Verdict().Takeover == "" && len(n.othersAlive()) > 0 {
+			return n.continueWithout(ctx, req)
+		}
 		if req.Confirmed { // alone of two: the person's word is what it waits for
 			if why := n.wordUseless(req.Node); why != "" {
 				return api.FenceReply{}, api.Errorf(api.CodeRefused, "confirm that "+req.Node+" is off", "%s", why).

@@ -224,6 +224,9 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	what := "remove node " + name
 	c := n.State()
 	known := c.NodeByName(name)
+	if id := n.lostWitness(name); known == nil && id != "" {
+		return n.removeWitness(ctx, name, id)
+	}
 	if known == nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeNotFound, what, "there is no such node")
 	}

@@ -41,6 +41,8 @@ func (n *node) answerMembers() {
 	askForget.Handle(n.asked, n.forget)
 	askState.Handle(n.asked, n.stateOf)
 	askRestart.Handle(n.asked, n.hearRestart)
+	askLog.Handle(n.asked, n.describeLog)
+	askForce.Handle(n.asked, n.forceWithout)
 }
 
 // letGo marks a node as one that wants to leave; the scheduler then moves its resources away. The mark stays until the

@@ -188,22 +188,19 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.members, err = membership.Start(membership.Config{
 		Name: f.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot, Address: f.Address, Port: f.GossipPort,
 		PeerPort: f.PeerPort, Role: role, Version: d.opt.Version, Keys: n.keys.Gossip(), Cluster: f.Cluster, Profile: n.profile.gossip,
-		Links: f.Links, Transport: gossip, Learn: n.learn, LogFormat: store.Format, Logger: n.log,
+		Links: f.Links, Transport: gossip, Learn: n.learn, LogFormat: store.Format, Lineage: uint64(n.store.Lineage()), Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("start the membership: %w", err)
 	}
 	n.parts.onStop("membership", func() { n.members.Close() })
-	n.finders = append(n.finders, n.memberProblems, n.peerProblems, n.storeProblems, n.metricsProblems)
+	n.finders = append(n.finders, n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.metricsProblems)
 
 	n.leadership = leadership.New(n.ctx, leadership.Config{
 		Name: f.Node, Cluster: f.Cluster, ID: n.id.ID, Incarnation: n.id.Incarnation,
 		Lease: n.profile.lease, Timing: n.profile.timing, Detect: n.profile.gossip.Detect(2),
 		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.listen, FenceAgent: fencer.How,
-		Dial: func(ctx context.Context, address string) (*peer.Conn, error) {
-			return n.peer.Dial(ctx, address, peer.ALPNExec)
-		},
-		DialRemote: n.dialRemote, Changed: d.notify.poke, Uptime: d.opt.uptime, Logger: n.log,
+		Dial: n.dialExecutor, DialRemote: n.dialRemote, Changed: d.notify.poke, Uptime: d.opt.uptime, Logger: n.log,
 	})
 	n.sites = sites.New(sites.Config{
 		Node: siteNode{n}, Dial: n.links.Dial, Uptime: d.opt.clock(), Changed: d.notify.listen, Watch: n.store.Watch, Tokens: filepath.Join(data, "site-tokens.json"), Logger: n.log,
@@ -224,6 +221,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 
 	n.serve()
 	n.wg.Go(n.watchViews)
+	n.wg.Go(n.announceLineage)
 	n.wg.Go(func() { n.contact.Run(n.ctx, contacts) })
 	n.wg.Go(n.leadership.Run)
 	n.wg.Go(n.attributes.Run)
@@ -374,6 +372,7 @@ func (n *node) watchViews() {
 			case n.d.opt.Stirred <- len(v.Members):
 			default:
 			}
+			n.meetLineages(v)
 			peers := map[string]string{}
 			for _, m := range v.Members {
 				if m.Status == membership.Alive {

@@ -496,6 +496,11 @@ func (wholeSwitch) MetaData(context.Context, string) ([]byte, error) {
 
 func (s wholeSwitch) Do(ctx context.Context, _ fencing.Device, action, target string) error {
 	w := s.n.w
+	for _, m := range w.nodes {
+		if action == fencing.Status && m.name == target && m.socket() != nil && m.socket().isDead() {
+			return fencing.ErrPowerOff
+		}
+	}
 	if action != fencing.Off && action != fencing.Reboot {
 		return nil
 	}

@@ -39,6 +39,7 @@ var ProblemKinds = []ProblemKind{
 	{"key-rotation", "A rotation of the cluster's key is not finished.", false},
 	{"leftover-constraint", "A move or a ban has left a constraint behind.", false},
 	{"link-down", "One of several networks between two nodes is down; they go on over another.", false},
+	{"log-set-aside", "A node has set its copy of the cluster's log aside, because the cluster continued with another history.", false},
 	{"maintenance", "The cluster, or a resource, is in maintenance: nothing of it is monitored or recovered.", false},
 	{"member-refuses", "A balancer sends clients to a node where nobody listens.", false},
 	{"member-silent", "A balancer sends clients to a node that does not answer.", false},

@@ -55,6 +55,7 @@ type Core struct {
 	comesUp  bool     // the whole cluster was off, and not all that wait-for-all demands were heard since
 	awaits   []string // for whom it waits
 	started  time.Time
+	cold     coldStart
 
 	machine    *transition.Machine
 	plan       *scheduler.Result
@@ -205,6 +206,7 @@ func (c *Core) take(now time.Time, ev Event) {
 		c.jobAsked(now, e)
 	case FenceReported:
 		c.fenceReported(now, e.Result)
+		c.powerReported(e.Result)
 	case Committed:
 		c.committed(now, e)
 	case Changed:
@@ -236,6 +238,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 	c.joinBy = now.Add(c.cfg.Timing.JoinWait)
 	c.reunited = reunited(c.view, c.voters, c.cfg.SelfID, now.Add(-c.cfg.Timing.JoinWait))
 	c.comesUp = comesUp(c.snap.CIB, c.view)
+	c.beginColdStart(e)
 	var settled []string // nodes whose state this commit decides: nothing else may be said of them meanwhile
 	batch := []cib.Change{{SetQuorum: &cib.SetQuorum{HaveQuorum: true, DC: c.cfg.SelfID}}}
 	if c.snap.CIB != nil {

@@ -33,6 +33,8 @@ type Elected struct {
 	Answered []string
 	// Fenced lists peers whose fencing was confirmed while there was no coordinator (the takeover of two).
 	Fenced []cib.FenceEvent
+	// Forked says that a quorum was forced, and nothing was committed since.
+	Forked bool
 }
 
 // Viewed is a new view of the membership.

@@ -12,6 +12,8 @@ type Timing struct {
 	// Unseen is how long a node that is configured, and that this membership never heard, may take to appear before it
 	// counts as lost (start-up fencing). It gives nodes that boot together the time to do so.
 	Unseen time.Duration
+	// UnseenOn replaces Unseen while a fence device reports that the node has power: servers and switches need minutes to boot.
+	UnseenOn time.Duration
 	// HeardAgain is how long gossip may go on naming a fenced node alive before that counts as a lie of the device: the
 	// detection time, with room.
 	HeardAgain time.Duration
@@ -37,6 +39,7 @@ func TimingFor(detect, lease time.Duration) Timing {
 		JoinWait:     2 * time.Second,
 		NodeLease:    lease,
 		Unseen:       max(20*time.Second, 10*detect),
+		UnseenOn:     5 * time.Minute,
 		HeardAgain:   max(5*time.Second, 5*detect),
 		Restart:      lease * 3 / 5,
 		Suspected:    detect / 3,

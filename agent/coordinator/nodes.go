@@ -47,7 +47,7 @@ func (c *Core) reconcileNodes(now time.Time) {
 		}
 		settled = c.tendUnseen(now, n) && settled
 	}
-	if c.ready {
+	if c.ready || c.awaitMarked(now) {
 		return
 	}
 	if settled || !now.Before(c.joinBy) {
@@ -333,21 +333,6 @@ func (c *Core) patience(limit time.Duration) time.Duration {
 		return limit
 	}
 	return max(limit, 2*c.cfg.Timing.NodeLease)
-}
-
-// unseen lists the members that this membership never heard of, while they are waited for.
-func (c *Core) unseen() []Unseen {
-	if c.snap.CIB == nil || len(c.awaits) > 0 {
-		return nil
-	}
-	var out []Unseen
-	for _, n := range c.snap.CIB.Configuration.Nodes {
-		heard := slices.ContainsFunc(c.view.Members, func(m membership.Member) bool { return m.ID == n.ID })
-		if st := c.snap.CIB.NodeState(n.ID); !heard && (n.Type == "" || n.Type == cib.NodeMember) && st != nil && settings.True(st.InCCM, false) {
-			out = append(out, Unseen{Node: n.Uname, Lost: c.started.Add(c.patience(c.cfg.Timing.Unseen))})
-		}
-	}
-	return out
 }
 
 // tendUnseen looks after a configured node that this membership never heard of.

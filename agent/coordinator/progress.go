@@ -33,8 +33,10 @@ type Progress struct {
 
 // Unseen is a member that was not heard since the cluster came up, and when it counts as lost if that stays so.
 type Unseen struct {
-	Node string
-	Lost time.Time
+	Node    string
+	Lost    time.Time
+	Holds   bool // nothing is started meanwhile
+	Powered bool // a fence device reports that it has power
 }
 
 // Fencing is the state of one fencing, for status.

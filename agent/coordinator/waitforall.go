@@ -8,12 +8,12 @@ import (
 	"paceline/agent/settings"
 )
 
-// comesUp says that the whole cluster was off: none of those that are heard is a member in the boot that it is heard in. A
-// cluster in which one went on all the time has only elected another coordinator.
+// comesUp says that the whole cluster was off: none of those that are heard is a member in the boot that it is heard in, or
+// is just leaving. A cluster in which one went on all the time has only elected another coordinator.
 func comesUp(c *cib.CIB, v membership.View) bool {
 	return c != nil && !slices.ContainsFunc(v.Members, func(m membership.Member) bool {
 		st := c.NodeState(m.ID)
-		return m.Status == membership.Alive && settings.Online(st) && st.Boot == m.Boot
+		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot && (settings.Online(st) || st.Incarnation == m.Incarnation)
 	})
 }
 

@@ -196,6 +196,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	}()
 	r.Run(ctx, coordinator.Elected{
 		Term: term, Snapshot: m.snapshot(), View: m.c.View(), Voters: m.Voters(), Answered: m.c.Store.Answered(term), Fenced: fenced,
+		Forked: m.forked(term),
 	})
 }
 

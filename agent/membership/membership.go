@@ -31,6 +31,7 @@ type Config struct {
 	Boot        string
 	Version     string
 	LogFormat   int    // the newest that this node reads
+	Lineage     uint64 // of its log at the start; see SetLineage
 	Role        string // RoleVoter, RoleWitness, RoleMember
 	Address     string // IP address to bind and to be called at
 	Port        int    // of the gossip, UDP and TCP
@@ -71,6 +72,9 @@ type Membership struct {
 	goodbye  chan struct{}  // closed when a leave has ended
 	running  sync.WaitGroup // event loop, rejoin loop, calls
 
+	announcing chan struct{}     // holds one: who changes the tags
+	changed    map[string]string // tags that were set after the start
+
 	leaving   sync.Mutex // held by Leave and Close, so that nobody leaves what is closed
 	left      bool
 	closed    bool
@@ -88,7 +92,7 @@ func Start(c Config) (*Membership, error) {
 	m := &Membership{
 		config: c, log: c.Logger, table: newTable(),
 		events: make(chan serf.Event, eventQueue), joining: make(chan struct{}, 1), stop: make(chan struct{}), drained: make(chan struct{}),
-		goodbye: make(chan struct{}),
+		goodbye: make(chan struct{}), announcing: make(chan struct{}, 1), changed: map[string]string{},
 	}
 	m.problems = newProblems(func(p Problem) {
 		m.log.Warn("gossip: "+p.Text, "kind", p.Kind, "remote", p.Remote, "count", p.Count)
@@ -197,7 +201,34 @@ func (m *Membership) tags() map[string]string {
 	if len(c.Links) > 0 {
 		tags[tagLinks] = strings.Join(c.Links, ",")
 	}
+	if c.Lineage != 0 {
+		tags[tagLineage] = strconv.FormatUint(c.Lineage, 10)
+	}
+	maps.Copy(tags, m.changed)
 	return tags
+}
+
+// announce sets one tag of this node, and returns when the others had time to receive it (Profile.LeaveWait at most). After an error
+// it still spreads, later.
+func (m *Membership) announce(tag, value string) error {
+	m.announcing <- struct{}{}
+	defer func() { <-m.announcing }()
+	if m.tags()[tag] == value {
+		return nil
+	}
+	m.changed[tag] = value
+	m.pace.lull.end()
+	return m.serf.SetTags(m.tags())
+}
+
+// SetLineage announces which history this node's log belongs to. It waits as announce does.
+func (m *Membership) SetLineage(lineage uint64) {
+	if lineage == 0 || m.isClosed() {
+		return
+	}
+	if err := m.announce(tagLineage, strconv.FormatUint(lineage, 10)); err != nil {
+		m.log.Debug("gossip: the new lineage has not reached all members yet", "cause", err)
+	}
 }
 
 // watch takes serf's events until serf is down. It never blocks, so that serf does not.
@@ -381,9 +412,7 @@ func (m *Membership) leave() error {
 	defer close(m.goodbye)
 	m.pace.lull.end()
 	if len(m.View().Alive()) > 1 {
-		tags := m.tags()
-		tags[tagLeaving] = "1"
-		if err := m.serf.SetTags(tags); err != nil {
+		if err := m.announce(tagLeaving, "1"); err != nil {
 			m.log.Warn("cannot announce that this node leaves: the others may take it for failed", "cause", err)
 		}
 	}

@@ -19,6 +19,7 @@ const (
 	tagRole        = "role"
 	tagVersion     = "ver"
 	tagLogFormat   = "fmt"
+	tagLineage     = "lin"
 	tagLinks       = "links"
 	// tagLeaving is set by a member that is about to leave. Serf alone would take an old leave message of an earlier
 	// incarnation for the reason of a crash; tags belong to one incarnation.
@@ -181,11 +182,12 @@ func (t *table) renamed(m Member) bool {
 func fromSerf(m serf.Member) entry {
 	peerPort, _ := strconv.Atoi(m.Tags[tagPeerPort])
 	logFormat, _ := strconv.Atoi(m.Tags[tagLogFormat]) // older releases announce none
+	lineage, _ := strconv.ParseUint(m.Tags[tagLineage], 10, 64)
 	return entry{
 		Member: Member{
 			Name: m.Name, ID: m.Tags[tagID], Incarnation: m.Tags[tagIncarnation], Boot: m.Tags[tagBoot],
 			Addr: m.Addr.String(), Port: int(m.Port), PeerPort: peerPort,
-			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion], LogFormat: logFormat,
+			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion], LogFormat: logFormat, Lineage: lineage,
 		},
 		leaving: m.Tags[tagLeaving] != "",
 	}

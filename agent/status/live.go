@@ -65,8 +65,10 @@ type Restarting struct {
 
 // Missing is a member that is waited for.
 type Missing struct {
-	Node string
-	Lost time.Time // when it counts as lost, if it is not heard until then
+	Node    string
+	Lost    time.Time // when it counts as lost, if it is not heard until then
+	Holds   bool      // nothing is started meanwhile
+	Powered bool      // a fence device reports that it has power
 }
 
 // Member is a node as the membership and the coordinator see it now.

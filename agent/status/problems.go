@@ -54,6 +54,12 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 		if !st.Fencing.Enabled {
 			then = "what ran on it starts elsewhere then"
 		}
+		if m.Powered {
+			then += "; it has power and may be running services"
+		}
+		if m.Holds {
+			then += "; nothing is started before that"
+		}
 		add("node-missing", api.SeverityWarning, m.Node, fmt.Sprintf("%s was not heard since the cluster came up: at %s it counts as lost, and %s",
 			m.Node, m.Lost.Local().Format(time.TimeOnly), then), "switch it on, or see whether its network works; if it is off for good: paceline node fence --confirmed "+m.Node)
 	}
@@ -69,6 +75,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 			what, hint := "", "see whether "+n.Name+" has power and whether its network works"
 			if st.Quorum.Quorate {
 				what = ": without its vote the next node that is lost may take the quorum with it"
+				hint += "; if it is lost permanently: paceline cluster leave " + n.Name
 			} else {
 				hint += "; if it is certain that no other part of the cluster runs: paceline cluster force-quorum"
 			}
@@ -158,6 +165,9 @@ func protection(c *cib.CIB, st *api.Status) api.Protected {
 	if len(unclean) > 0 && len(st.Fencing.Blocked) == 0 && st.Quorum.Quorate {
 		add("what ran on %s is down until its fencing has succeeded: nobody knows yet whether it still runs", List(unclean))
 	}
+	if q := st.Quorum; q.Quorate && q.Total > 2 && q.Votes < q.Total && q.Votes <= q.Needed && len(unclean) == 0 {
+		add("the loss of one more voter stops the cluster (%s)", q.Reason)
+	}
 	if able < 2 {
 		add("%s can run resources: nothing can take over", map[int]string{0: "no node", 1: "only 1 node"}[able])
 	}
@@ -166,7 +176,7 @@ func protection(c *cib.CIB, st *api.Status) api.Protected {
 		add("the cluster is in maintenance mode")
 	}
 	for _, p := range st.Problems {
-		if p.Name == "scheduler-broken" {
+		if p.Name == "scheduler-broken" || p.Name == "node-missing" {
 			add("%s", p.What)
 		}
 	}

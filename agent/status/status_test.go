@@ -164,7 +164,7 @@ func TestUnheardStatusSaysNothingOfServices(t *testing.T) {
 func TestMissingMembersAreProblems(t *testing.T) {
 	c := &cib.CIB{Configuration: cib.Configuration{Nodes: []*cib.Node{{ID: "3", Uname: "node3"}}}}
 	lost := time.Unix(1900000020, 0)
-	st := Summarize(Snapshot{CIB: c}, Live{Missing: []Missing{{"node3", lost}}}, Plan{}, time.Unix(1900000000, 0))
+	st := Summarize(Snapshot{CIB: c}, Live{Missing: []Missing{{Node: "node3", Lost: lost}}}, Plan{}, time.Unix(1900000000, 0))
 	for _, p := range st.Problems {
 		if p.Name == "node-missing" && p.Object == "node3" && strings.Contains(p.What, lost.Local().Format(time.TimeOnly)) && strings.Contains(p.What, "is fenced") {
 			return

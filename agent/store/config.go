@@ -148,4 +148,5 @@ func (c *Config) complete() error {
 }
 
 func (c *Config) databasePath() string { return filepath.Join(c.Dir, "raft.db") }
+func (c *Config) asideDir() string     { return filepath.Join(c.Dir, "set-aside") }
 func (c *Config) snapshotDir() string  { return filepath.Join(c.Dir, "snapshots") }

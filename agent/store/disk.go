@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"paceline/agent/quorum"
 )
 
 // disk is raft's log and stable store in one bbolt file. Each write is one transaction, synced before it returns, so a
@@ -29,6 +31,9 @@ type disk struct {
 	covered func() (position, error)
 	// appended, if not nil, is called after entries were stored.
 	appended func()
+	// lineage is that of the stored term, and met is told of one that wins over it; nil before raft runs.
+	lineage quorum.Lineage
+	met     func(quorum.Lineage)
 
 	mu     sync.Mutex // guards what follows; never held during a write
 	tail   tail
@@ -370,10 +375,14 @@ const keyVote = "LastVoteCand"
 // safe to let raft go on in memory, because the disk takes no further write: neither a vote nor an entry of that term can
 // come out of this node before raft has been started again from what the file holds.
 func (d *disk) SetUint64(key []byte, value uint64) error {
-	if old, err := d.GetUint64(key); err == nil && old == value {
+	old, err := d.GetUint64(key)
+	if err == nil && old == value {
 		return nil
 	}
-	err := d.Set(key, binary.BigEndian.AppendUint64(nil, value))
+	if string(key) == keyTerm {
+		d.keepLineage(old, value)
+	}
+	err = d.Set(key, binary.BigEndian.AppendUint64(nil, value))
 	if err != nil && string(key) == keyTerm {
 		d.logger.Error("the term could not be written: this node neither votes nor stores until it can", "term", value, "cause", err)
 		return nil

@@ -10,6 +10,7 @@
 //   - Whoever is told to lead by Leader sees in Snapshot all that was committed before.
 //   - The voter set changes one node at a time; two voters become one only by Takeover, after confirmed fencing and a live
 //     quorum in this incarnation, or by ForceQuorum, by a person (safety rules 4 and 5; see takeover.go).
+//   - ForceQuorum forks the log. Nothing passes between two lineages, and a node of the losing one sets its log aside (see lineage.go).
 //   - A disk that fails a write makes the node leave the quorum until it takes writes again; the caller of Apply gets the
 //     error. Damage is recognised by checksums, reported, and mended from the other voters without a vote that an
 //     undamaged node would not have given (see inspect.go).

@@ -1,17 +1,20 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"paceline/agent/quorum"
 )
 
 // ForceQuorum makes this node the only voter, with what its disk holds, whatever the other voters are or know. It is the
-// last resort of a person who knows that the majority is lost: acknowledged changes that only the others held are gone,
-// and if the others are alive and reach a majority among themselves, there are two clusters. It returns when this node
-// leads. The others must be admitted again, with their data directories emptied if they were more than one.
+// last resort of an operator who knows that the majority is lost: acknowledged changes that only the others held are gone.
+// The log continues in a new lineage; the others set theirs aside when they learn of it. It returns when this node leads.
 func (s *Store) ForceQuorum(ctx context.Context) error {
 	const what = "force quorum"
 	select {
@@ -37,7 +40,24 @@ func (s *Store) ForceQuorum(ctx context.Context) error {
 	return fmt.Errorf("%s: %w", what, ErrClosed)
 }
 
-var errForcing = errors.New("a quorum is being forced")
+var (
+	errForcing = errors.New("a quorum is being forced")
+	errNoLog   = errors.New("this node has no copy of the cluster's log")
+)
+
+// forkGap is how far the index advances at a fork. The new lineage then starts beyond the end of every other log, so that a node of an
+// older release, which sets nothing aside, receives a snapshot that replaces its whole state.
+const forkGap = 1 << 32
+
+// forkSnapshots stores the snapshot that a lineage starts with.
+type forkSnapshots struct {
+	raft.SnapshotStore
+	lineage quorum.Lineage
+}
+
+func (s forkSnapshots) Create(version raft.SnapshotVersion, index, _ uint64, c raft.Configuration, configuredAt uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	return s.SnapshotStore.Create(version, index+forkGap, s.lineage.FirstTerm(), c, configuredAt, t)
+}
 
 func (s *Store) force() error {
 	r, err := s.enter()
@@ -45,25 +65,37 @@ func (s *Store) force() error {
 		return err
 	}
 	r.leave()
-	s.cfg.Logger.Warn("forcing a quorum of this node alone", "voters", len(r.members()))
+	var voters []string
+	for _, m := range r.members() {
+		if m.Votes {
+			voters = append(voters, m.ID)
+		}
+	}
 	s.halt(r, errForcing)
-	err = s.recoverAlone()
+	s.forced = true
+	err = s.fork(voters)
 	next, startErr := s.start()
 	s.setRun(next, startErr) // without a run, supervise tries again
 	return errors.Join(err, startErr)
 }
 
-func (s *Store) recoverAlone() (err error) {
-	d, snaps, err := openParts(&s.cfg, s.options)
+// fork replaces the log by a snapshot in a new lineage, in which this node is the only voter. It takes effect when that snapshot is
+// complete: the next start takes the lineage from it.
+func (s *Store) fork(voters []string) (err error) {
+	d, snaps, err := s.openInLineage()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.close()) }()
-	d.fault = s.fault
+	if end, err := logEnd(d, snaps); err != nil || end == (position{}) {
+		return cmp.Or(err, errNoLog)
+	}
+	lineage := quorum.Fork(d.lineage.FirstTerm(), time.Now(), s.cfg.ID, voters)
+	s.cfg.Logger.Warn("forcing a quorum of this node alone: the log continues in a new lineage", "voters", len(voters), "lineage", lineage)
 	scratch := newFSM(s.cfg.Apply, s.cfg.Logger, func(*state) {})
 	self := raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(s.cfg.ID), Address: raft.ServerAddress(s.cfg.Address)}
 	_, net := raft.NewInmemTransport(self.Address) // only encodes addresses
-	err = raft.RecoverCluster(s.cfg.raftConfig(), scratch, d, d, snaps, net, raft.Configuration{Servers: []raft.Server{self}})
+	err = raft.RecoverCluster(s.cfg.raftConfig(), scratch, d, d, forkSnapshots{snaps, lineage}, net, raft.Configuration{Servers: []raft.Server{self}})
 	if err != nil {
 		return err
 	}

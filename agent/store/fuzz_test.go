@@ -119,6 +119,7 @@ type anyRules struct{}
 
 func (anyRules) mayStand() error                     { return nil }
 func (anyRules) mayVote(position) error              { return nil }
+func (anyRules) sameLineage(uint64) error            { return nil }
 func (anyRules) term() uint64                        { return 3 }
 func (anyRules) leads(uint64) bool                   { return false }
 func (anyRules) timings() Timings                    { return LAN }

@@ -13,7 +13,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// run is one life of raft inside the store. A store has several only when its disk failed, or a quorum was forced.
+// run is one life of raft inside the store. A store has several only when its disk failed, a quorum was forced, or
+// its log was set aside.
 type run struct {
 	cfg    *Config
 	logger *slog.Logger
@@ -26,6 +27,8 @@ type run struct {
 	times  leaderTimes               // what retime has set
 	quit   chan struct{}
 	wg     sync.WaitGroup
+
+	startedAlone atomic.Pointer[position] // where the log of an Unchallenged node ended at its start
 
 	mu       sync.Mutex
 	stopping bool
@@ -119,10 +122,9 @@ func (s *Store) start() (*run, error) {
 		wake: make(chan struct{}, 1), quit: make(chan struct{}), idle: make(chan struct{}),
 	}
 	var err error
-	if r.disk, r.snaps, err = openParts(&s.cfg, s.options); err != nil {
+	if r.disk, r.snaps, err = s.openInLineage(); err != nil {
 		return nil, err
 	}
-	r.disk.fault = s.fault
 	if err := r.disk.probe(); err != nil {
 		return nil, errors.Join(err, r.disk.close())
 	}
@@ -151,11 +153,18 @@ func (s *Store) startRaft(r *run) error {
 		}
 	}
 	r.disk.committed, r.disk.covered = r.committed, r.covered
+	end, err := logEnd(r.disk, r.snaps)
+	if err != nil {
+		return err
+	}
 	node, err := raft.NewRaft(rc, r.fsm, r.disk, r.disk, snapshots{r.snaps, r}, r.net)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.raft.Store(node)
+	if m := r.members(); len(m) == 1 && m[0].ID == s.cfg.ID && !s.cfg.Bootstrap && !s.forced {
+		r.startedAlone.Store(&end)
+	}
 	observer := raft.NewObserver(r.observed(), false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState:

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"paceline/agent/cib"
+	"paceline/agent/quorum"
 )
 
 // Store is one node's part of the replicated CIB. Its methods may be called from any goroutine.
@@ -28,16 +29,20 @@ type Store struct {
 	followers topic[[]Snapshot]
 	leaders   topic[Leadership]
 	groups    topic[uint64]
+	lineages  topic[quorum.Lineage]
+	outdated  atomic.Bool // the log is to be set aside although its lineage is right: see Challenge
 
 	closing chan struct{}
 	wg      sync.WaitGroup
 	life    chan struct{} // capacity 1: held by who starts or stops raft
+	forced  bool          // a quorum was forced since Open; guarded by life
 
 	mu      sync.Mutex
 	closed  bool
 	run     *run  // nil while raft is stopped
 	cause   error // why
 	changed chan struct{}
+	lineage quorum.Lineage // the winning one of all that this node knows of
 }
 
 // Snapshot is one immutable state of the replicated CIB.
@@ -87,6 +92,7 @@ func open(cfg Config, options *bbolt.Options, fault func() error) (*Store, error
 		closing: make(chan struct{}), life: make(chan struct{}, 1), changed: make(chan struct{}),
 	}
 	s.followers.join = joinSteps
+	s.lineages.publish(0)
 	s.streams = newStreams(cfg.Stream, cfg.Address)
 	r, err := s.start()
 	if err != nil {
@@ -119,6 +125,7 @@ func (s *Store) Close() error {
 	s.followers.close()
 	s.leaders.close()
 	s.groups.close()
+	s.lineages.close()
 	if err != nil {
 		return fmt.Errorf("close store: %w", err)
 	}
@@ -130,6 +137,9 @@ func (s *Store) setRun(r *run, cause error) (before *run) {
 	defer s.mu.Unlock()
 	before = s.run
 	s.run, s.cause = r, cause
+	if r != nil && s.lineage != r.disk.lineage { // it met another one while it started
+		_ = r.disk.fail(errSuperseding)
+	}
 	close(s.changed)
 	s.changed = make(chan struct{})
 	return before
@@ -186,6 +196,12 @@ func (s *Store) supervise() {
 func (s *Store) reopen(r *run) {
 	if r != nil {
 		cause := r.disk.failure()
+		if errors.Is(cause, errSuperseding) {
+			s.halt(r, errSuperseding)
+			next, err := s.start()
+			s.setRun(next, err) // without a run, supervise tries again
+			return
+		}
 		s.cfg.Logger.Error("the disk failed: this node leaves the quorum until it takes writes again", "cause", cause)
 		s.halt(r, cause)
 	}
@@ -364,6 +380,11 @@ func (s *Store) publish(n *state) {
 	if old := s.state.Load(); old != nil && n.index <= old.index {
 		return
 	}
+	s.show(n)
+}
+
+// show makes a state the visible one; s.publishMu is held.
+func (s *Store) show(n *state) {
 	s.state.Store(n)
 	s.watchers.publish(n.snapshot())
 	s.followers.publish([]Snapshot{n.snapshot()})

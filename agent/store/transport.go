@@ -54,6 +54,8 @@ type rules interface {
 	mayStand() error
 	// mayVote tells why this node must not vote for a candidate whose log ends there; nil if it may.
 	mayVote(candidate position) error
+	// sameLineage tells why a message of that term must not pass; nil if it may.
+	sameLineage(term uint64) error
 	// term is the current term.
 	term() uint64
 	// leads tells whether this node leads in that term, and committed is the commit index.
@@ -337,6 +339,11 @@ func (t *transport) admit(rpc raft.RPC) error {
 	header, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
 		return errors.New("a message without a header")
+	}
+	if term, ok := termOf(rpc); ok {
+		if err := t.rules.sameLineage(term); err != nil {
+			return err
+		}
 	}
 	from := raft.ServerID(header.GetRPCHeader().ID)
 	t.mu.Lock()

@@ -1,0 +1,208 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/membership"
+	"paceline/agent/settings"
+	"paceline/fencing"
+)
+
+// After a cold start or a forced quorum the log may be out of date: a node that it records as stopped, or as fenced, may have continued
+// without this one and run anything. So nothing is planned until each other member has joined or is declared lost, and thereby fenced.
+//
+// A member that is unreachable but has power may be exactly that survivor, behind a switch that is still booting. It gets
+// Timing.UnseenOn instead of Timing.Unseen.
+
+// awaitedAttribute marks a member that is waited for, so that the next coordinator waits too. Its value is the incarnation on record: a
+// mark that an older release left on a node that has joined since is void.
+const awaitedAttribute = "#awaited"
+
+// coldStart is the wait for the marked members.
+type coldStart struct {
+	forked  bool // an operator has just forced the quorum, and vouches for those that are unreachable: they are fenced at once
+	marking bool // the marks are being committed
+	waits   map[string]*memberWait
+}
+
+// memberWait is the wait for one member.
+type memberWait struct {
+	node     string
+	extended time.Duration // because it has power
+	asked    []uint64      // numbers of this round's questions to devices; nil: they are still to be asked
+	until    time.Time     // zero: without a limit
+}
+
+// beginColdStart marks the members of which the log may tell nothing true. It is the first commit of a term.
+func (c *Core) beginColdStart(e Elected) {
+	c.cold = coldStart{forked: e.Forked, waits: map[string]*memberWait{}}
+	state := c.snap.CIB
+	if state == nil || !e.Forked && !c.comesUp || e.Forked && !settings.FencingEnabled(state) {
+		return
+	}
+	distrustsStopped := settings.Of(&state.Configuration).OptionTrue("startup-fencing", true)
+	var batch []cib.Change
+	for _, st := range c.otherMembers() {
+		m, seen := c.view.ByID(st.ID)
+		switch {
+		case st.Incarnation == "": // it has never joined
+		case slices.ContainsFunc(e.Fenced, func(f cib.FenceEvent) bool { return f.Target == st.Uname && f.State == fencing.StateOK }):
+		case st.Expected == "down" && (!distrustsStopped || seen && m.Status == membership.Left && m.Incarnation == st.Incarnation):
+		default:
+			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: awaitedAttribute, Value: &st.Incarnation}})
+		}
+	}
+	if len(batch) > 0 {
+		c.cold.marking = true
+		c.commit(cib.Change{Batch: batch}, func(time.Time, error) { c.cold.marking = false })
+	}
+}
+
+// otherMembers returns the states of the configured cluster nodes but this one.
+func (c *Core) otherMembers() []*cib.NodeState {
+	var out []*cib.NodeState
+	for _, n := range c.snap.CIB.Configuration.Nodes {
+		if st := c.nodes().state(n.ID); st != nil && n.ID != c.cfg.SelfID && (n.Type == "" || n.Type == cib.NodeMember) {
+			out = append(out, st)
+		}
+	}
+	return out
+}
+
+// awaitMarked waits for the marked members, and reports whether plans are held back for one.
+func (c *Core) awaitMarked(now time.Time) bool {
+	if c.cold.marking {
+		return true
+	}
+	before, holds := c.cold.waits, false
+	c.cold.waits, c.awaits = map[string]*memberWait{}, nil
+	for _, st := range c.otherMembers() {
+		mark := attribute(c.snap.CIB, st, awaitedAttribute)
+		if mark == "" {
+			continue
+		}
+		if mark != st.Incarnation || settings.Online(st) && c.isUp(st.Uname) && c.sessions[st.Uname].incarnation == mark {
+			c.commitOnce("unmark:"+st.ID, unmark(st))
+			continue
+		}
+		holds = true
+		w := before[st.ID]
+		if w == nil {
+			w = &memberWait{node: st.Uname}
+			if _, alive := c.alive(st.ID); !alive && !c.cold.forked {
+				c.say("warn", "nothing is started until this node has joined or is fenced: it may have continued alone", "node", st.Uname)
+			}
+		}
+		c.cold.waits[st.ID] = w
+		c.awaitMember(now, st, w)
+	}
+	return holds
+}
+
+func (c *Core) alive(id string) (membership.Member, bool) {
+	m, ok := c.view.ByID(id)
+	return m, ok && m.Status == membership.Alive
+}
+
+func unmark(st *cib.NodeState) cib.Change {
+	return cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: awaitedAttribute}}
+}
+
+// commitOnce commits a change unless one with that key is under way.
+func (c *Core) commitOnce(key string, ch cib.Change) {
+	if !c.busy[key] {
+		c.busy[key] = true
+		c.commit(ch, func(time.Time, error) { delete(c.busy, key) })
+	}
+}
+
+// awaitMember declares a member lost when its time is over.
+func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
+	m, alive := c.alive(st.ID)
+	w.until = c.started
+	switch {
+	case alive: // its session is about to open
+		w.until = maxOf(m.Since, c.started).Add(c.patience(c.cfg.Timing.Unseen))
+	case c.cold.forked:
+	case settings.WaitForAll(c.snap.CIB):
+		w.until, c.awaits = time.Time{}, append(c.awaits, st.Uname)
+		return
+	default:
+		w.until = c.started.Add(c.patience(c.cfg.Timing.Unseen) + w.extended)
+		c.askPower(now, w)
+	}
+	switch {
+	case now.Before(w.until):
+		c.wakeAt(w.until)
+	case !settings.FencingEnabled(c.snap.CIB):
+		c.commitOnce("unmark:"+st.ID, unmark(st))
+	default:
+		why := "it has not joined since the cluster started"
+		if c.cold.forked {
+			why = "it has not joined since the quorum was forced"
+		}
+		c.nodeCommit(st.ID, st.Uname+" is lost: "+why, []cib.Change{
+			unmark(st),
+			{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "shutdown"}},
+			{NodeStatus: &cib.NodeStatus{ID: st.ID, InCCM: "false", CRMD: "offline", Expected: "member", Since: now.UnixMilli(), Cause: why}},
+		})
+	}
+}
+
+// askPower asks the devices that switch a member's power for its state, so that they answer just before the wait ends.
+func (c *Core) askPower(now time.Time, w *memberWait) {
+	if w.asked != nil || w.until.Sub(c.started) >= c.cfg.Timing.UnseenOn || !settings.FencingEnabled(c.snap.CIB) || !now.Before(w.until) {
+		return
+	}
+	if at := w.until.Add(-surveyTime); now.Before(at) {
+		c.wakeAt(at)
+		return
+	}
+	live := c.live()
+	for _, d := range settings.Devices(c.snap.CIB) {
+		by := slices.IndexFunc(live, func(node string) bool { return !slices.Contains(d.Banned, node) })
+		if by < 0 || d.Unfencing != "" || counted(c.snap.CIB, d.ID) || !settings.MayReach(d, w.node) {
+			continue
+		}
+		c.fenceNo++
+		w.asked = append(w.asked, c.fenceNo)
+		c.effects = append(c.effects, SendFence{Node: live[by], Order: fencing.Order{
+			Term: c.term, View: c.view.Seq, Fence: c.fenceNo, Step: 1, Device: d, Action: fencing.Status, Target: w.node, Budget: w.until.Sub(now),
+		}})
+	}
+}
+
+// powerReported extends the wait for a member by one round if a device says that it has power.
+func (c *Core) powerReported(r fencing.Result) {
+	for _, id := range sortedKeys(c.cold.waits) {
+		if w := c.cold.waits[id]; r.OK && r.Term == c.term && slices.Contains(w.asked, r.Fence) {
+			if w.extended == 0 {
+				c.say("warn", "a node is unreachable but has power: it gets more time before it is fenced", "node", w.node, "most", c.cfg.Timing.UnseenOn)
+			}
+			w.extended, w.asked = w.extended+c.cfg.Timing.Unseen, nil
+		}
+	}
+}
+
+// unseen lists the members that are unreachable since the cluster started, while they are waited for.
+func (c *Core) unseen() []Unseen {
+	if c.snap.CIB == nil || len(c.awaits) > 0 {
+		return nil
+	}
+	var out []Unseen
+	for _, st := range c.otherMembers() {
+		m, seen := c.view.ByID(st.ID)
+		switch w := c.cold.waits[st.ID]; {
+		case seen && m.Status == membership.Alive:
+		case w != nil && w.extended > 0:
+			out = append(out, Unseen{Node: st.Uname, Lost: maxOf(w.until, c.started.Add(c.cfg.Timing.UnseenOn)), Holds: true, Powered: true})
+		case w != nil:
+			out = append(out, Unseen{Node: st.Uname, Lost: w.until, Holds: true})
+		case !seen && settings.True(st.InCCM, false):
+			out = append(out, Unseen{Node: st.Uname, Lost: c.started.Add(c.patience(c.cfg.Timing.Unseen))})
+		}
+	}
+	return out
+}

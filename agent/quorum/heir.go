@@ -1,0 +1,34 @@
+package quorum
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Copy is the log of one reachable node, while there is no coordinator.
+type Copy struct {
+	ID, Name    string
+	Witness     bool
+	Term, Index uint64   // of its last entry
+	Voters      []string // IDs, as this log has them
+}
+
+// Heir returns the copy that a forced quorum continues from, which is the most recent one, and the voters by that copy that are not
+// among the reachable nodes. copies must not be empty.
+func Heir(copies []Copy) (heir Copy, missing []string) {
+	runs := func(c Copy) int {
+		if c.Witness {
+			return 0
+		}
+		return 1
+	}
+	heir = slices.MaxFunc(copies, func(a, b Copy) int { // the first of equals
+		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(runs(a), runs(b)))
+	})
+	for _, id := range heir.Voters {
+		if !slices.ContainsFunc(copies, func(c Copy) bool { return c.ID == id }) {
+			missing = append(missing, id)
+		}
+	}
+	return heir, missing
+}
