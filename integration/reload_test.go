@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -101,4 +102,75 @@ func services(t *testing.T, c *cluster.Cluster) string {
 		}
 	}
 	return b.String()
+}
+
+// A remote node and an arbitrator refuse a reload while a file of theirs is invalid, and reload once it is restored.
+func TestReloadOfOtherRoles(t *testing.T) {
+	c := withRemotes(t, 1, 2)
+	far, arbiter := c.Node("node2"), c.Node("node3")
+	becomesRemote(t, c, far.Name)
+	must(t, c.Load(t.Context(), fmt.Sprintf(`property stonith-enabled=false
+primitive node2 ocf:pacemaker:remote params server=%s op monitor interval=10s
+primitive web ocf:paceline:process params command=/bin/sleep args=100000 op monitor interval=10s
+location web-there web 1000: node2
+`, far.Addr)))
+	says(t, c, "node1", []string{"site", "init", "east"})
+	token := strings.TrimSpace(says(t, c, "node1", []string{"site", "token"}))
+	says(t, c, arbiter.Name, []string{"site", "join", "moon", token, "--arbitrator", "--address", arbiter.Addr.String()})
+	await(t, c, "web to run on the remote node", func(s *api.Status) bool { return cluster.Where(s, "web") == far.Name && cluster.Quiet(s) })
+	pid := sleeper(t, far)
+	for n, file := range map[*lab.Node]string{far: "/var/lib/paceline/remote.json", arbiter: "/var/lib/paceline/arbitrator.json"} {
+		valid, err := os.ReadFile(n.Disk(file))
+		must(t, err)
+		must(t, os.WriteFile(n.Disk(file), []byte("{,"), 0o600))
+		must(t, n.Signal(t.Context(), lab.Daemon().Name, syscall.SIGHUP))
+		awaitLog(t, c, n, "the reload is refused")
+		must(t, os.WriteFile(n.Disk(file), valid, 0o600))
+		reloadDaemon(t, c, n)
+	}
+	says(t, c, arbiter.Name, []string{"site", "status"}, "east")
+	must(t, c.Load(t.Context(), "primitive more ocf:paceline:process params command=/bin/sleep args=7000\nlocation more-there more inf: node2\n"))
+	await(t, c, "the remote node to start another service", func(s *api.Status) bool { return cluster.Where(s, "more") == far.Name && cluster.Quiet(s) })
+	if now := sleeper(t, far); now != pid {
+		t.Errorf("web was process %d before the reload and is %d", pid, now)
+	}
+}
+
+// A stop that arrives during a reload wins, whether the reload is still being verified or already decided: the services move away, and
+// the node is not fenced.
+func TestStopDuringReload(t *testing.T) {
+	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
+	must(t, c.Load(t.Context(), shop))
+	for _, decided := range []bool{false, true} {
+		s := await(t, c, "the shop to open", allUp)
+		n := c.Node(cluster.Together(s, "ip", "web"))
+		must(t, n.Signal(t.Context(), lab.Daemon().Name, syscall.SIGHUP))
+		if decided {
+			awaitLog(t, c, n, "the daemon exits for the reload")
+		}
+		stop := n.Signal(t.Context(), lab.Daemon().Name, syscall.SIGTERM)
+		ctx, cancel := context.WithTimeout(t.Context(), storyMax)
+		exit, err := n.AwaitExit(ctx, lab.Daemon().Name)
+		cancel()
+		must(t, err)
+		if strings.Contains(exit, "75") {
+			t.Logf("the daemon had already exited for the reload (%v)", stop)
+		} else {
+			await(t, c, "the shop to move away", func(s *api.Status) bool { return open(s) && cluster.Together(s, "ip", "web") != n.Name })
+		}
+		must(t, c.StartDaemon(t.Context(), n.Name))
+	}
+	await(t, c, "all nodes to be back", allUp)
+	notFenced(t, c)
+	audit(t, c)
+}
+
+// awaitLog returns when the log of a node's daemon contains the text.
+func awaitLog(t *testing.T, c *cluster.Cluster, n *lab.Node, text string) {
+	t.Helper()
+	for began := time.Now(); !strings.Contains(c.LogTail(n.Name, 50), text); time.Sleep(time.Millisecond) {
+		if time.Since(began) > storyMax {
+			t.Fatalf("%s does not log %q", n.Name, text)
+		}
+	}
 }

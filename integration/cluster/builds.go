@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"paceline/integration/lab"
@@ -29,8 +30,8 @@ func Install(n *lab.Node, program string) error {
 }
 
 // BuildRevision builds the binaries of another revision of the source into a directory, and returns the revision's short name. It needs
-// the history.
-func BuildRevision(ctx context.Context, revision, into string) (string, error) {
+// the history. The flags go to go build, which runs at the top of that revision's source.
+func BuildRevision(ctx context.Context, revision, into string, flags ...string) (string, error) {
 	git := func(args ...string) (string, error) {
 		out, err := exec.CommandContext(ctx, "git", args...).Output()
 		return strings.TrimSpace(string(out)), err
@@ -58,7 +59,7 @@ func BuildRevision(ctx context.Context, revision, into string) (string, error) {
 	if into, err = filepath.Abs(into); err != nil {
 		return "", err
 	}
-	build := exec.CommandContext(ctx, "go", "build", "-o", into+"/", "./agent/pacelined", "./ctl/paceline")
+	build := exec.CommandContext(ctx, "go", slices.Concat([]string{"build", "-o", into + "/"}, flags, []string{"./agent/pacelined", "./ctl/paceline"})...)
 	build.Dir = source
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
