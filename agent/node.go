@@ -98,6 +98,9 @@ type node struct {
 // startNode starts a member. contacts are gossip addresses to begin with, beside those remembered. With late the machine may not have the
 // node's address yet: the node then begins without the others.
 func startNode(d *Daemon, f config.File, ring peer.Ring, contacts []string, late bool) (*node, error) {
+	if err := selffencing.MayJoin(d.opt.DataDir); err != nil {
+		return nil, err
+	}
 	p, err := profileFor(f.Profile)
 	if err != nil {
 		return nil, err
@@ -275,7 +278,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	if n.exec, err = executor.New(c); err != nil {
 		return nil, fmt.Errorf("start the executor: %w", err)
 	}
-	n.guard = guard
+	n.guard, guard.DataDir = guard, opt.DataDir
 	guard.Start(n.exec)
 	n.parts.onStop("executor", func() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

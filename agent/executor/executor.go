@@ -90,10 +90,12 @@ type Executor struct {
 	seen       map[transition.Numbers]bool
 	seenBefore map[transition.Numbers]bool
 	probesLeft int
-	stopAlone  context.CancelFunc // ends acting alone; nil while the node does not
-	guarded    bool               // the watchdog is armed
-	announced  time.Duration      // Welcome.PillWait of the session
-	cutOffWas  string             // why it acted alone since the last Welcome
+	stopAlone  context.CancelFunc      // ends acting alone; nil while the node does not
+	endStopAll context.CancelCauseFunc // nil unless StopAll runs
+	rearming   bool                    // armLater runs
+	guarded    bool                    // the watchdog is armed
+	announced  time.Duration           // Welcome.PillWait of the session
+	cutOffWas  string                  // why it acted alone since the last Welcome
 	permits    permits
 }
 

@@ -29,6 +29,7 @@ func (e *Executor) guard(p Policy) string {
 	}
 	if err := e.cfg.Watchdog.Arm(); err != nil {
 		e.log.Error("this node is not guarded by its watchdog", "node", e.cfg.Node, "err", err)
+		e.armLater()
 		return "not armed: " + err.Error()
 	}
 	e.mu.Lock()
@@ -36,6 +37,33 @@ func (e *Executor) guard(p Policy) string {
 	e.guarded = true
 	e.lease.binding = e.lease.binding || p.WatchdogFencing
 	return "armed"
+}
+
+// armLater keeps trying to arm a watchdog whose device is missing or busy, but only during a session. It then ends that session, because only
+// a new one tells the coordinator.
+func (e *Executor) armLater() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.rearming || e.closing {
+		return
+	}
+	e.rearming = true
+	e.wg.Go(func() {
+		for e.ctx.Err() == nil {
+			select {
+			case <-e.ctx.Done():
+			case <-time.After(armRetry):
+			}
+			if e.Status().Connected && e.cfg.Watchdog.Arm() == nil {
+				break
+			}
+		}
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		if e.session != nil && !e.guarded {
+			e.session.end("the watchdog is armed now, and the next session says so to the coordinator")
+		}
+	})
 }
 
 // presumedDead is what the others may count on; e.mu is held.

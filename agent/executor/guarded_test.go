@@ -81,6 +81,28 @@ func TestNobodyCountsOnAWatchdogThatIsNotArmed(t *testing.T) {
 	})
 }
 
+func TestAWatchdogThatAppearsLateIsArmed(t *testing.T) {
+	bubble(t, func(t *testing.T, dir string, a *agents) {
+		g := &guard{broken: true}
+		e := start(t, guarded(dir, a, g))
+		dial(t, e, hello(1))
+		time.Sleep(time.Minute)
+		if !e.Status().Connected {
+			t.Fatal("a missing watchdog ends the session")
+		}
+		g.mu.Lock()
+		g.broken = false
+		g.mu.Unlock()
+		time.Sleep(2 * armRetry)
+		if e.Status().Connected {
+			t.Fatal("the session that says \"not armed\" goes on")
+		}
+		if c := dial(t, e, hello(1)); c.welcome.Watchdog != "armed" {
+			t.Errorf("welcome %+v", c.welcome)
+		}
+	})
+}
+
 // A cut-off node whose stops end in time goes on to be fed; one that is bound to end ends itself all the same, as soon as
 // everything is stopped.
 func TestCutOffWithAWatchdog(t *testing.T) {

@@ -45,6 +45,8 @@ const (
 	// selfStopGrace is how long a self-stop waits for an operation beyond its timeout: for the agent that it had to end first, for the
 	// journal, and for its own agent.
 	selfStopGrace = 2*runnerGrace + 2*journalWait
+	// armRetry spaces the attempts to arm a watchdog that could not be opened.
+	armRetry = 2 * time.Second
 	// eventGapMin is the least time between two monitors that events asked for: a storm of events costs at most 20 a second.
 	eventGapMin = 50 * time.Millisecond
 	// reasonGapMin is the least time between two reports that differ in nothing but why a resource is degraded.

@@ -52,6 +52,9 @@ type Executor interface {
 
 // Guard is what ends this machine: its watchdog and its part in the shared disks, where it was given them.
 type Guard struct {
+	// DataDir is where a poison pill "off" is recorded. It is set before Start.
+	DataDir string
+
 	file     config.File
 	log      *slog.Logger
 	watchdog *watchdog.Feeder // nil: there is none

@@ -55,7 +55,8 @@ func (g *Guard) newStation(boot string) (*sbd.Station, error) {
 				g.log.Error("this node could not end itself at once", "cause", why, "err", err)
 			}
 		},
-		Changed: func() { g.exec.Announce() },
+		RecordOff: g.recordOff,
+		Changed:   func() { g.exec.Announce() },
 	}), nil
 }
 

@@ -51,7 +51,8 @@ func pill(ctx context.Context, s *sbd.Station, dev fencing.Device, action, targe
 		return s.Send(ctx, sbd.Test, target, boot)
 	case fencing.Off, fencing.Reboot:
 		if boot == "" {
-			return fmt.Errorf("no poison pill reaches %s: it did not read the shared disks, or its watchdog was not armed, when it was last a member", target)
+			return fmt.Errorf("no poison pill reaches %[1]s: either it was already fenced and has not rejoined, so another pill would prove nothing, "+
+				"or it has not reported readable shared disks and an armed watchdog; power it off, and only then run: paceline node fence %[1]s --confirmed", target)
 		}
 		kind := sbd.Reset
 		if action == fencing.Off {

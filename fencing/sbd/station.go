@@ -20,6 +20,8 @@ type Config struct {
 	// Doom ends the feeding of this machine's watchdog for good; End resets the machine, or powers it off, at once.
 	Doom func(why string)
 	End  func(why string, off bool)
+	// RecordOff, if not nil, runs in a goroutine of its own when a pill "off" is taken. End does not wait for it.
+	RecordOff func(why string)
 	// Changed is told when Armed has changed.
 	Changed func()
 	// Now is the time in which readings are dated; it should count the time that the machine was suspended, too. Nil is time.Now.
@@ -186,6 +188,9 @@ func (s *Station) take(m Message) {
 	s.cfg.Doom(why)
 	end := func() { s.end.Do(func() { s.cfg.End(why, m.Kind == Off) }) }
 	time.AfterFunc(lastWords, end)
+	if m.Kind == Off && s.cfg.RecordOff != nil {
+		go s.cfg.RecordOff(why)
+	}
 	for i := range s.here {
 		s.poke(i)
 	}

@@ -83,9 +83,10 @@ func (p *plate) damage(block int) {
 
 // machine is a node: a station, and its watchdog, fed by a loop as the daemon's is.
 type machine struct {
-	name    string
-	station *Station
-	views   []view
+	recorded bool // a pill "off", before the end
+	name     string
+	station  *Station
+	views    []view
 
 	mu     sync.Mutex
 	tied   bool
@@ -107,7 +108,8 @@ func newMachine(t *testing.T, name, boot string, plates ...*plate) *machine {
 	}
 	m.station = NewStation(Config{
 		Node: name, Boot: boot, Devices: media, Times: shortTimes,
-		Doom: func(string) { m.with(func() { m.doomed = true }) },
+		Doom:      func(string) { m.with(func() { m.doomed = true }) },
+		RecordOff: func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
 		End: func(_ string, off bool) {
 			m.with(func() {
 				if m.dead.IsZero() {
@@ -230,6 +232,9 @@ func TestPillEndsANode(t *testing.T) {
 			}
 			if most := Poll + 2*time.Second + shortTimes.Ending(); took > most || took >= h.Wait {
 				t.Errorf("%d devices: %v until a pill counts that its target has answered", n, took)
+			}
+			if !b.recorded {
+				t.Error("the pill was not recorded before the reset")
 			}
 			if !b.off {
 				t.Error("a node that was to be switched off resets")
