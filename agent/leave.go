@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,17 +15,16 @@ import (
 )
 
 // leaveInGoodOrder takes this node out of the membership for a while: its resources move away, the coordinator lets it go,
-// it hands over what it led, and says goodbye. Whatever does not work within the limits is left to the others: they will
-// treat the node as lost.
+// it hands over what it led, and says goodbye. Without a coordinator it stops its resources by itself, and the others will
+// treat it as lost.
 func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	n := d.current()
 	if n == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := n.drain(ctx); err != nil {
-		d.log.Error("this node could not leave in good order; its resources keep running and the others will treat it as lost", "err", err)
+	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
 		return
 	}
 	n.guard.Release()
@@ -38,36 +36,30 @@ func (n *node) drain(ctx context.Context) error {
 	if n.file.Witness {
 		return nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return n.depart(ctx).await(ctx)
+}
+
+// depart begins this member's departure, which may be waited for until ctx ends.
+func (n *node) depart(ctx context.Context) departure {
 	n.log.Info("this node asks to leave")
 	n.leadership.Leave()
-	wait, cancel := context.WithTimeout(ctx, leaveQuiet)
-	defer cancel()
-	for {
-		_, err := askLeave.Ask(wait, n, nodeapi.None{})
-		if err == nil {
-			break
+	asked := false
+	return departure{exec: n.exec, log: n.log, changed: n.d.notify.listen(ctx), released: func(ctx context.Context) (bool, error) {
+		if !asked {
+			if _, err := askLeave.Ask(ctx, n, nodeapi.None{}); err != nil {
+				return false, err
+			}
+			asked = true
 		}
-		select {
-		case <-wait.Done():
-			return fmt.Errorf("ask the coordinator to let this node go: %w", err)
-		case <-time.After(200 * time.Millisecond):
+		st, err := askState.Ask(ctx, n, nodeapi.None{})
+		if err != nil || st.Expected == "member" {
+			return false, err
 		}
-	}
-	kick := n.d.notify.listen(ctx)
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		if st, err := askState.Ask(ctx, n, nodeapi.None{}); err == nil && st.Expected != "member" {
-			n.log.Info("nothing runs here any more")
-			return nil
-		}
-		select {
-		case <-kick:
-		case <-tick.C:
-		case <-ctx.Done():
-			return errors.New("its resources did not stop in time")
-		}
-	}
+		n.log.Info("the coordinator has released this node")
+		return true, nil
+	}}
 }
 
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip.

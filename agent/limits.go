@@ -3,11 +3,13 @@ package agent
 import "time"
 
 const (
-	// leaveTimeout bounds a departure in good order: the resources' own stop time-outs come first; a service manager
-	// should allow a little more (the shipped unit does).
-	leaveTimeout = 3 * time.Minute
-	// leaveQuiet is how long a departing node waits for a coordinator before it gives up on good order.
+	// leaveSlack is how long a departing node waits for its coordinator beyond what the operations' timeouts explain: for elections, fencing
+	// and starts on other nodes.
+	leaveSlack = 3 * time.Minute
+	// leaveQuiet bounds each step of a goodbye, and is the least that a departing node waits for a coordinator.
 	leaveQuiet = 5 * time.Second
+	// leavePoll is how often a departing node asks whether it may go.
+	leavePoll = 200 * time.Millisecond
 	// votelessWait is how long a departing voter waits to hear that it is one no more. It may not hear it at all.
 	votelessWait = time.Second
 	// closeTimeout bounds how long a daemon that ends waits for operations in flight; they then go on without it.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/api/server"
@@ -173,27 +172,16 @@ func (n *remoteNode) listen(ctx context.Context, at string) (net.Listener, error
 
 // leave has the cluster move the services away, and returns when nothing runs here any more.
 func (n *remoteNode) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
 	if len(n.exec.Inventory()) == 0 {
 		return
 	}
 	n.opt.Logger.Info("this machine is to be switched off: its services move away first")
 	n.far.Leave()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for quiet := time.Now(); len(n.exec.Inventory()) > 0; {
-		if n.exec.Status().Connected {
-			quiet = time.Now()
-		} else if time.Since(quiet) > leaveQuiet {
-			n.opt.Logger.Warn("the cluster is not heard: the services are left running")
-			return
+	departure{exec: n.exec, log: n.opt.Logger, released: func(context.Context) (bool, error) {
+		empty := len(n.exec.Inventory()) == 0
+		if !empty && !n.exec.Status().Connected {
+			return false, errors.New("the cluster has no session with this node")
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			n.opt.Logger.Warn("services are left running: they did not move away in time", "count", len(n.exec.Inventory()))
-			return
-		}
-	}
+		return empty, nil
+	}}.shutDown(ctx)
 }

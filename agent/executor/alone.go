@@ -62,6 +62,9 @@ func (e *Executor) stepLease(ev leaseEvent) {
 			e.wg.Go(func() { e.actAlone(ctx, x) })
 		}
 	}
+	if _, fresh := ev.(leaseHello); fresh && e.endStopAll != nil {
+		e.endStopAll(ErrCoordinatorBack)
+	}
 	switch ev.(type) {
 	case leaseHello, leasePolicy:
 		select {
