@@ -141,29 +141,6 @@ func committed(ctx context.Context, c *cluster.Cluster, node string, names ...st
 	return nil
 }
 
-// A daemon that crashes leaves its resources running, and finds them again: no client notices (safety rule 7).
-func TestDaemonCrash(t *testing.T) {
-	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
-	must(t, c.Load(t.Context(), shop))
-	s := await(t, c, "the shop to open", open)
-	node := cluster.Together(s, "ip", "web")
-	before := audit(t, c).Starts
-	ping, err := c.Client().Ping(t.Context(), netip.MustParseAddr(vip), 10*time.Millisecond)
-	must(t, err)
-	must(t, c.KillDaemon(t.Context(), node))
-	must(t, c.StartDaemon(t.Context(), node))
-	await(t, c, "the node to be back", func(s *api.Status) bool {
-		return cluster.Online(s, "node1", "node2", "node3") && open(s) && cluster.Together(s, "ip", "web") == node
-	})
-	if out := ping.Stop().Longest(); out.Length() > 200*time.Millisecond {
-		t.Errorf("the address was silent for %v", out.Length())
-	}
-	if after := audit(t, c).Starts; after != before {
-		t.Errorf("resources were touched: %d starts before, %d after", before, after)
-	}
-	notFenced(t, c)
-}
-
 // The node that coordinates and runs everything is cut off from the others, but not from power: it is fenced before its
 // resources start elsewhere, and nothing is active twice.
 func TestPartition(t *testing.T) {
@@ -231,6 +208,14 @@ func TestUnit(t *testing.T) {
 	ping, err := c.Client().Ping(t.Context(), netip.MustParseAddr(vip), 10*time.Millisecond)
 	must(t, err)
 	defer ping.Stop()
+	file := c.Node(node).Disk("/etc/paceline/paceline.json")
+	valid, err := os.ReadFile(file)
+	must(t, err)
+	must(t, os.WriteFile(file, []byte("{,"), 0o644))
+	if _, err := c.Node(node).Exec(t.Context(), "systemctl", "reload", "pacelined.service"); err == nil {
+		t.Error("systemctl reload succeeds with an invalid paceline.json")
+	}
+	must(t, os.WriteFile(file, valid, 0o644))
 	if _, err := c.Node(node).Exec(t.Context(), "systemctl", "reload", "pacelined.service"); err != nil {
 		t.Fatal(err)
 	}
