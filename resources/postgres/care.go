@@ -47,8 +47,9 @@ type care struct {
 	leader   leader
 	thinner  thinner
 	standby  standby
-	said     string // last failure that was logged
-	failures int    // in a row
+	current  time.Time // what noteCurrent recorded last
+	said     string    // last failure that was logged
+	failures int       // in a row
 
 	copied    attribute // what was told of the data here
 	deserting time.Time // since when there is no primary to copy the data from; zero: there is one
@@ -332,6 +333,7 @@ func (c *care) make(ctx context.Context, s settings) error {
 
 // adopt has the cluster take the data here for the database.
 func (c *care) adopt(ctx context.Context, system string) error {
+	c.noteCurrent(time.Now())
 	return c.commit(ctx, func(n *Record) {
 		n.System, n.Primary, n.Copies, n.Found = system, c.self, []string{c.self}, nil
 	})

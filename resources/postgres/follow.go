@@ -84,8 +84,8 @@ func (c *care) follow(ctx context.Context, state cluster.State) (time.Duration, 
 	if err := c.scout(ctx, state, true); err != nil {
 		return 0, err
 	}
-	score := never
-	if c.record.Has(c.self) {
+	score, lag := never, c.lagging()
+	if c.record.Has(c.self) && lag == "" {
 		score = rating("100", c.s.room())
 	}
 	if err := c.tell(ctx, &f.score, "master-"+c.s.resource, score); err != nil {
@@ -93,6 +93,8 @@ func (c *care) follow(ctx context.Context, state cluster.State) (time.Duration, 
 	}
 	from, ok := c.source(state)
 	switch {
+	case lag != "" && c.record.Has(c.self) && !c.standby.last.forked && c.standby.last.why != "": // a survey found no primary
+		return lookPause, errors.Join(c.report(ctx, cluster.Copy{State: "stopped", Note: "not promoted: " + lag}), c.heldBack(ctx, lag))
 	case len(c.s.abroad) > 0 && (c.standby.last.forked || !ok && c.record.standsBy()):
 		return busyPause, c.adrift(ctx, state)
 	case !ok:
@@ -112,9 +114,11 @@ func (c *care) follow(ctx context.Context, state cluster.State) (time.Duration, 
 		c.lack("")
 		c.thin(ctx)
 		if c.record.standsBy() {
-			if err := c.keepUp(ctx, state); err != nil {
+			if err := errors.Join(c.keepUp(ctx, state), c.measureLag(ctx)); err != nil {
 				return 0, err
 			}
+		} else if c.record.Has(c.self) {
+			c.noteCurrent(time.Now())
 		}
 		return lookPause, c.reportReplica(ctx)
 	case f.since.IsZero():

@@ -70,6 +70,7 @@ func (c *care) lead(ctx context.Context, state cluster.State) (time.Duration, er
 		return 0, err
 	}
 	c.thin(ctx)
+	c.noteCurrent(time.Now())
 	step := Next(now)
 	switch {
 	case step.Commit != nil:

@@ -41,6 +41,11 @@ var meta = resources.MetaData{
 			Name: "other_sites", ShortDesc: "Addresses of the nodes that have this database at other sites, with blanks between",
 			LongDesc: "While one of them is the primary, all nodes here are its asynchronous replicas. Hang the promoted role on a ticket, and set password.",
 		},
+		{
+			Name: "max_lag", ShortDesc: "With other_sites: longest replication lag with which a node is promoted automatically, as in 5min; no limit if not set",
+			LongDesc: "The lag is the time since the node was last known to have all writes, so it includes the time that a takeover takes. An operator " +
+				"overrides the limit with the node attribute accept-loss.",
+		},
 		{Name: "password", ShortDesc: "Password of the replicas, the same at all sites; made of the cluster's key if not set"},
 		{Name: "port", Type: "integer", Default: "5432", ShortDesc: "Port, the same on all nodes"},
 		{Name: "user", Default: "postgres", ShortDesc: "User of the operating system who owns the data, and superuser of the database"},
@@ -83,9 +88,10 @@ type settings struct {
 	config     string // "": not found or not given
 	log        string
 	walKeep    int
-	diverged   int64    // bytes
-	abroad     []string // hosts of the nodes of other sites
-	password   string   // "": the cluster's
+	diverged   int64         // bytes
+	abroad     []string      // hosts of the nodes of other sites
+	maxLag     time.Duration // 0: no limit
+	password   string        // "": the cluster's
 	// upstream is how the server reaches the primary from its start on, and slot what that keeps for it; "" while there is none. After a rewind
 	// it takes no connection before it has the primary's log.
 	upstream, slot string
@@ -119,6 +125,13 @@ func read(req resources.Request) (settings, error) {
 		if _, err := netip.ParseAddr(host); err != nil && !hostName.MatchString(host) {
 			v.Failf("other_sites", "%q is no address or name of a node; the port is the same at all sites", host)
 		}
+	}
+	switch s.maxLag = v.Duration("max_lag"); {
+	case s.maxLag == 0:
+	case len(s.abroad) == 0:
+		v.Failf("max_lag", "it applies only with other_sites; within a site only a node that has every acknowledged write is promoted")
+	case s.maxLag < 3*surveyPause:
+		v.Failf("max_lag", "it must be at least %v: the lag is measured every %v", 3*surveyPause, surveyPause)
 	}
 	if len(s.abroad) > 0 && s.password == "" {
 		v.Failf("password", "other_sites needs one, the same at all sites, as in password=secret:file:/etc/paceline/pg")

@@ -35,6 +35,7 @@ type standby struct {
 	goal  Found // where the primary was when this node began to catch up
 	had   Found // where this node was at hadAt
 	hadAt time.Time
+	mark  surveyed // that measureLag waits for the replica to reach
 }
 
 // surveyed is what came of a survey.
@@ -43,6 +44,9 @@ type surveyed struct {
 	primary sighting // that this node may follow; without a host if there is none
 	why     string   // there is none
 	forked  bool     // there is one, and it does not continue the data here
+	began   time.Time
+	// complete says that every node of the other sites answered, and that none is the primary.
+	complete bool
 }
 
 // scout keeps the care's knowledge of the other sites fresh, and never waits for them: a failover within the site must not. When it finds the
@@ -71,8 +75,9 @@ func (c *care) scout(ctx context.Context, state cluster.State, serves bool) erro
 		news, s, text, system := make(chan surveyed, 1), c.s, c.text, c.record.System
 		b.news = news
 		go func() { // it ends with ctx, or when its questions have
+			began := time.Now()
 			found := c.r.findPrimary(ctx, s, system, serves)
-			found.record = text
+			found.record, found.began = text, began
 			news <- found
 		}()
 	}
@@ -103,7 +108,7 @@ func (r *Runner) findPrimary(ctx context.Context, s settings, system string, ser
 	if silent != nil {
 		return surveyed{why: "no other site has a primary that answers (" + silent.Error() + ")"}
 	}
-	return surveyed{why: "no other site has a primary"}
+	return surveyed{why: "no other site has a primary", complete: true}
 }
 
 // mayMake says whether a new database may be made here. With other sites it takes a person's word: they may have one, and not answer.
@@ -201,14 +206,17 @@ func (r *Runner) takeOver(ctx context.Context, s settings, d *db, record Record,
 		return err
 	}
 	within := surveyMax
-	if !record.standsBy() && record.Primary != self {
+	lag := tooOld(s.maxLag, s.currentAt(), time.Now())
+	if !record.standsBy() && record.Primary != self && lag == "" {
 		within = askMax // a failover within the site, which a lost site shall not hold up
 	}
-	seen, _ := r.survey(ctx, s, within) // who does not answer is why a site takes over
+	seen, silent := r.survey(ctx, s, within) // who does not answer is why a site takes over
 	best := foremost(own, seen)
 	switch {
 	case best.primary:
 		return fmt.Errorf("%s, at another site, is the primary: does the promoted role hang on one ticket at all sites?", best.host)
+	case lag != "" && silent != nil:
+		return errors.New(lagHint(s, self, lag))
 	case best.host == "", !record.standsBy() && best.Timeline == own.Timeline: // what a primary of this site acknowledged is here
 		return nil
 	}
