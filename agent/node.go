@@ -247,6 +247,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	if err != nil {
 		return nil, err
 	}
+	guard.Open = opt.watchdog
 	fencer := stonith.New(stonith.Config{
 		Node: n.file.Node, Driver: opt.Devices, Pills: guard.Station(), Dir: filepath.Join(opt.RunDir, "fencing"), Logger: n.log,
 	})
@@ -270,7 +271,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	c, err := guard.Protect(executor.Config{
 		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot,
 		Registry: n.registry, Dir: opt.DataDir, Fence: fencer.CarryOut, Uptime: opt.uptime, Logger: n.log,
-		Permits: filepath.Join(opt.RunDir, "permits.json"), Screen: n.screen,
+		Permits: opt.permitsPath(), Screen: n.screen,
 	})
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 
 	"paceline/agent/store"
 	"paceline/fencing"
+	"paceline/fencing/watchdog"
 	"paceline/resources"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	compaction store.Compaction
 	// uptime replaces the time since the machine's boot, for simulation; nil is the kernel's.
 	uptime func() time.Duration
+	// watchdog replaces the configured watchdog device, for simulation.
+	watchdog func() (watchdog.Timer, error)
 	// Group is the group whose members may use the control socket, beside root; empty: haclient.
 	Group string
 	// Metrics is host:port at which Prometheus finds this node; empty: what paceline.json says.

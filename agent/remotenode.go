@@ -110,8 +110,8 @@ func (n *remoteNode) start(ctx context.Context, how RemoteOptions) error {
 	}
 	n.vitals.Store(new(n.opt.vitals(name, nil)))
 	n.exec, err = executor.New(executor.Config{
-		Screen: n.screen,
-		Node:   name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
+		Screen: n.screen, Permits: n.opt.permitsPath(),
+		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
 	})
 	if err != nil {
 		return fmt.Errorf("start the executor: %w", err)

@@ -28,6 +28,7 @@ func sitesOf(v *sites.View) *api.Sites {
 	for _, t := range v.Tickets {
 		out.Tickets = append(out.Tickets, api.SiteTicket{
 			Name: t.Name, Holder: t.Holder, Here: t.Here, Idle: t.Idle, Epoch: t.Epoch, Left: api.Duration(t.Left), Within: api.Duration(t.Within), Stays: t.Stays,
+			RestsOn: t.RestsOn,
 		})
 	}
 	return out

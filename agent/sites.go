@@ -2,14 +2,15 @@ package agent
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"paceline/agent/executor"
 	"paceline/agent/membership"
 	"paceline/agent/peer"
 	"paceline/agent/settings"
+	"paceline/agent/sites"
 	"paceline/agent/sites/register"
 )
 
@@ -24,6 +25,9 @@ func (o *Options) clock() func() register.Reading {
 	return executor.Uptime
 }
 
+// permitsPath is the file in which the executor keeps, over a reload, for how long the site holds its tickets.
+func (o *Options) permitsPath() string { return filepath.Join(o.RunDir, "permits.json") }
+
 // Leading returns the term in which this node coordinates.
 func (n siteNode) Leading() (uint64, bool) {
 	_, here := n.leadership.Coordinator()
@@ -32,9 +36,36 @@ func (n siteNode) Leading() (uint64, bool) {
 
 func (n siteNode) Verify(ctx context.Context, term uint64) error { return n.store.Verify(ctx, term) }
 func (n siteNode) Permit(until map[string]time.Duration)         { n.leadership.Permit(until) }
-func (n siteNode) WithoutPermits() []string                      { return n.leadership.WithoutPermits() }
 func (n siteNode) Keys() peer.Ring                               { return n.keys.Now() }
 func (n siteNode) Host(guest *peer.Peer)                         { n.peer.Host(guest) }
+
+// Guarantees returns what the nodes have said about the loss of tickets.
+func (n siteNode) Guarantees() map[string]sites.Guarantee {
+	out := map[string]sites.Guarantee{}
+	for name, g := range n.leadership.Guarantees() {
+		out[name] = sites.Guarantee{Outdated: g.Outdated, Watchdog: g.Watchdog, Tickets: g.Tickets, At: g.At}
+	}
+	return out
+}
+
+// OnRemoteNodes lists what the newest plan found on remote and guest nodes, or puts there.
+func (n siteNode) OnRemoteNodes(ctx context.Context) []sites.Placement {
+	remotes := settings.RemoteNodes(n.State())
+	if len(remotes) == 0 {
+		return nil
+	}
+	p, ok := n.leadership.Progress(ctx)
+	if !ok || p.Plan == nil {
+		return nil
+	}
+	var out []sites.Placement
+	for _, at := range slices.Concat(p.Plan.Initial, p.Plan.Placements) {
+		if slices.ContainsFunc(remotes, func(r settings.RemoteNode) bool { return r.Name == at.Node }) {
+			out = append(out, sites.Placement(at))
+		}
+	}
+	return out
+}
 
 // Addresses are where other sites reach this one: at every member, the one that is asked first.
 func (n siteNode) Addresses() []string {
@@ -54,10 +85,9 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 	if !ok || !p.Idle || p.Plan == nil || p.Planned < snap.Revision {
 		return false
 	}
-	for _, h := range settings.Hangs(snap.CIB) {
+	for _, h := range settings.HangsOn(snap.CIB, ticket) {
 		for _, at := range p.Plan.Initial {
-			name, _, _ := strings.Cut(at.Resource, ":")
-			if h.Ticket == ticket && name == h.Resource && (!h.Promoted || at.Role != "Unpromoted") {
+			if h.Covers(at.Resource, at.Role) {
 				return false
 			}
 		}

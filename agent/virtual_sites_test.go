@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,9 @@ type atlas struct {
 	moon       *arbitrator
 	ends       chan struct{}
 	wg         sync.WaitGroup
+	watchdogs  bool
+	stopsFail  atomic.Bool // those of r1
+	resets     atomic.Int64
 }
 
 type arbitrator struct {
@@ -72,7 +76,7 @@ func (m *arbitrator) off() {
 
 const siteConfiguration = `<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources>
 <primitive id="power" class="stonith" type="fence_whole"/>
-<primitive id="r1" class="ocf" provider="whole" type="Service"><operations><op id="r1-m" name="monitor" interval="5s" timeout="20s"/></operations></primitive>
+<primitive id="r1" class="ocf" provider="whole" type="Service"><operations><op id="r1-m" name="monitor" interval="5s" timeout="20s"/><op id="r1-s" name="stop" interval="0" timeout="2m"/></operations></primitive>
 <primitive id="r2" class="ocf" provider="whole" type="Service"/>
 </resources><constraints><rsc_ticket id="t" rsc="r1" ticket="shop" loss-policy="stop"/></constraints></configuration><status/></cib>`
 
@@ -132,11 +136,17 @@ func (w *whole) do(what string, f func(ctx context.Context, s *sites.Sites) erro
 	})
 }
 
+// abroad tells a story of sites whose nodes have watchdogs.
 func abroad(t *testing.T, story func(a *atlas)) {
+	t.Helper()
+	abroadWith(t, true, story)
+}
+
+func abroadWith(t *testing.T, watchdogs bool, story func(a *atlas)) {
 	t.Helper()
 	var a *atlas
 	synctest.Test(t, func(t *testing.T) {
-		a = &atlas{t: t, ends: make(chan struct{})}
+		a = &atlas{t: t, ends: make(chan struct{}), watchdogs: watchdogs}
 		a.east = newStory(t, 2, 1)
 		a.west = &whole{
 			t: t, rng: rand.New(rand.NewPCG(2, 11)), wires: a.east.wires, key: peer.NewKey(), began: a.east.began,
@@ -152,6 +162,7 @@ func abroad(t *testing.T, story func(a *atlas)) {
 		for _, w := range []*whole{a.east, a.west} {
 			w.calm, w.over = false, true
 			for _, n := range w.nodes {
+				a.equip(n)
 				n.on()
 			}
 		}
@@ -184,7 +195,7 @@ func abroad(t *testing.T, story func(a *atlas)) {
 
 // join makes both clusters sites that know each other, with the arbitrator.
 func (a *atlas) join() bool {
-	rules := register.Rules{Lease: 10 * time.Second, Quiet: 5 * time.Second}
+	rules := register.Rules{Lease: 10 * time.Second, Quiet: 8 * time.Second}
 	if !a.east.do("become a site", func(ctx context.Context, s *sites.Sites) error { return s.Init(ctx, "east", nil, rules) }) {
 		return false
 	}
@@ -233,7 +244,7 @@ func TestTicketsMoveBetweenClusters(t *testing.T) {
 		for _, n := range a.west.nodes {
 			n.off(true, "the site burns")
 		}
-		if !a.runs(25*time.Second, a.east, "east, after west has burnt") {
+		if !a.runs(28*time.Second, a.east, "east, after west has burnt") {
 			return
 		}
 		a.t.Logf("taken over after %v", time.Since(burnt))
@@ -254,7 +265,8 @@ func (a *atlas) faults(rng *rand.Rand, n int) bool {
 	for i := range n {
 		w := []*whole{a.east, a.west}[rng.IntN(2)]
 		node := w.nodes[rng.IntN(2)]
-		switch kind := rng.IntN(7); kind {
+		undo := a.hazard(rng, w, node)
+		switch kind := rng.IntN(8); kind {
 		case 0:
 			a.east.say("fault %d: a site burns: %s", i, node.ip)
 			for _, n := range w.nodes {
@@ -311,13 +323,21 @@ func (a *atlas) faults(rng *rand.Rand, n int) bool {
 				a.east.say("fault %d: the ticket moves to %s: %v", i, to, d.current().sites.Give(ctx, "shop", to))
 				cancel()
 			}
+		case 7:
+			a.east.say("fault %d: all daemons at the site of %s are dead", i, node.ip)
+			w.killDaemons()
+			time.Sleep(between(time.Second, 60*time.Second))
+			for _, n := range w.nodes {
+				n.on()
+			}
 		}
+		undo()
 		time.Sleep(between(0, 30*time.Second))
 		if a.east.failed() || a.west.failed() {
 			return false
 		}
 	}
-	return a.east.must(2*time.Minute, "run r1 somewhere when all is well again", func() string {
+	return a.east.must(5*time.Minute, "run r1 somewhere when all is well again", func() string {
 		if e, w := a.east.at(), a.west.at(); len(e)+len(w) != 1 {
 			return fmt.Sprintf("east %v, west %v", e, w)
 		}
@@ -331,7 +351,7 @@ func (w *whole) failed() bool {
 	return w.bad != ""
 }
 
-var siteFaults = flag.Int("site-faults", 6, "how many faults are drawn for two clusters that share a ticket")
+var siteFaults = flag.Int("site-faults", 10, "how many faults are drawn for two clusters that share a ticket")
 
 // Whatever happens to two clusters and their arbitrator, what hangs on the ticket is never active at both, and runs when all is well again.
 func TestSitesUnderFaults(t *testing.T) {

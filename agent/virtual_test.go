@@ -76,7 +76,8 @@ type whole struct {
 type wholeNode struct {
 	w             *whole
 	name, ip, dir string
-	links         []string // further addresses
+	links         []string       // further addresses
+	tune          func(*Options) // changes the options of each daemon; may be nil
 
 	mu      gate
 	d       *Daemon
@@ -245,6 +246,9 @@ func (n *wholeNode) on() {
 	opt := n.options()
 	opt.network, opt.compaction = n.plug, n.w.short
 	opt.uptime = func() time.Duration { return time.Since(n.w.began) }
+	if n.tune != nil {
+		n.tune(&opt)
+	}
 	opt.complete()
 	os.MkdirAll(opt.RunDir, 0o755)
 	id, err := opt.identity()

@@ -50,6 +50,9 @@ func (in *invocation) showSites(s *api.Sites) error {
 	}
 	for _, t := range s.Tickets {
 		in.printf("  * %s\n", t.Text())
+		if how := t.Takeover(); how != "" {
+			in.printf("    %s\n", how)
+		}
 	}
 	return nil
 }

@@ -187,6 +187,9 @@ func (in *invocation) siteTicket(id string, r api.SiteTicketRequest) error {
 		return in.writeJSON(reply)
 	}
 	in.printf("%s\n", reply.Ticket.Text())
+	if how := reply.Ticket.Takeover(); how != "" {
+		in.printf("%s\n", how)
+	}
 	return nil
 }
 

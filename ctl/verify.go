@@ -53,11 +53,17 @@ func runVerify(in *invocation) error {
 	return in.problemsFound(in.withRivals(conf, check(conf, in.agents(conf, conf.Primitives()))))
 }
 
-// withRivals adds what other nodes say of themselves: that something else starts there what the configuration has.
+// withRivals adds what only the running cluster knows: that something else starts what the configuration has, and that the stop timeouts in
+// force do not fit into the quiet time of the sites.
 func (in *invocation) withRivals(conf *cib.Configuration, found []api.Problem) []api.Problem {
 	st, err := in.api.Status(in.ctx)
 	if err != nil {
 		return found // the configuration can be checked without a coordinator
+	}
+	for _, p := range st.Problems {
+		if p.Name == api.ProblemTicketStop {
+			found = append(found, p)
+		}
 	}
 	for r := range conf.Walk() {
 		class, _, unit := agentName(agentOf(conf, r))

@@ -108,7 +108,7 @@ func TestSitesUnderDrawnFaults(t *testing.T) {
 		seed = rand.Uint64()
 	}
 	t.Logf("seed %d", seed)
-	o := cluster.Options{Lab: storyLab(t, 5), Bin: t.TempDir(), Prepare: func(l *lab.Lab) (err error) {
+	o := cluster.Options{Lab: storyLab(t, 5), Bin: t.TempDir(), Watchdog: 2, Prepare: func(l *lab.Lab) (err error) {
 		for _, n := range l.Nodes() {
 			err = errors.Join(err, cluster.SetClock(n, 0))
 		}

@@ -141,10 +141,10 @@ func (s *databaseStory) fails(site string) {
 }
 
 // newDatabaseStory has the primary at east, which west follows.
-func newDatabaseStory(t *testing.T) *databaseStory {
+func newDatabaseStory(t *testing.T, watchdog int, params string) *databaseStory {
 	needPostgres(t)
-	s := &databaseStory{siteStory: twoClusters(t, cluster.Options{Lab: storyLab(t, 5), Bin: binaries(t)}, 1)}
-	words := []string{"10.1.0.100", vip}
+	s := &databaseStory{siteStory: twoClusters(t, cluster.Options{Lab: storyLab(t, 5), Bin: binaries(t), Watchdog: watchdog}, 1)}
+	words := []string{"10.1.0.100", vip + " " + params}
 	for i, address := range []string{"10.1.0.1", "10.1.0.2", "10.2.0.1", "10.2.0.2"} {
 		n := s.Nodes()[i]
 		words = append(words, address, n.Addr.String())
@@ -173,7 +173,7 @@ func newDatabaseStory(t *testing.T) *databaseStory {
 
 // A standby cluster is promoted with the ticket. A planned move loses no write; a site that burnt with a write of its own sets that aside, and follows.
 func TestPostgresAtTwoSites(t *testing.T) {
-	s := newDatabaseStory(t)
+	s := newDatabaseStory(t, 0, "max_lag=5min")
 	s.during(func() { s.types("node1", "paceline ticket move shop west", nil, "held by west") })
 	primary := s.leads("west")
 	s.sql(primary, "insert into marks values ('both')")
@@ -201,7 +201,7 @@ func TestPostgresAtTwoSitesUnderFaults(t *testing.T) {
 	if os.Getenv("PACELINE_SITE_FAULTS") == "" {
 		t.Skip("it takes three minutes: `make site-faults`")
 	}
-	s := newDatabaseStory(t)
+	s := newDatabaseStory(t, 5, "")
 	east, west := s.nodes["east"], s.nodes["west"]
 	s.during(func() {
 		must(t, s.Node(s.leads("east")).Kill())
@@ -244,4 +244,22 @@ func TestPostgresAtTwoSitesUnderFaults(t *testing.T) {
 	s.follows("east", primary)
 	s.has("east", "west")
 	audit(t, s.Cluster)
+}
+
+// A standby cluster that was cut off from its primary for longer than max_lag gets the ticket, and is promoted only when an operator accepts the loss.
+func TestPostgresAtTwoSitesUnderLagFaults(t *testing.T) {
+	if os.Getenv("PACELINE_SITE_FAULTS") == "" {
+		t.Skip("it takes a minute: `make site-faults`")
+	}
+	s := newDatabaseStory(t, 0, "max_lag=15s")
+	must(t, s.Split(s.nodes["east"], s.nodes["west"]))
+	s.shows("west", "max_lag is 15s", 2)
+	s.fails("east")
+	if st := s.shows("west", "max_lag is 15s", 2); len(promoted(st, "db")) > 0 {
+		t.Fatalf("%v is promoted", promoted(st, "db"))
+	}
+	s.types("node3", "paceline node attribute node3 set accept-loss pg --until-reboot", nil)
+	if primary := s.leads("west"); primary != "node3" {
+		t.Errorf("%s is promoted, and the loss was accepted on node3", primary)
+	}
 }

@@ -29,7 +29,7 @@ type siteStory struct {
 const arbitrator = "node5"
 
 func newSiteStory(t *testing.T, lease, quiet string, seed uint64) *siteStory {
-	return twoClusters(t, cluster.Options{Lab: storyLab(t, 5), Bin: binaries(t)}, seed).begin(lease, quiet)
+	return twoClusters(t, cluster.Options{Lab: storyLab(t, 5), Bin: binaries(t), Watchdog: 4}, seed).begin(lease, quiet)
 }
 
 // twoClusters are no sites yet.
@@ -38,10 +38,14 @@ func twoClusters(t *testing.T, o cluster.Options, seed uint64) *siteStory {
 	must(t, err)
 	cleanUp(t, c)
 	s := &siteStory{Cluster: c, t: t, clocks: map[string]time.Duration{}, rng: rand.New(rand.NewPCG(seed, 24)), nodes: map[string][]string{"east": {"node1", "node2"}, "west": {"node3", "node4"}}}
+	var watchdog []string
+	if o.Watchdog > 0 {
+		watchdog = []string{"--watchdog", "unix:" + lab.PowerSocket, "--watchdog-timeout", fmt.Sprint(o.Watchdog)}
+	}
 	for site, nodes := range s.nodes {
-		says(t, c, nodes[0], append([]string{"cluster", "init", "--name", site}, c.Node(nodes[0]).AddressArgs()...))
+		says(t, c, nodes[0], slices.Concat([]string{"cluster", "init", "--name", site}, c.Node(nodes[0]).AddressArgs(), watchdog))
 		token := says(t, c, nodes[0], []string{"cluster", "token"})
-		says(t, c, nodes[1], append(append([]string{"cluster", "join"}, c.Node(nodes[1]).AddressArgs()...), strings.TrimSpace(token)))
+		says(t, c, nodes[1], slices.Concat([]string{"cluster", "join"}, c.Node(nodes[1]).AddressArgs(), watchdog, []string{strings.TrimSpace(token)}))
 		_, err := c.RunInput(t.Context(), nodes[0], fmt.Sprintf(`property stonith-enabled=true stonith-action=off
 primitive power stonith:fence_lab params pcmk_host_list="%s" op monitor interval=30s
 primitive web ocf:paceline:process params command=/bin/sleep args=100000 op monitor interval=10s
@@ -106,7 +110,7 @@ func (s *siteStory) join() {
 	s.refused("node1", []string{"ticket", "grant", "shop", "--auto"}, "there are 2 members, and it takes 3", "arbitrator")
 	s.refused(arbitrator, []string{"site", "join", "moon", s.token()}, "--arbitrator")
 	s.types(arbitrator, "ssh east1 paceline site token | paceline site join moon - --arbitrator", []string{"--address", s.Node(arbitrator).Addr.String()}, "arbitrates between")
-	s.types("node1", "paceline ticket grant shop --auto", nil, "held by east, this site")
+	s.types("node1", "paceline ticket grant shop --auto", nil, "held by east, this site", "automatic takeover rests on the watchdogs of node1, node2")
 	s.refused("node3", []string{"ticket", "grant", "shop"}, "by hand two of them could have it", "--auto")
 	s.refused("node3", []string{"ticket", "grant", "shop", "--auto"}, "east has ticket shop", "--confirmed-off east")
 }
@@ -188,7 +192,7 @@ const ticketRule = "S24 ticket exclusive"
 
 // A service runs at one site, moves when a person wants it, and is taken over when its site burns; by the journals it is never active at two.
 func TestSites(t *testing.T) {
-	s := newSiteStory(t, "10s", "5s", 1)
+	s := newSiteStory(t, "6s", "10s", 1)
 	s.join()
 	s.at("the ticket is granted", "east")
 	s.types("node2", "paceline ticket move shop west", nil, "held by west")

@@ -13,6 +13,9 @@ const (
 	SiteQuiet = time.Minute
 )
 
+// ProblemTicketStop is the name of the problem that stop timeouts do not fit into the quiet time.
+const ProblemTicketStop = "ticket-stop-timeout"
+
 // Sites are the clusters and arbitrators that give each other tickets, as the one that answers knows them.
 type Sites struct {
 	Self    string       `json:"self"`  // its own name; empty: the others have removed it
@@ -47,6 +50,8 @@ type SiteTicket struct {
 	// Within is how long after the loss of its holder another site has it. Stays says why none takes it over by itself; empty if one does.
 	Within Duration `json:"within,omitempty"`
 	Stays  string   `json:"stays,omitempty"`
+	// RestsOn is what makes the holder stop before another site takes over automatically.
+	RestsOn string `json:"rests_on,omitempty"`
 }
 
 // Text says in one line who has the ticket, until when, and what becomes of it.
@@ -65,6 +70,17 @@ func (t SiteTicket) Text() string {
 		return text + "; if that is lost, NO site takes it over by itself: " + t.Stays
 	}
 	return text + fmt.Sprintf("; if that is lost, another has it within %v", time.Duration(t.Within).Round(time.Second))
+}
+
+// Takeover says what an automatic takeover rests on, or how an operator does it; empty where no site has the ticket.
+func (t SiteTicket) Takeover() string {
+	switch {
+	case t.Holder != "" && t.Stays != "":
+		return fmt.Sprintf("takeover needs an operator: make sure that %[2]s is off, then run at the other site: paceline ticket grant %[1]s --auto --confirmed-off %[2]s", t.Name, t.Holder)
+	case t.RestsOn != "":
+		return "automatic takeover rests on " + t.RestsOn
+	}
+	return ""
 }
 
 // SitesReply is how it stands between the sites.

@@ -320,6 +320,10 @@ const SitesTicket = "paceline-sites"
 // SitesAttribute marks a ticket that sites give each other: in how many milliseconds what hangs on it is quiet once it is lost.
 const SitesAttribute = "paceline-sites"
 
+// EnforcedAttribute marks a ticket of the sites that another site may take over automatically. Nodes enforce its loss in every case, in
+// maintenance too. The value is how many milliseconds they have to stop its resources before a watchdog resets them.
+const EnforcedAttribute = "paceline-enforced"
+
 // OwnTickets are those that people grant and revoke.
 func (s *Status) OwnTickets() []*TicketState {
 	return slices.DeleteFunc(slices.Clone(s.Tickets), func(t *TicketState) bool {

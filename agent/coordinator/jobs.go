@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ type jobRoom struct {
 	asked  map[string]string    // by node and resource: the key that was asked for in the session
 	pause  map[string]time.Time // by resource: until when no run begins
 	read   map[string]readState // by resource: what its ticket says, which is read once
+	needs  map[string][]string  // by resource: settings.TicketsNeeded
 }
 
 type readState struct {
@@ -64,6 +66,9 @@ func (c *Core) tendJobs(now time.Time) {
 	r := &c.jobs
 	if r.config != c.snap.ConfigRevision+1 {
 		r.list, r.config = jobs.Of(&c.snap.CIB.Configuration), c.snap.ConfigRevision+1
+		if len(r.list) > 0 {
+			r.needs = settings.TicketsNeeded(c.snap.CIB)
+		}
 		clear(r.read)
 		c.forgetJobs()
 	}
@@ -108,6 +113,12 @@ func (c *Core) clock(now time.Time) time.Time {
 func (c *Core) sight(now time.Time, id string, s jobs.State) jobs.Sight {
 	x := jobs.Sight{Now: c.clock(now)}
 	x.Node, x.Why = c.whereStarted(id)
+	for _, ticket := range c.jobs.needs[id] {
+		at, err := strconv.ParseInt(settings.Ticket(c.snap.CIB, ticket).LastGranted, 10, 64)
+		if err == nil && at <= x.Now.Add(settings.GrantSkewMax).Unix() {
+			x.Granted = max(x.Granted, at)
+		}
+	}
 	if until := c.jobs.pause[id]; x.Node != "" && now.Before(until) {
 		x.Node, x.Why = "", "its node began no run"
 		c.wakeAt(until)

@@ -33,7 +33,8 @@ func (c *Core) inform() {
 	}
 	for _, t := range c.snap.CIB.Status.Tickets {
 		if quiet, ok := settings.GivenBySites(t); ok {
-			modes += fmt.Sprintf("%q %v ", t.ID, quiet)
+			_, enforced := settings.Enforced(t)
+			modes += fmt.Sprintf("%q %v %v ", t.ID, quiet, enforced)
 		}
 	}
 	p := &c.policies

@@ -156,21 +156,3 @@ func promotable(a Active) bool {
 	}
 	return settings.True(a.Action.Meta["promotable"], false)
 }
-
-// stopList stops, or demotes, what remaining lists.
-func (e *Executor) stopList(ctx context.Context, remaining func() []Active, how string, budget time.Duration, why string) error {
-	ctx, cancel := context.WithTimeout(ctx, budget)
-	defer cancel()
-	list := remaining()
-	return e.selfStop(ctx, why, func(a Active) transition.StopGoal {
-		switch {
-		case a.Unmanaged:
-			return transition.GoalUnmanaged
-		case !slices.ContainsFunc(list, func(x Active) bool { return x.Resource == a.Resource }):
-			return transition.GoalKeep
-		case how == PolicyDemote:
-			return transition.GoalDemote
-		}
-		return transition.GoalStop
-	})
-}

@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"paceline/agent/durable"
+	"paceline/agent/settings"
 	"paceline/resources"
 )
 
@@ -16,34 +19,47 @@ import (
 // long yet it may run what hangs on the ticket, and ends that when the time is over. The time goes down as a duration that is counted from
 // when the node said what its clock reads. So it is never too long, however late a message comes, and no clock is compared with another.
 
-// Hang is a resource that runs, or is promoted, only while this node's site holds a ticket. What the policy leaves alone is left alone, here, too:
-// who makes the policy lets no other site take over meanwhile.
+// Hang is a resource that runs, or is promoted, only while this node's site holds a ticket.
 type Hang struct {
 	Ticket   string `json:"ticket"`
 	Resource string `json:"resource"`           // a primitive, with all its instances
 	Promoted bool   `json:"promoted,omitempty"` // it needs the ticket only to be promoted
 	// Loss is what the node does when the time is over: PolicyStop (also when empty), PolicyDemote or PolicySuicide.
 	Loss string `json:"loss,omitempty"`
-	// Within is how long that may take; what still runs then is told to Config.StopFailed, and tried again. 0 means StopBudgetDefault.
+	// Quiet is set where another site may take the ticket over automatically, that long after the time is over. The loss is then enforced:
+	// on unmanaged resources too, and by the watchdog. A node whose watchdog cannot do that does not start the resource.
+	Quiet time.Duration `json:"quiet,omitempty"`
+	// Manual says that no other site takes the ticket over without an operator: there is no deadline.
+	Manual bool `json:"manual,omitempty"`
+	// Within is the deadline between releases that know neither Quiet nor Manual.
 	Within time.Duration `json:"within,omitempty"`
 }
 
-// Permits says for how long yet the site holds tickets. It replaces the one before in full: the time of a ticket that it does not name is over.
+// Permits says for how long yet the site holds tickets. It changes nothing for a ticket that it does not name: a new coordinator learns
+// of them one by one.
 type Permits struct {
 	From time.Duration            `json:"from"` // the node's clock, as its newest Permitted told it: from then on the times count
-	Left map[string]time.Duration `json:"left"` // by ticket
+	Left map[string]time.Duration `json:"left"` // by ticket; 0: the time is over
 }
 
 // Permitted answers Permits.
 type Permitted struct {
 	Clock time.Duration `json:"clock"` // of the node: the time since its boot
+	// Guarantee is nil from a release that does not know Hang.Quiet.
+	Guarantee *Guarantee `json:"guarantee,omitempty"`
+}
+
+// Guarantee is what other sites may count on when this node's site loses a ticket.
+type Guarantee struct {
+	Watchdog time.Duration `json:"watchdog,omitempty"` // timeout of the armed watchdog; 0: there is none
+	Tickets  []string      `json:"tickets,omitempty"`  // of these nothing is active here after the quiet time
 }
 
 // permits is what a node knows of the tickets of its site.
 type permits struct {
-	until map[string]time.Duration // by ticket, by Config.Uptime
-	over  map[string]bool          // what hung on them was ended, or is being ended
-	keep  chan struct{}            // capacity 1: the file is behind
+	until map[string]time.Duration      // by ticket, by Config.Uptime
+	over  map[string]context.CancelFunc // what hung on them was ended, or is being ended
+	keep  chan struct{}                 // capacity 1: the file is behind
 }
 
 // keptPermits is the file by which a daemon that starts anew knows what its predecessor knew.
@@ -53,7 +69,7 @@ type keptPermits struct {
 }
 
 func (e *Executor) readPermits() permits {
-	p := permits{until: map[string]time.Duration{}, over: map[string]bool{}, keep: make(chan struct{}, 1)}
+	p := permits{until: map[string]time.Duration{}, over: map[string]context.CancelFunc{}, keep: make(chan struct{}, 1)}
 	var kept keptPermits
 	if e.cfg.Permits == "" {
 		return p
@@ -85,24 +101,62 @@ func (e *Executor) keepPermits() {
 
 // permit takes in for how long the site holds its tickets; e.mu is held.
 func (e *Executor) permit(m *Permits) {
-	until := map[string]time.Duration{}
+	p, now := &e.permits, e.cfg.Uptime()
 	for ticket, left := range m.Left {
-		until[ticket] = m.From + left
-		if until[ticket] > e.cfg.Uptime() {
-			delete(e.permits.over, ticket)
+		switch until := m.From + left; {
+		case until > now:
+			p.until[ticket] = until
+			if cancel := p.over[ticket]; cancel != nil {
+				cancel()
+				delete(p.over, ticket)
+			}
+		case p.until[ticket] > now:
+			p.until[ticket] = now
 		}
 	}
-	e.permits.until = until
-	if e.cfg.Permits != "" {
-		select {
-		case e.permits.keep <- struct{}{}:
-		default:
-		}
-	}
+	e.permitsChanged()
 	select {
 	case e.kick <- struct{}{}:
 	default:
 	}
+}
+
+func (e *Executor) permitsChanged() {
+	select {
+	case e.permits.keep <- struct{}{}:
+	default:
+	}
+}
+
+// answerPermits makes the answer to Permits; e.mu is held.
+func (e *Executor) answerPermits() *Permitted {
+	g := &Guarantee{Watchdog: e.watchdogTimeout()}
+	for _, h := range e.lease.policy.Tickets {
+		if h.Quiet > 0 && !slices.Contains(g.Tickets, h.Ticket) && (e.stopWindow(h) > 0 || len(e.using(h.Ticket)) == 0) {
+			g.Tickets = append(g.Tickets, h.Ticket)
+		}
+	}
+	return &Permitted{Clock: e.cfg.Uptime(), Guarantee: g}
+}
+
+// watchdogTimeout is 0 unless a watchdog is armed; e.mu is held.
+func (e *Executor) watchdogTimeout() time.Duration {
+	if !e.guarded {
+		return 0
+	}
+	return e.cfg.Watchdog.Timeout()
+}
+
+// stopWindow is settings.StopWindow of this node; e.mu is held.
+func (e *Executor) stopWindow(h Hang) time.Duration {
+	return settings.StopWindow(h.Quiet, e.watchdogTimeout())
+}
+
+// UsesEnforcedTicket reports whether a resource is active here that another site may start automatically. The watchdog must stay armed then.
+func (e *Executor) UsesEnforcedTicket() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.lease.policy.Tickets, func(h Hang) bool { return h.Quiet > 0 && len(e.using(h.Ticket)) > 0 })
 }
 
 // endTickets ends what hangs on tickets whose time is over, and returns how long the next one has; e.mu is held.
@@ -111,13 +165,18 @@ func (e *Executor) endTickets() time.Duration {
 	if e.closing {
 		return next
 	}
+	now := e.cfg.Uptime()
 	for _, h := range e.lease.policy.Tickets {
-		left := e.permits.until[h.Ticket] - e.cfg.Uptime()
-		if left > 0 {
-			next = min(next, left)
-		} else if !e.permits.over[h.Ticket] {
-			e.permits.over[h.Ticket] = true
-			e.wg.Go(func() { e.loseTicket(h.Ticket) })
+		until := e.permits.until[h.Ticket]
+		if until > now {
+			next = min(next, until-now)
+		} else if e.permits.over[h.Ticket] == nil {
+			ctx, cancel := context.WithCancel(e.ctx)
+			e.permits.over[h.Ticket] = cancel
+			e.wg.Go(func() {
+				defer cancel()
+				e.loseTicket(ctx, h.Ticket, cmp.Or(until, now))
+			})
 		}
 	}
 	return next
@@ -127,8 +186,12 @@ func (e *Executor) endTickets() time.Duration {
 func (e *Executor) withoutTicket(resource, operation string) string {
 	for _, h := range e.lease.policy.Tickets {
 		makes := operation == resources.Promote || !h.Promoted && (operation == resources.Start || operation == resources.MigrateFrom)
-		if makes && h.names(resource) && e.permits.until[h.Ticket] <= e.cfg.Uptime() {
+		switch {
+		case !makes || !h.names(resource):
+		case e.permits.until[h.Ticket] <= e.cfg.Uptime():
 			return "this site does not hold ticket " + h.Ticket
+		case h.Quiet > 0 && e.stopWindow(h) == 0:
+			return "other sites count on a watchdog for ticket " + h.Ticket + ", and this node has none that is fast enough"
 		}
 	}
 	return ""
@@ -158,98 +221,28 @@ func (h *Hang) names(resource string) bool {
 	return h.Resource == resource || h.Resource == base
 }
 
-// hanging are the hangs of a ticket by the newest policy.
-func (e *Executor) hanging(ticket string) []Hang {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(e.lease.policy.Tickets), func(h Hang) bool { return h.Ticket != ticket })
-}
-
-// lost says whether the time of a ticket is over still.
-func (e *Executor) lost(ticket string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.permits.over[ticket] && !e.closing
-}
-
-// loseTicket ends what hangs on a ticket, until it has ended, or the site holds the ticket again.
-func (e *Executor) loseTicket(ticket string) {
-	why := "this site does not hold ticket " + ticket + " any more"
-	for pause := stopRetryMin; e.lost(ticket); pause = min(2*pause, stopRetryMax) {
-		hangs := e.hanging(ticket)
-		stops, demotes, within := e.using(hangs)
-		if len(stops)+len(demotes) == 0 {
-			return
-		}
-		e.log.Error("what hangs on a ticket is ended", "node", e.cfg.Node, "ticket", ticket, "cause", why)
-		if slices.ContainsFunc(hangs, func(h Hang) bool { return h.Loss == PolicySuicide }) && e.cfg.Suicide != nil {
-			e.cfg.Suicide(why)
-		}
-		deadline := time.Now().Add(within)
-		err := e.stopList(e.ctx, func() []Active { _, list, _ := e.using(hangs); return list }, PolicyDemote, within, why)
-		err = errors.Join(err, e.stopList(e.ctx, func() []Active { list, _, _ := e.using(hangs); return list }, PolicyStop, time.Until(deadline), why))
-		if err == nil || e.ctx.Err() != nil {
-			return
-		}
-		e.log.Error("what hangs on a ticket did not end in time", "node", e.cfg.Node, "ticket", ticket, "cause", err)
-		if e.cfg.StopFailed != nil {
-			e.cfg.StopFailed(err.Error())
-		}
-		t := time.NewTimer(pause)
-		select {
-		case <-e.ctx.Done():
-		case <-t.C:
-		}
-		t.Stop()
-	}
-}
-
-// using lists what runs here and needs a ticket, last started first: what is to be stopped, and what is to be demoted. within is how long
-// that may take.
-func (e *Executor) using(hangs []Hang) (stops, demotes []Active, within time.Duration) {
-	within = StopBudgetDefault
-	for _, a := range e.mine(PolicyStop) {
-		for _, h := range hangs {
-			if !h.names(a.Resource) || h.Promoted && a.Role != RolePromoted && a.Role != RoleUnsure {
-				continue
-			}
-			if h.Within > 0 {
-				within = min(within, h.Within)
-			}
-			if h.Loss == PolicyDemote && promotable(a) {
-				if a.Role == RolePromoted || a.Role == RoleUnsure {
-					demotes = append(demotes, a)
-				}
-			} else {
-				stops = append(stops, a)
-			}
-			break
-		}
-	}
-	return stops, demotes, within
-}
-
 // permitting is the coordinator's side of it, for one node.
 type permitting struct {
-	uptime func() time.Duration
-	until  map[string]time.Duration // by ticket, by uptime
-	clock  time.Duration            // of the node, when it spoke last; 0: it has not yet
-	heard  time.Duration            // when that arrived, by uptime
+	uptime    func() time.Duration
+	until     map[string]time.Duration // by ticket, by uptime
+	clock     time.Duration            // of the node, when it spoke last; 0: it has not yet
+	heard     time.Duration            // when that arrived, by uptime
+	guarantee *Guarantee               // that came with it
 }
 
 // message makes Permits of what is known. Until the node has told its clock they permit nothing, and ask for it.
 func (p *permitting) message() *Permits {
 	m := &Permits{From: p.clock, Left: map[string]time.Duration{}}
-	for ticket, until := range p.until {
-		if left := until - p.heard; left > 0 && p.clock != 0 {
-			m.Left[ticket] = left
+	if p.clock != 0 {
+		for ticket, until := range p.until {
+			m.Left[ticket] = max(until-p.heard, 0)
 		}
 	}
 	return m
 }
 
 // Permit tells the node until when its site holds tickets, by the clock of Hello.Uptime; only a node whose Welcome says that it knows
-// tickets. It replaces what was told before. Orders that follow reach the node after it.
+// tickets. Orders that follow reach the node after it.
 func (s *Session) Permit(until map[string]time.Duration) error {
 	s.mu.Lock()
 	s.permitting.until = until
@@ -258,12 +251,19 @@ func (s *Session) Permit(until map[string]time.Duration) error {
 	return s.put(m)
 }
 
+// Guarantee returns the node's newest answer to Permit, and when it arrived by the clock of Hello.Uptime; 0 if there is none yet.
+func (s *Session) Guarantee() (g *Guarantee, at time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.permitting.guarantee, s.permitting.heard
+}
+
 // permitted takes the node's clock in. If it is the first time, the node gets at once what it could not be told before.
 func (s *Session) permitted(m *Permitted) {
 	s.mu.Lock()
 	p := &s.permitting
 	first := p.clock == 0
-	p.clock, p.heard = m.Clock, p.uptime()
+	p.clock, p.heard, p.guarantee = m.Clock, p.uptime(), m.Guarantee
 	again := p.message()
 	s.mu.Unlock()
 	if first && len(again.Left) > 0 {

@@ -260,7 +260,7 @@ func (e *Executor) outgoing(s *nodeSession) []any {
 		s.renewAck, s.stock = 0, false
 	}
 	if s.clock {
-		out = append(out, &Permitted{Clock: e.cfg.Uptime()})
+		out = append(out, e.answerPermits())
 		s.clock = false
 	}
 	for _, f := range e.fenceOut {

@@ -13,6 +13,8 @@ type Sight struct {
 	Node string    // where a run can begin at once; empty: nowhere
 	Why  string    // why nowhere
 	Gone bool      // of the run under way nothing can be left: its node is dead
+	// Granted is when this site got a ticket that the job needs, in Unix seconds. Slots up to then were another site's to run.
+	Granted int64
 }
 
 // Decide returns what follows for a job, and whether that is anything new. look is when time alone may change the answer; zero: never. What
@@ -70,6 +72,8 @@ func (j *Job) due(s State, x Sight) (next State, changed bool, look time.Time) {
 	case s.ran(slot.Unix()): // the clock was set back by more than what is remembered
 	case j.Off != "":
 		s.miss(first, slot, before+1, j.Off)
+	case slot.Unix() <= x.Granted && x.Node != "":
+		s.miss(first, slot, before+1, "it was due before this site got the ticket")
 	case late && x.Node != "":
 		s.miss(first, slot, before+1, "nobody could begin it in time")
 	case late:

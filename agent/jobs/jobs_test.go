@@ -294,3 +294,13 @@ func TestJobsOfConfiguration(t *testing.T) {
 		t.Errorf("got %s", strings.Join(got, "\n"))
 	}
 }
+
+// The site that had the ticket before may have run the slot.
+func TestSlotsBeforeTheTicketAreSkipped(t *testing.T) {
+	s := &story{t: t, j: job(), x: Sight{Why: "the job was started nowhere"}}
+	s.sees("01 12:00:00", "nothing")
+	s.sees("02 02:30:05", "nothing")
+	s.x = Sight{Node: "a", Granted: at("02 02:30:10").Unix()}
+	s.sees("02 02:30:11", "missed 02 02:30: it was due before this site got the ticket")
+	s.sees("03 02:45:00", "runs on a 03 02:30")
+}

@@ -1,7 +1,6 @@
 package leadership
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -31,17 +30,26 @@ func (m *Monitor) Permit(until map[string]time.Duration) {
 	}
 }
 
-// WithoutPermits names the nodes in a session that do not know what a permit is: nothing ends by itself there.
-func (m *Monitor) WithoutPermits() []string {
+// Guarantee is what a node in a session has said about the loss of tickets.
+type Guarantee struct {
+	executor.Guarantee
+	Outdated bool          // its release does not enforce the loss of a ticket
+	At       time.Duration // when it said so, by Config.Uptime
+}
+
+// Guarantees returns the newest answers to Permit, by node. Nodes that have not answered yet are left out.
+func (m *Monitor) Guarantees() map[string]Guarantee {
 	m.permits.mu.Lock()
 	defer m.permits.mu.Unlock()
-	var out []string
+	out := map[string]Guarantee{}
 	for s, knows := range m.permits.sessions {
-		if !knows {
-			out = append(out, s.node)
+		switch g, at := s.Guarantee(); {
+		case !knows || at != 0 && g == nil:
+			out[s.node] = Guarantee{Outdated: true}
+		case at > out[s.node].At: // an earlier session of the node may not have ended yet
+			out[s.node] = Guarantee{Guarantee: *g, At: at}
 		}
 	}
-	slices.Sort(out)
 	return out
 }
 
@@ -75,13 +83,21 @@ func hangs(c *cib.CIB) []executor.Hang {
 	var out []executor.Hang
 	for _, h := range settings.Hangs(c) {
 		quiet, ok := settings.BySites(c, h.Ticket)
-		if !ok || h.Loss == "freeze" {
+		_, enforced := settings.Enforced(settings.Ticket(c, h.Ticket))
+		if !ok || h.Loss == "freeze" && !enforced {
 			continue
 		}
-		// The second half of the time is for whatever ends a node that did not stop it in the first.
-		x := executor.Hang{Ticket: h.Ticket, Resource: h.Resource, Promoted: h.Promoted, Loss: h.Loss, Within: quiet / 2}
-		if h.Loss == "fence" {
+		x := executor.Hang{Ticket: h.Ticket, Resource: h.Resource, Promoted: h.Promoted, Loss: h.Loss, Manual: !enforced, Within: quiet / 2}
+		if enforced {
+			x.Quiet = quiet
+		}
+		switch {
+		case h.Loss == "fence":
 			x.Loss = executor.PolicySuicide
+		case h.Loss == "freeze" && h.Promoted: // the other sites have not accepted that yet
+			x.Loss = executor.PolicyDemote
+		case h.Loss == "freeze":
+			x.Loss = executor.PolicyStop
 		}
 		out = append(out, x)
 	}

@@ -48,12 +48,15 @@ type Executor interface {
 	Tied() bool                 // a coordinator looks after this node
 	Announce()                  // what others may count on has changed
 	Inventory() []executor.Item // what may run here
+	UsesEnforcedTicket() bool   // another site counts on the watchdog
 }
 
 // Guard is what ends this machine: its watchdog and its part in the shared disks, where it was given them.
 type Guard struct {
 	// DataDir is where a poison pill "off" is recorded. It is set before Start.
 	DataDir string
+	// Open replaces the configured watchdog device, for simulation. It is set before Protect.
+	Open func() (watchdog.Timer, error)
 
 	file     config.File
 	log      *slog.Logger
@@ -95,6 +98,9 @@ func (g *Guard) Protect(c executor.Config) (executor.Config, error) {
 	}
 	g.watchdog = watchdog.NewFeeder(watchdog.Config{
 		Open: func() (watchdog.Timer, error) {
+			if g.Open != nil {
+				return g.Open()
+			}
 			return watchdog.OpenKept(w.Device, times.Timeout, time.Duration(w.Pretimeout)*time.Second)
 		},
 		Times: times, Logger: g.log, Now: sinceBoot,
@@ -127,7 +133,7 @@ func (g *Guard) Stop() {
 	if g.watchdog == nil {
 		return
 	}
-	idle := true
+	idle := !g.exec.UsesEnforcedTicket()
 	for _, x := range g.exec.Inventory() {
 		idle = idle && (x.Agent.Class == "stonith" || x.Unmanaged && g.released.Load())
 	}

@@ -64,6 +64,8 @@ type machine struct {
 	running []executor.Item
 }
 
+func (m *machine) UsesEnforcedTicket() bool { return false }
+
 func (m *machine) Progress() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

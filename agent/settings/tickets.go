@@ -26,7 +26,7 @@ func Hangs(c *cib.CIB) []Hang {
 			continue
 		}
 		add := func(id, role string) {
-			for _, r := range primitives(c.Resource(id)) {
+			for _, r := range constrained(c, id) {
 				out = append(out, hangOf(c, t, r.ID, role))
 			}
 		}
@@ -34,6 +34,7 @@ func Hangs(c *cib.CIB) []Hang {
 			add(t.Resource, t.Role)
 		}
 		for _, set := range t.Sets {
+			set = referredSet(c, set)
 			for _, id := range set.Resources {
 				add(id, set.Role)
 			}
@@ -58,6 +59,54 @@ func hangOf(c *cib.CIB, t *cib.RscTicket, id, role string) Hang {
 	return h
 }
 
+// constrained returns the primitives that an ID in a constraint stands for: it names a resource, a tag or a template.
+func constrained(c *cib.CIB, id string) []*cib.Resource {
+	if r := c.Resource(id); r != nil && !slices.Contains(c.Configuration.Templates, r) {
+		return primitives(r)
+	}
+	if id == "" {
+		return nil
+	}
+	var out []*cib.Resource
+	for _, tag := range c.Configuration.Tags {
+		if tag.ID == id {
+			for _, ref := range tag.Refs {
+				out = append(out, primitives(c.Resource(ref))...)
+			}
+		}
+	}
+	for _, r := range c.Primitives() {
+		if r.Template == id {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// referredSet follows the reference of a resource set to another one.
+func referredSet(c *cib.CIB, set cib.ResourceSet) cib.ResourceSet {
+	if set.IDRef == "" {
+		return set
+	}
+	for _, k := range c.Configuration.Constraints {
+		var sets []cib.ResourceSet
+		switch {
+		case k.Location != nil:
+			sets = k.Location.Sets
+		case k.Colocation != nil:
+			sets = k.Colocation.Sets
+		case k.Order != nil:
+			sets = k.Order.Sets
+		case k.Ticket != nil:
+			sets = k.Ticket.Sets
+		}
+		if i := slices.IndexFunc(sets, func(s cib.ResourceSet) bool { return s.ID == set.IDRef && s.IDRef == "" }); i >= 0 {
+			return sets[i]
+		}
+	}
+	return set
+}
+
 func primitives(r *cib.Resource) []*cib.Resource {
 	if r == nil {
 		return nil
@@ -72,21 +121,115 @@ func primitives(r *cib.Resource) []*cib.Resource {
 	return out
 }
 
+// HangsOn is Hangs of one ticket.
+func HangsOn(c *cib.CIB, ticket string) []Hang {
+	return slices.DeleteFunc(Hangs(c), func(h Hang) bool { return h.Ticket != ticket })
+}
+
+// Covers reports whether a resource instance in that role needs the ticket.
+func (h Hang) Covers(instance, role string) bool {
+	name, _, _ := strings.Cut(instance, ":")
+	return name == h.Resource && (!h.Promoted || role != "Unpromoted")
+}
+
+// Ticket returns the state of a ticket; an empty one if the status has none.
+func Ticket(c *cib.CIB, id string) *cib.TicketState {
+	if at := slices.IndexFunc(c.Status.Tickets, func(t *cib.TicketState) bool { return t.ID == id }); at >= 0 {
+		return c.Status.Tickets[at]
+	}
+	return &cib.TicketState{ID: id}
+}
+
+// GrantSkewMax is how far ahead of the local clock the time of a grant may be. One that is further ahead comes from a wrong clock.
+const GrantSkewMax = 2 * time.Hour
+
 // BySites says whether sites give each other a ticket, and within which time what hangs on it has to be quiet when this one lost it.
 func BySites(c *cib.CIB, ticket string) (quiet time.Duration, ok bool) {
-	at := slices.IndexFunc(c.Status.Tickets, func(t *cib.TicketState) bool { return t.ID == ticket })
-	if at < 0 {
-		return 0, false
-	}
-	return GivenBySites(c.Status.Tickets[at])
+	return GivenBySites(Ticket(c, ticket))
 }
 
 // GivenBySites is BySites of a ticket's state.
 func GivenBySites(t *cib.TicketState) (quiet time.Duration, ok bool) {
+	return ticketTime(t, cib.SitesAttribute)
+}
+
+// Enforced reports whether the nodes enforce the loss of a ticket with their watchdogs, and how long they have to stop its resources first.
+func Enforced(t *cib.TicketState) (window time.Duration, ok bool) {
+	return ticketTime(t, cib.EnforcedAttribute)
+}
+
+// StopWindow is how long a node has to stop the resources of a lost ticket, so that its watchdog resets it within the quiet time if it does
+// not. It is 0 without a watchdog, or with one that is too slow. The timeout counts twice: a process that was paused may feed it once more.
+func StopWindow(quiet, watchdog time.Duration) time.Duration {
+	if watchdog <= 0 {
+		return 0
+	}
+	return max(quiet-2*watchdog, 0)
+}
+
+func ticketTime(t *cib.TicketState, attribute string) (time.Duration, bool) {
 	for _, a := range t.Extra {
-		if ms, err := strconv.ParseInt(a.Value, 10, 64); a.Name == cib.SitesAttribute && err == nil {
+		if ms, err := strconv.ParseInt(a.Value, 10, 64); a.Name == attribute && err == nil {
 			return time.Duration(ms) * time.Millisecond, true
 		}
 	}
 	return 0, false
+}
+
+// TicketsNeeded returns, by primitive, the tickets that it needs: by an rsc_ticket constraint of its own, or through a mandatory colocation
+// or order, or a group. Resources in one constraint with sets count as depending on each other.
+func TicketsNeeded(c *cib.CIB) map[string][]string {
+	hangs := Hangs(c)
+	if len(hangs) == 0 {
+		return nil
+	}
+	dependents := map[string][]string{}
+	link := func(on, dependent string) {
+		for _, a := range constrained(c, on) {
+			for _, b := range constrained(c, dependent) {
+				dependents[a.ID] = append(dependents[a.ID], b.ID)
+			}
+		}
+	}
+	linkSets := func(sets []cib.ResourceSet) {
+		var ids []string
+		for _, set := range sets {
+			ids = append(ids, referredSet(c, set).Resources...)
+		}
+		for i, id := range ids {
+			link(id, ids[(i+1)%len(ids)])
+		}
+	}
+	infinite := func(text string) bool {
+		score, err := cib.ParseScore(text)
+		return err == nil && score >= cib.Infinity
+	}
+	for _, k := range c.Configuration.Constraints {
+		if x := k.Colocation; x != nil && infinite(x.Score) {
+			link(x.With, x.Resource)
+			linkSets(x.Sets)
+		} else if x := k.Order; x != nil && (strings.EqualFold(x.Kind, "Mandatory") || x.Kind == "" && x.Score != "0") {
+			link(x.First, x.Then)
+			linkSets(x.Sets)
+		}
+	}
+	for r := range c.Configuration.Walk() {
+		for i := 1; r.Kind == cib.KindGroup && i < len(r.Children); i++ {
+			link(r.Children[i-1].ID, r.Children[i].ID)
+		}
+	}
+	out := map[string][]string{}
+	var mark func(id, ticket string)
+	mark = func(id, ticket string) {
+		if !slices.Contains(out[id], ticket) {
+			out[id] = append(out[id], ticket)
+			for _, d := range dependents[id] {
+				mark(d, ticket)
+			}
+		}
+	}
+	for _, h := range hangs {
+		mark(h.Resource, h.Ticket)
+	}
+	return out
 }

@@ -40,3 +40,23 @@ func TestHangs(t *testing.T) {
 		t.Errorf("%v, %v", quiet, ok)
 	}
 }
+
+// A ticket reaches resources through tags, templates and references to sets, and what depends on those needs it too.
+func TestTicketsNeeded(t *testing.T) {
+	text := `<cib><configuration><crm_config/><nodes/><resources><template id="tpl" class="ocf" provider="x" type="y"/><primitive id="templated" template="tpl"/>`
+	for _, id := range strings.Fields("tagged listed with after advised") {
+		text += `<primitive id="` + id + `" class="ocf" provider="x" type="y"/>`
+	}
+	c, _, err := cibxml.Decode(strings.NewReader(text + `</resources><constraints><rsc_ticket id="1" rsc="tag" ticket="t1"/><rsc_ticket id="2" rsc="tpl" ticket="t2"/>
+<rsc_location id="l" node="n" score="1"><resource_set id="s"><resource_ref id="listed"/></resource_set></rsc_location>
+<rsc_ticket id="3" ticket="t3"><resource_set id-ref="s"/></rsc_ticket>
+<rsc_colocation id="4" rsc="with" with-rsc="tagged" score="INFINITY"/><rsc_order id="5" first="with" then="after"/>
+<rsc_order id="6" first="tagged" then="advised" kind="Optional"/></constraints><tags><tag id="tag"><obj_ref id="tagged"/></tag></tags></configuration><status/></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "map[after:[t1] listed:[t3] tagged:[t1] templated:[t2] with:[t1]]"
+	if got := fmt.Sprint(settings.TicketsNeeded(c)); got != want {
+		t.Errorf("\n%s, want\n%s", got, want)
+	}
+}

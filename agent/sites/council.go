@@ -60,6 +60,8 @@ type Reply struct {
 	// Hangs are the tickets on which something hangs at the site that answers, to a question without a request: each with why the site is not
 	// quiet in time when it loses the ticket; "" if it is.
 	Hangs map[string]string `json:"hangs,omitempty"`
+	// RestsOn says what makes the site quiet, for those of Hangs for which it is. Earlier releases do not say.
+	RestsOn map[string]string `json:"rests_on,omitempty"`
 	// Bulletin answers Wanted.
 	Bulletin *bulletin.Bulletin `json:"bulletin,omitempty"`
 	// Version and Clock are those of who answers a question without a request, for people. The first release tells neither.

@@ -202,7 +202,7 @@ func TestATicketChangesItsSite(t *testing.T) {
 		if lease, _ := west.Won(); lease.Epoch != 2 {
 			t.Errorf("the new lease is %+v", lease)
 		}
-		if !ps["west"].speaker.Release(t.Context(), west, "shop", "id-east") {
+		if !ps["west"].speaker.Release(t.Context(), west, "shop", "id-east", "") {
 			t.Error("nobody knows that it was given back")
 		}
 		ps["east"].off = false

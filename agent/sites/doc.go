@@ -10,6 +10,8 @@
 // speaks for a site leads it at some moment after the question came. The members know each other by a key that is none of their clusters'.
 // A change of the members is a change of one of them, known to all before the next.
 //
+// Another site takes a ticket over automatically only where watchdogs enforce its loss; takeover.go has the rule.
+//
 // A ticket is granted by hand until a person has the sites give it to each other: then every site agrees first, and refuses to grant it by hand
 // from then on. A cluster that is no site does nothing here.
 //

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	"paceline/agent/settings"
 	"paceline/agent/sites/register"
 	"paceline/agent/store"
-	"paceline/fencing"
 )
 
 // leader speaks for the site while this node coordinates it: it answers the other members, and has the site hold the tickets that it needs.
@@ -40,10 +38,15 @@ type tended struct {
 	holder *register.Holder
 	freed  chan struct{} // capacity 1: somebody gave it back for this site
 
+	committing turn // held while its state in the CIB is read, decided and committed
+
 	// Under leader.mu:
-	until register.Reading // the site holds it
-	epoch uint64
-	part  register.Member // the site's part as a member, as it was when it was looked at last
+	until    register.Reading // the site holds it
+	gone     bool             // it is known to be given back, or to be at another site
+	epoch    uint64
+	part     register.Member  // the site's part as a member, as it was when it was looked at last
+	offered  takeover         // with the newest lease that the site got; where it has none, what it would offer
+	enforced register.Reading // when cib.EnforcedAttribute was set last
 }
 
 // lead begins to speak for the site. end returns when nothing is said any more.
@@ -96,7 +99,7 @@ func (l *leader) ticket(name string) *tended {
 	defer l.mu.Unlock()
 	t := l.tickets[name]
 	if t == nil {
-		t = &tended{turn: newTurn(), freed: make(chan struct{}, 1), holder: register.NewHolder(l.keeper.Kept().Self, l.keeper.term, l.rules())}
+		t = &tended{turn: newTurn(), committing: newTurn(), freed: make(chan struct{}, 1), holder: register.NewHolder(l.keeper.Kept().Self, l.keeper.term, l.rules())}
 		l.tickets[name] = t
 	}
 	return t
@@ -108,10 +111,11 @@ func (l *leader) rules() register.Rules {
 	return register.Rules{Lease: max(r.Lease, register.LeaseMin), Quiet: max(r.Quiet, register.QuietMin)}
 }
 
-// tend asks for one ticket again and again.
+// tend asks for one ticket again and again, and at once when what the site can offer has changed.
 func (l *leader) tend(ctx context.Context, ticket string) {
 	t := l.ticket(ticket)
-	for quick := 0; ; {
+	states := l.s.c.Watch(ctx)
+	for quick, confirming := 0, 0; ; {
 		pause := l.rules().Pause()
 		pause = pause*8/10 + time.Duration(rand.Int64N(int64(pause*4/10))) // two sites that both want it are not to meet for ever
 		t.take()
@@ -119,15 +123,28 @@ func (l *leader) tend(ctx context.Context, ticket string) {
 			quick, pause = quick-1, freedAgain
 		}
 		next := time.NewTimer(pause)
-		l.round(ctx, ticket, t, "")
+		offer := l.round(ctx, ticket, t, "")
 		t.release()
-		select {
-		case <-ctx.Done():
-			next.Stop()
-			return
-		case <-t.freed:
-			quick = freedTries
-		case <-next.C:
+		if confirming++; offer.awaited == "" {
+			confirming = 0
+		} else if confirming <= freedTries {
+			next.Reset(freedAgain)
+		}
+		for due := false; !due; {
+			select {
+			case <-ctx.Done():
+				next.Stop()
+				return
+			case <-t.freed:
+				quick, due = freedTries, true
+			case <-next.C:
+				due = true
+			case _, ok := <-states:
+				if !ok {
+					states = nil
+				}
+				due = l.takeover(ctx, ticket, t).obstacle != offer.obstacle
+			}
 		}
 		next.Stop()
 	}
@@ -150,32 +167,62 @@ func (l *leader) hear(q Question, r Reply) {
 	}
 }
 
-// round asks once for a ticket that something hangs on here, and has the cluster know what came of it. off is a site that a person has seen to be off.
-func (l *leader) round(ctx context.Context, ticket string, t *tended, off string) {
-	rules, c := l.rules(), l.s.node.State()
-	loud := l.loud(c, ticket)
-	rules.Loud = loud != ""
+// takeover says what the site can offer the others for a ticket now.
+func (l *leader) takeover(ctx context.Context, ticket string, t *tended) takeover {
+	f := siteFacts{state: l.s.node.State(), ticket: ticket, quiet: l.rules().Quiet, nodes: l.s.node.Guarantees(), remote: l.s.node.OnRemoteNodes(ctx)}
+	lease := l.council.See(ticket).Lease
+	f.settled = lease.Holder != l.keeper.Kept().Self || lease.Wait < register.Forever
+	l.mu.Lock()
+	f.since = t.enforced
+	l.mu.Unlock()
+	return f.takeover()
+}
+
+// round asks once for a ticket that this site needs, and has the cluster know what came of it. off is a site that a person has seen to be off.
+// It returns what the site offered.
+func (l *leader) round(ctx context.Context, ticket string, t *tended, off string) takeover {
+	rules, c, offer := l.rules(), l.s.node.State(), l.takeover(ctx, ticket, t)
+	rules.Loud = offer.manual() != ""
 	t.holder.Follow(rules)
 	// Until somebody had it, a ticket is for whom a person wants it for.
 	lease := l.council.See(ticket).Lease
 	l.mu.Lock()
 	leaves := l.leaves
 	l.mu.Unlock()
-	if !leaves && len(hanging(c, ticket)) > 0 && (off != "" || lease.Epoch > 0 && lease.Holder != register.Nobody) {
-		l.speaker.Round(ctx, t.holder, ticket, off, rules.Pause())
+	// A site that has lost the last constraint keeps the ticket: the resources may be started there without it.
+	needs := len(settings.HangsOn(c, ticket)) > 0 || lease.Holder == t.holder.Site() && !lease.Free
+	won := false
+	if !leaves && needs && (off != "" || lease.Epoch > 0 && lease.Holder != register.Nobody) {
+		won = l.speaker.Round(ctx, t.holder, ticket, off, rules.Pause())
 	}
 	now := l.s.c.Uptime()
 	lease, until, holds := t.holder.Holds(now)
 	part := t.holder.Newest(l.council.See(ticket))
+	elsewhere := part.Lease.Holder != t.holder.Site() && part.Left(now) > 0
 	l.mu.Lock()
-	t.until, t.epoch, t.part = until, lease.Epoch, part
+	t.until, t.gone, t.epoch, t.part = until, elsewhere, lease.Epoch, part
+	if won || !holds {
+		t.offered = offer
+	}
 	l.mu.Unlock()
 	l.permit()
-	elsewhere := part.Lease.Holder != t.holder.Site() && part.Left(now) > 0
-	holds = holds && until-now > rules.Lease/20           // see watch
-	if holds || elsewhere || now >= l.began+rules.Lease { // before that the time of the coordinator before this one may not be over
-		_ = l.grant(ctx, ticket, holds) // it is logged, and the next round tries again
+	holds = holds && until-now > rules.Lease/20            // see watch
+	if !holds && !elsewhere && now < l.began+rules.Lease { // the time of the coordinator before this one may not be over
+		return offer
 	}
+	if holds && byHand(c, ticket) {
+		l.awaitPermits(ctx)
+	}
+	_ = l.record(ctx, ticket, func(s *ticketState) { // it is logged, and the next round tries again
+		s.granted, s.handover = holds, lease.Value
+		switch {
+		case offer.obstacle == "" && offer.window > 0 && (won || elsewhere):
+			s.window = offer.window
+		case offer.obstacle != "" && won:
+			s.window = 0
+		}
+	})
+	return offer
 }
 
 // watch commits that the site has lost a ticket, whatever keeps the round that would prolong it: a moment before the nodes' own clocks end what
@@ -183,20 +230,27 @@ func (l *leader) round(ctx context.Context, ticket string, t *tended, off string
 func (l *leader) watch(ctx context.Context, ticket string, t *tended) {
 	for {
 		early := l.rules().Lease / 20
-		l.mu.Lock()
-		until := t.until
-		l.mu.Unlock()
-		left := until - early - l.s.c.Uptime()
-		if until != 0 && left <= 0 {
-			_ = l.grant(ctx, ticket, false) // it is logged, and tried again in a moment
+		left := func() (time.Duration, bool) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			left := t.until - early - l.s.c.Uptime()
+			return left, t.until != 0 && left <= 0
 		}
-		if left <= 0 {
-			left = early
+		wait, over := left()
+		if over {
+			_ = l.record(ctx, ticket, func(s *ticketState) { // it is logged, and tried again in a moment
+				if _, over := left(); over { // a round may have won it back meanwhile
+					s.granted = false
+				}
+			})
+		}
+		if wait <= 0 {
+			wait = early
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(left):
+		case <-time.After(wait):
 		}
 	}
 }
@@ -209,98 +263,106 @@ func (l *leader) permit() {
 	for name, t := range l.tickets {
 		if t.until > l.s.c.Uptime() {
 			until[name] = t.until
+		} else if t.gone {
+			until[name] = 0
 		}
 	}
 	l.s.node.Permit(until)
 }
 
-// grant commits whether the site holds a ticket, where that is not known.
-func (l *leader) grant(ctx context.Context, ticket string, holds bool) error {
+// awaitPermits returns when the nodes have their permits ahead of anything that is sent to them later. The first permit of a session only asks
+// for the node's clock. A node that learned meanwhile that the sites manage the ticket would stop what runs with it.
+func (l *leader) awaitPermits(ctx context.Context) {
+	defer l.permit()
+	for end := time.Now().Add(l.rules().Pause()); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(stopLook / 10) {
+		answered := l.s.node.Guarantees()
+		if !slices.ContainsFunc(l.s.node.State().Status.Nodes, func(st *cib.NodeState) bool {
+			_, ok := answered[st.Uname]
+			return !ok && settings.Online(st)
+		}) {
+			return
+		}
+	}
+}
+
+// ticketState is what the CIB says of a ticket of the sites.
+type ticketState struct {
+	granted  bool
+	quiet    time.Duration
+	window   time.Duration // of cib.EnforcedAttribute; 0: the ticket is not enforced
+	handover string        // with a grant: the lease's value, see handover
+}
+
+func revoked(s *ticketState) { s.granted = false }
+
+// record commits a change of a ticket's state, if it is one.
+func (l *leader) record(ctx context.Context, ticket string, change func(*ticketState)) error {
 	l.mu.Lock()
 	leaves := l.leaves
 	l.mu.Unlock()
 	if leaves {
 		return nil // what the sites had to do with the ticket is about to be forgotten
 	}
-	c := l.s.node.State()
-	next := cib.TicketState{ID: ticket}
-	for _, t := range c.Status.Tickets {
-		if t.ID == ticket {
-			next = *t
-		}
-	}
-	quiet := l.rules().Quiet
-	if have, marked := settings.GivenBySites(&next); marked && have == quiet && settings.True(next.Granted, false) == holds {
+	t := l.ticket(ticket)
+	t.committing.take()
+	defer t.committing.release()
+	next := *settings.Ticket(l.s.node.State(), ticket)
+	was := ticketState{granted: settings.True(next.Granted, false)}
+	was.quiet, _ = settings.GivenBySites(&next)
+	was.window, _ = settings.Enforced(&next)
+	is := was
+	is.quiet = l.rules().Quiet
+	change(&is)
+	if was.handover = is.handover; is == was {
 		return nil
 	}
-	if next.Granted = strconv.FormatBool(holds); holds {
-		next.LastGranted = strconv.FormatInt(time.Now().Unix(), 10)
+	text := "this site does not hold ticket " + ticket
+	switch {
+	case is.granted && !was.granted:
+		text, next.LastGranted = "the sites gave ticket "+ticket+" to this one", strconv.FormatInt(grantTime(time.Now(), is.handover), 10)
+	case is.granted != was.granted:
+	case is.window > 0:
+		text = "watchdogs enforce the loss of ticket " + ticket
+	case is.granted:
+		text = "a takeover of ticket " + ticket + " needs an operator"
 	}
-	next.Extra = append(slices.DeleteFunc(slices.Clone(next.Extra), func(a cib.Attr) bool { return a.Name == cib.SitesAttribute }),
-		cib.Attr{Name: cib.SitesAttribute, Value: strconv.FormatInt(quiet.Milliseconds(), 10)})
+	next.Granted = strconv.FormatBool(is.granted)
+	next.Extra = append(withoutSites(next.Extra), cib.Attr{Name: cib.SitesAttribute, Value: strconv.FormatInt(is.quiet.Milliseconds(), 10)})
+	if is.window > 0 {
+		next.Extra = append(next.Extra, cib.Attr{Name: cib.EnforcedAttribute, Value: strconv.FormatInt(is.window.Milliseconds(), 10)})
+	}
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	text := "the sites gave ticket " + ticket + " to this one"
-	if !holds {
-		text = "this site does not hold ticket " + ticket
-	}
 	_, err := l.s.node.Commit(ctx, store.Command{Change: cib.Change{SetTicket: &cib.SetTicket{ID: ticket, State: &next}}, User: "sites", Message: text, Term: l.keeper.term})
+	if was.window == 0 {
+		l.mu.Lock()
+		t.enforced = l.s.c.Uptime()
+		l.mu.Unlock()
+	}
 	l.s.log.Info(text, "ticket", ticket, "err", err)
 	return err
+}
+
+// withoutSites returns the attributes of a ticket that the sites did not set.
+func withoutSites(attrs []cib.Attr) []cib.Attr {
+	return slices.DeleteFunc(slices.Clone(attrs), func(a cib.Attr) bool { return a.Name == cib.SitesAttribute || a.Name == cib.EnforcedAttribute })
+}
+
+// handover is the value that a site gives a ticket back with: the time by its clock.
+func handover(now time.Time) string { return strconv.FormatInt(now.Unix(), 10) }
+
+// grantTime is when a ticket counts as granted, in Unix seconds: not before the last site gave it back, whose clock may be ahead. Scheduled
+// jobs skip the slots up to then.
+func grantTime(now time.Time, handover string) int64 {
+	if at, err := strconv.ParseInt(handover, 10, 64); err == nil && at <= now.Add(settings.GrantSkewMax).Unix() {
+		return max(at, now.Unix())
+	}
+	return now.Unix()
 }
 
 func (l *leader) holds(t *tended) bool {
 	_, _, holds := t.holder.Holds(l.s.c.Uptime())
 	return holds
-}
-
-func hanging(c *cib.CIB, ticket string) []string {
-	var out []string
-	for _, h := range settings.Hangs(c) {
-		if h.Ticket == ticket {
-			out = append(out, h.Resource)
-		}
-	}
-	return out
-}
-
-// loud says why nothing makes this site quiet in time when it loses a ticket; "" if something does.
-func (l *leader) loud(c *cib.CIB, ticket string) string {
-	if old := l.s.node.WithoutPermits(); len(old) > 0 {
-		return strings.Join(old, ", ") + " has a version of paceline that knows no sites"
-	}
-	return Loud(c, ticket)
-}
-
-// Loud says why, by its configuration, a site is not quiet in time when it loses a ticket; "" if it is.
-func Loud(c *cib.CIB, ticket string) string {
-	alone := map[string]bool{}
-	for _, id := range settings.Unmanaged(c, "") {
-		alone[id] = true
-	}
-	for _, h := range settings.Hangs(c) {
-		switch {
-		case h.Ticket != ticket:
-		case h.Loss == "freeze":
-			return h.Resource + " goes on without the ticket: its loss-policy is freeze"
-		case alone[h.Resource]:
-			return h.Resource + " is not managed"
-		}
-	}
-	if !settings.FencingEnabled(c) {
-		return "fencing is disabled: what does not stop goes on"
-	}
-	devices := settings.Devices(c)
-	for _, n := range c.Configuration.Nodes {
-		st := c.NodeState(n.Uname)
-		if dead, _ := settings.PresumedDead(c, st, len(c.Configuration.Nodes)); dead > 0 {
-			continue
-		}
-		if !slices.ContainsFunc(devices, func(d fencing.Device) bool { return settings.MayReach(d, n.Uname) }) {
-			return "nothing fences " + n.Uname
-		}
-	}
-	return ""
 }
 
 // give has the site stop what hangs on a ticket, and gives the ticket back: for another site, or for nobody.
@@ -311,7 +373,7 @@ func (l *leader) give(ctx context.Context, ticket, to string) error {
 	if _, _, holds := t.holder.Holds(l.s.c.Uptime()); !holds {
 		return fmt.Errorf("this site does not hold ticket %s", ticket)
 	}
-	if err := l.grant(ctx, ticket, false); err != nil {
+	if err := l.record(ctx, ticket, revoked); err != nil {
 		return fmt.Errorf("have what hangs on ticket %s stop: %w", ticket, err)
 	}
 	for next := time.Now(); !l.s.node.Inactive(ctx, ticket); {
@@ -330,10 +392,10 @@ func (l *leader) give(ctx context.Context, ticket, to string) error {
 		}
 	}
 	l.mu.Lock()
-	t.until = 0
+	t.until, t.gone = 0, true
 	l.mu.Unlock()
 	l.permit()
-	if !l.speaker.Release(ctx, t.holder, ticket, to) {
+	if !l.speaker.Release(ctx, t.holder, ticket, to, handover(time.Now())) {
 		return errors.New("all has stopped, and no majority of the members heard that the ticket is free: another site waits until its time is over")
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"paceline/agent/cib"
@@ -95,7 +94,7 @@ func (s *Sites) forget(ctx context.Context) error {
 		} else if _, marked := settings.GivenBySites(t); marked {
 			next := *t
 			next.Granted = "false"
-			next.Extra = slices.DeleteFunc(slices.Clone(t.Extra), func(a cib.Attr) bool { return a.Name == cib.SitesAttribute })
+			next.Extra = withoutSites(t.Extra)
 			batch = append(batch, cib.Change{SetTicket: &cib.SetTicket{ID: t.ID, State: &next}})
 		}
 	}

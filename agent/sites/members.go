@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/peer"
+	"paceline/agent/settings"
 	"paceline/agent/sites/register"
 	"paceline/agent/store"
 )
@@ -199,7 +200,7 @@ func (s *Sites) Grant(ctx context.Context, ticket, off string) error {
 	switch {
 	case len(roster.Members) < Automatic:
 		return fmt.Errorf("there are %d members, and it takes %d: of two, the loss of either would end what hangs on a ticket (hint: let an arbitrator join)", len(roster.Members), Automatic)
-	case len(hanging(s.node.State(), ticket)) == 0:
+	case len(settings.HangsOn(s.node.State(), ticket)) == 0:
 		return fmt.Errorf("nothing hangs on ticket %s here: no rsc_ticket constraint names it", ticket)
 	}
 	if off == "" {
@@ -218,7 +219,12 @@ func (s *Sites) Grant(ctx context.Context, ticket, off string) error {
 		}
 	}
 	for range 2 { // the first may learn that others count higher
-		if l.round(ctx, ticket, t, off); l.holds(t) {
+		if offer := l.round(ctx, ticket, t, off); l.holds(t) {
+			// The nodes confirm their watchdogs in a moment: the answer is to say whether a takeover is automatic.
+			for i := 0; i < freedTries && offer.awaited != "" && ctx.Err() == nil; i++ {
+				time.Sleep(stopLook)
+				offer = l.round(ctx, ticket, t, "")
+			}
 			return nil
 		}
 	}
@@ -257,7 +263,7 @@ func (l *leader) claim(ctx context.Context, ticket string) error {
 			return nil // the sites give it to each other already, and this one may have it
 		}
 	}
-	return l.grant(ctx, ticket, false)
+	return l.record(ctx, ticket, revoked)
 }
 
 // Give has what hangs on a ticket stop here, and gives the ticket to another site, or, where to is empty, to nobody.

@@ -26,9 +26,11 @@ type Node interface {
 	Leading() (term uint64, leads bool)
 	// Verify returns nil if this node led in that term at some moment after the call.
 	Verify(ctx context.Context, term uint64) error
-	// Permit tells all nodes until when the site holds tickets, by Config.Uptime. WithoutPermits are those that do not understand that.
+	// Permit tells all nodes until when the site holds tickets, by Config.Uptime. Guarantees are their newest answers, by node.
 	Permit(until map[string]time.Duration)
-	WithoutPermits() []string
+	Guarantees() map[string]Guarantee
+	// OnRemoteNodes lists what is active on remote and guest nodes, or is to be, by the newest plan.
+	OnRemoteNodes(ctx context.Context) []Placement
 	// Inactive reports that nothing that needs a ticket is active, or about to be, by the newest state.
 	Inactive(ctx context.Context, ticket string) bool
 	Keys() peer.Ring
@@ -173,7 +175,8 @@ func (s *Sites) answer(ctx context.Context, q Question) (Reply, error) {
 	}
 	r, err := l.council.Answer(ctx, q)
 	if l.hear(q, r); err == nil && q.Request.Kind == "" {
-		r.Hangs, r.Version = l.hangs(), s.c.Version
+		promises := l.promises()
+		r.Hangs, r.RestsOn, r.Version = promises.hangs, promises.restsOn, s.c.Version
 	}
 	return r, err
 }

@@ -137,12 +137,13 @@ func (s *Speaker) gather(ctx context.Context, h *register.Holder, roster Roster,
 	return register.Request{}, false
 }
 
-// Release gives a ticket back, and reports whether a majority knows of it: then another site does not wait.
-func (s *Speaker) Release(ctx context.Context, h *register.Holder, ticket, to string) bool {
+// Release gives a ticket back with a value, and reports whether a majority knows of it: then another site does not wait.
+func (s *Speaker) Release(ctx context.Context, h *register.Holder, ticket, to, value string) bool {
 	q, ok := h.Release(s.council.clock(), to)
 	if !ok {
 		return true
 	}
+	q.Lease.Value = value
 	kept := s.council.keep.Kept()
 	yes := make(chan bool, len(kept.Roster.Members))
 	for _, m := range kept.Roster.Members {

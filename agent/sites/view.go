@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -42,13 +43,18 @@ type Ticket struct {
 	Left   time.Duration // for how long yet the holder has it; as others tell, for how long yet they give it to nobody else
 	Stays  string        // why no other site takes it over by itself when its holder is lost; "" if one does
 	Within time.Duration // in which time one does
+	// RestsOn is what makes the holder stop before another site takes over automatically.
+	RestsOn string
 }
 
 // lookEvery is how often a site asks all members how they are, for people: what they do hangs on nothing of it.
 const lookEvery = 5 * time.Second
 
 // news is what the members said of themselves when they were asked last.
-type news map[string]map[string]string // by ID: Reply.Hangs
+type news map[string]promises // by ID
+
+// promises are Reply.Hangs and Reply.RestsOn of a site.
+type promises struct{ hangs, restsOn map[string]string }
 
 // look asks the members how they are, and has them know where this site is.
 func (l *leader) look(ctx context.Context) {
@@ -62,7 +68,7 @@ func (l *leader) look(ctx context.Context) {
 				r, err := l.speaker.question(ctx, kept.Self, m, Question{Roster: kept.Roster})
 				results <- func() {
 					if all = all && err == nil; err == nil {
-						heard[m.ID] = r.Hangs
+						heard[m.ID] = promises{r.Hangs, r.RestsOn}
 					} else if errors.Is(err, errOutdated) {
 						pause = stopLook
 					}
@@ -72,7 +78,7 @@ func (l *leader) look(ctx context.Context) {
 		for range kept.Roster.Members {
 			(<-results)()
 		}
-		heard[kept.Self] = l.hangs()
+		heard[kept.Self] = l.promises()
 		l.mu.Lock()
 		maps.Copy(l.told, heard)
 		l.mu.Unlock()
@@ -105,14 +111,18 @@ func (l *leader) announce(ctx context.Context, kept Kept) {
 	l.s.log.Info("the members are told where this site is", "addresses", self.Addresses, "err", err)
 }
 
-// hangs is Reply.Hangs of this site.
-func (l *leader) hangs() map[string]string {
-	c := l.s.node.State()
-	out := map[string]string{}
-	for _, h := range settings.Hangs(c) {
-		if _, known := out[h.Ticket]; !known {
-			out[h.Ticket] = l.loud(c, h.Ticket)
+// promises are those of this site.
+func (l *leader) promises() promises {
+	out := promises{map[string]string{}, map[string]string{}}
+	hangs := settings.Hangs(l.s.node.State())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, h := range hangs {
+		var offer takeover
+		if t := l.tickets[h.Ticket]; t != nil {
+			offer = t.offered
 		}
+		out.hangs[h.Ticket], out.restsOn[h.Ticket] = offer.manual(), offer.restsOn
 	}
 	return out
 }
@@ -177,12 +187,19 @@ func (l *leader) overview(kept Kept, members []Contact, now register.Reading) []
 		}
 		if m := kept.Roster.Find(holder); m != nil {
 			x.Holder = m.Name
-			x.Stays = stays(name, m.ID, members, l.told)
+			manual, restsOn := l.told[m.ID].hangs[name], l.told[m.ID].restsOn[name]
+			if x.Here {
+				manual, restsOn = t.offered.manual(), t.offered.restsOn
+			}
+			x.Stays = stays(name, m.ID, manual, members, l.told)
 			if x.Left >= register.Forever/2 { // the others keep it for that site
 				x.Left = 0
 				if x.Stays == "" {
-					x.Stays = m.Name + " said that it may not be quiet in time"
+					x.Stays = m.Name + " has not guaranteed that it stops in time: it may run an earlier release of paceline"
 				}
+			}
+			if x.Stays == "" {
+				x.RestsOn = cmp.Or(restsOn, "the watchdogs of the nodes at "+m.Name)
 			}
 		}
 		out = append(out, x)
@@ -190,13 +207,13 @@ func (l *leader) overview(kept Kept, members []Contact, now register.Reading) []
 	return out
 }
 
-// stays says why nobody takes a ticket over by itself when its holder is lost; "" if somebody does.
-func stays(ticket, holder string, members []Contact, told news) string {
+// stays says why nobody takes a ticket over by itself when its holder is lost; "" if somebody does. manual is the holder's own reason.
+func stays(ticket, holder, manual string, members []Contact, told news) string {
 	answer, others, silent := 0, 0, ""
 	name := ""
 	for _, m := range members {
-		tickets, known := told[m.ID]
-		_, hangs := tickets[ticket]
+		said, known := told[m.ID]
+		_, hangs := said.hangs[ticket]
 		switch {
 		case m.ID == holder:
 			name = m.Name
@@ -209,9 +226,9 @@ func stays(ticket, holder string, members []Contact, told news) string {
 			}
 		}
 	}
-	switch why := told[holder][ticket]; {
-	case why != "":
-		return "at " + name + " " + why
+	switch {
+	case manual != "":
+		return "at " + name + " " + manual
 	case answer < len(members)/2+1 && silent != "":
 		return silent + " does not answer, and without it and " + name + " there is no majority"
 	case answer < len(members)/2+1:

@@ -362,6 +362,11 @@ func (p Patient) attention() api.Check {
 		}
 	}
 	walk(p.Status.Resources, "")
+	for _, f := range p.Status.Problems {
+		if f.Name == "ticket-stays" {
+			c.Findings = append(c.Findings, f)
+		}
+	}
 	return c
 }
 

@@ -13,8 +13,6 @@ import (
 const (
 	operationTimeout = 20 * time.Second
 	fencingTimeout   = 60 * time.Second
-	// shutdownMax is how long the service manager lets a daemon leave in good order.
-	shutdownMax = 5 * time.Minute
 )
 
 // timeouts checks the arithmetic of time-outs against each other, and against what agents advise.
@@ -52,6 +50,7 @@ func (p Patient) timeouts() api.Check {
 				"priority-fencing-delay is %v, but the whole fencing may take only %v", d, budget)
 		}
 	}
+	ticketStops(p.CIB, func(name, severity, object, what, hint string) { add(&c, severity, name, object, hint, "%s", what) })
 	for _, r := range cfg.Primitives() {
 		p.operations(&c, r)
 	}
@@ -79,10 +78,6 @@ func (p Patient) operations(c *api.Check, r *cib.Resource) {
 		}
 		given[op.Name+" "+op.Role] = timeout
 		given[op.Name] = timeout
-		if op.Name == "stop" && timeout > shutdownMax {
-			add(c, api.SeverityWarning, "stop-timeout", r.ID, "shorten it, or raise TimeoutStopSec of pacelined.service",
-				"stop of %s may take %v, but the service manager ends the daemon after %v when a node shuts down", r.ID, timeout, shutdownMax)
-		}
 		interval, _ := span(op.Interval)
 		if v, ok := settings.Of(cfg).Value(r.Meta, "failure-timeout"); ok && op.Name == "monitor" && interval > 0 {
 			if d, good := span(v); good && d > 0 && d < interval {

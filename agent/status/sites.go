@@ -2,16 +2,21 @@ package status
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/scheduler"
 	"paceline/agent/settings"
+	"paceline/agent/transition"
 )
 
 // siteProblems are what is wrong between this site and others.
 func siteProblems(c *cib.CIB, s *api.Sites, add func(name, severity, object, what, hint string)) {
+	ticketStops(c, add)
 	if s == nil {
 		return
 	}
@@ -36,12 +41,12 @@ func siteProblems(c *cib.CIB, s *api.Sites, add func(name, severity, object, wha
 	for _, t := range s.Tickets {
 		switch {
 		case t.Idle:
-		case t.Holder == "" && hangsHere(c, t.Name):
+		case t.Holder == "" && len(settings.HangsOn(c, t.Name)) > 0:
 			add("ticket-nowhere", api.SeverityError, t.Name, "no site has ticket "+t.Name+": what hangs on it runs nowhere",
 				"it takes a majority of the members: `paceline site status` shows who answers")
 		case t.Stays != "":
 			add("ticket-stays", api.SeverityWarning, t.Name, fmt.Sprintf("if %s is lost, no site takes ticket %s over by itself: %s", t.Holder, t.Name, t.Stays),
-				"then a person may who has seen that it is off: `paceline ticket grant "+t.Name+" --auto --confirmed-off "+t.Holder+"` at the site that is to have it")
+				t.Takeover())
 		}
 	}
 }
@@ -49,13 +54,70 @@ func siteProblems(c *cib.CIB, s *api.Sites, add func(name, severity, object, wha
 // siteGrace is how long a member may miss questions before people are told: a packet is lost now and then.
 const siteGrace = 12 * time.Second
 
-func hangsHere(c *cib.CIB, ticket string) bool {
-	for _, h := range settings.Hangs(c) {
-		if h.Ticket == ticket {
-			return true
+// ticketStops compares the stop timeouts of what depends on an enforced ticket with the time that its nodes have before their watchdogs reset them.
+func ticketStops(c *cib.CIB, add func(name, severity, object, what, hint string)) {
+	var order *transition.StopOrder
+	for _, t := range c.Status.Tickets {
+		window, enforced := settings.Enforced(t)
+		if !enforced {
+			continue
+		}
+		if order == nil {
+			order = scheduler.StopOrder(c, time.Time{})
+		}
+		if need := stopTime(c, order, t.ID); need > window {
+			quiet, _ := settings.GivenBySites(t)
+			add(api.ProblemTicketStop, api.SeverityWarning, t.ID,
+				fmt.Sprintf("by their timeouts the resources of ticket %s may take %s to stop, but a watchdog resets their node %s after the site has lost the ticket", t.ID, short(need), short(window)),
+				fmt.Sprintf("shorten the stop and demote timeouts if the resources allow it, or set the sites up with `site init --quiet %s`", short(quiet+need-window)))
 		}
 	}
-	return false
+}
+
+// stopTime is how long the self-stop for a ticket takes if everything is active on one node, and every operation uses up its timeout.
+func stopTime(c *cib.CIB, order *transition.StopOrder, ticket string) time.Duration {
+	var active []transition.StopInstance
+	s, hangs := settings.Of(&c.Configuration), settings.HangsOn(c, ticket)
+	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		x := transition.StopInstance{Name: r.ID, Promoted: s.MetaTrue(r, ancestors, "promotable", false)}
+		for _, h := range hangs {
+			switch {
+			case h.Resource != r.ID:
+			case h.Loss == "demote":
+				x.Goal = max(x.Goal, transition.GoalDemote)
+			default:
+				x.Goal = transition.GoalStop
+			}
+		}
+		active = append(active, x)
+	})
+	var now time.Duration
+	ends := map[string]time.Duration{}
+	for {
+		begin, _ := order.Next(active)
+		for _, op := range begin {
+			ends[op.Instance] = now + op.Timeout
+			x := &active[slices.IndexFunc(active, func(x transition.StopInstance) bool { return x.Name == op.Instance })]
+			if op.Operation == "demote" {
+				x.Demote = transition.AttemptRunning
+			} else {
+				x.Stop = transition.AttemptRunning
+			}
+		}
+		if len(ends) == 0 {
+			return now
+		}
+		now = slices.Min(slices.Collect(maps.Values(ends)))
+		for i := range active {
+			if x := &active[i]; ends[x.Name] == now && x.Demote == transition.AttemptRunning {
+				x.Promoted, x.Demote = false, transition.AttemptNone
+			}
+		}
+		active = slices.DeleteFunc(active, func(x transition.StopInstance) bool {
+			return ends[x.Name] == now && x.Stop == transition.AttemptRunning
+		})
+		maps.DeleteFunc(ends, func(_ string, end time.Duration) bool { return end == now })
+	}
 }
 
 // whoseTicket says which other site has a ticket; "" if that is not known.

@@ -72,6 +72,9 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	q.concerns(reply.Changes)
 	now := time.Now()
 	preview := status.Preview{Old: &snap.CIB.Configuration, Next: &next.Configuration, Before: s.planOf(ctx, snap, now)}
+	if err := keepsTickets(q, snap.CIB, next, preview.Before); err != nil {
+		return nil, err
+	}
 	if f := e.foreseen; f.plan != nil && f.revision == snap.Revision {
 		preview.After = *f.plan
 	} else {

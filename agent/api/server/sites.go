@@ -12,6 +12,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/settings"
+	"paceline/agent/status"
 )
 
 // Sites is what a cluster has in common with others, or an arbitrator with them. Only a cluster is asked for tokens and tickets, on the node that
@@ -210,4 +211,29 @@ func givenBySites(q *request, c *cib.CIB, id, action string) error {
 		return nil
 	}
 	return api.Errorf(api.CodeRefused, q.what, "the sites give each other ticket %s: by hand two of them could have it", id).WithHint(hint, id)
+}
+
+// keepsTickets refuses a change that takes a resource off a ticket of the sites while it is active or could start: another site may run it too.
+// No confirmation overrides that. now is the plan before the change.
+func keepsTickets(q *request, before, after *cib.CIB, now status.Plan) error {
+	hangs := settings.Hangs(before)
+	if len(hangs) == 0 {
+		return nil
+	}
+	kept, startable := map[[2]string]bool{}, map[string]bool{}
+	for _, h := range settings.Hangs(after) {
+		kept[[2]string{h.Ticket, h.Resource}] = true
+	}
+	s := settings.Of(&after.Configuration)
+	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) { startable[r.ID] = !s.Stopped(r, ancestors) })
+	for _, h := range hangs {
+		if _, shared := settings.BySites(before, h.Ticket); !shared || kept[[2]string{h.Ticket, h.Resource}] {
+			continue
+		}
+		if startable[h.Resource] || slices.ContainsFunc(now.Active, func(p status.Placement) bool { return h.Covers(p.Resource, p.Role) }) {
+			return api.Errorf(api.CodeRefused, q.what, "%s would no longer depend on ticket %s, and could be active at two sites at once", h.Resource, h.Ticket).
+				WithHint("stop it first (`paceline resource stop %s --wait`), then repeat the change; start it again only if no other site can run it", h.Resource)
+		}
+	}
+	return nil
 }

@@ -117,7 +117,7 @@ func (h *Holder) Hear(now Reading, a Answer) (Request, bool) {
 		return Request{}, false
 	}
 	if h.kind == Prepare {
-		h.lease = Lease{Holder: h.site, Epoch: h.found.Epoch, Wait: h.rules.Wait(), Value: h.found.Value}
+		h.lease = Lease{Holder: h.site, Epoch: h.found.Epoch, Wait: h.rules.Wait(), Enforced: !h.rules.Loud, Value: h.found.Value}
 		if h.change != nil {
 			h.lease.Value = h.change(h.found.Value)
 		}

@@ -24,8 +24,18 @@ type Lease struct {
 	Free bool `json:"free,omitempty"`
 	// Wait is for how long after its yes a member gives the ticket to no other site: Rules.Wait of who asked.
 	Wait time.Duration `json:"wait,omitempty"`
+	// Enforced says that the holder makes sure to be quiet within Wait. Earlier releases only assumed that, and do not say it.
+	Enforced bool `json:"enforced,omitempty"`
 	// Value goes along from holder to holder. Who gets the ticket may change it, and nobody's change is ever lost.
 	Value string `json:"value,omitempty"`
+}
+
+// keeps is for how long a member keeps other sites away. A promise to be quiet that is not enforced counts as none.
+func (l Lease) keeps() time.Duration {
+	if l.Wait > 0 && !l.Free && !l.Enforced {
+		return Forever
+	}
+	return l.Wait
 }
 
 // Record is what a member keeps of a ticket on disk. A renewal leaves it as it is.
@@ -73,7 +83,7 @@ type Member struct {
 }
 
 // Resume returns the part of a process that begins: what was given counts as given in this moment, for nobody knows when it was.
-func Resume(kept Record, now Reading) Member { return Member{kept, now + kept.Lease.Wait} }
+func Resume(kept Record, now Reading) Member { return Member{kept, now + kept.Lease.keeps()} }
 
 // Left is for how long yet this member gives the ticket to no other site than the lease's.
 func (m Member) Left(now Reading) time.Duration { return max(m.until-now, 0) }
@@ -96,7 +106,7 @@ func (m Member) Judge(now Reading, q Request) (Member, Answer) {
 		// What was given back is not prolonged by a request that was on its way for long.
 		givenBack := m.Lease.Free && q.Ballot == m.Accepted
 		if yes = !givenBack && q.Ballot.compare(m.Promised) >= 0; yes {
-			next = Member{Record{q.Ballot, q.Ballot, q.Lease}, now + q.Lease.Wait}
+			next = Member{Record{q.Ballot, q.Ballot, q.Lease}, now + q.Lease.keeps()}
 		}
 	case Release:
 		if yes = q.Ballot == m.Accepted; yes && !m.Lease.Free {

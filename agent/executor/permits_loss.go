@@ -1,0 +1,159 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/settings"
+	"paceline/agent/transition"
+)
+
+// lossCheck is how often a node looks at the resources of a lost ticket until they have stopped.
+const lossCheck = 100 * time.Millisecond
+
+// ticketLoss is what remains to be done about a lost ticket. Times count from the end of the permit.
+type ticketLoss struct {
+	active   []string
+	suicide  bool
+	selfStop time.Duration // until then the stop is left to the coordinator, which also knows the dependents on other nodes
+	deadline time.Duration // then the watchdog resets the node
+}
+
+// loseTicket sees to it that the resources of a ticket stop, whose permit ended at that uptime. ctx ends when the site holds the ticket again.
+func (e *Executor) loseTicket(ctx context.Context, ticket string, ended time.Duration) {
+	why := "this site does not hold ticket " + ticket + " any more"
+	tick := time.NewTicker(lossCheck)
+	defer tick.Stop()
+	var begun, stopping, overdue bool
+	for ctx.Err() == nil {
+		loss, since := e.lossOf(ticket), e.cfg.Uptime()-ended
+		if len(loss.active) == 0 {
+			e.forgetPermit(ticket, ended)
+			return
+		}
+		if !begun {
+			begun = true
+			e.log.Error("the resources of a lost ticket must stop", "node", e.cfg.Node, "ticket", ticket, "resources", loss.active)
+			if loss.suicide && e.cfg.Suicide != nil {
+				e.cfg.Suicide(why)
+			}
+		}
+		if !stopping && since >= loss.selfStop {
+			stopping = true
+			e.wg.Go(func() { e.stopForTicket(ctx, ticket, why) })
+		}
+		if !overdue && since >= loss.deadline {
+			overdue = true
+			e.ticketStopFailed(ticket, fmt.Sprintf("%s did not stop within %v (%s)", strings.Join(loss.active, ", "), loss.deadline, why))
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+	}
+}
+
+func (e *Executor) lossOf(ticket string) ticketLoss {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	loss := ticketLoss{selfStop: never, deadline: never}
+	for _, h := range e.lease.policy.Tickets {
+		if h.Ticket != ticket {
+			continue
+		}
+		loss.suicide = loss.suicide || h.Loss == PolicySuicide
+		switch {
+		case h.Quiet > 0 && e.cfg.Watchdog != nil:
+			loss.deadline = settings.StopWindow(h.Quiet, e.cfg.Watchdog.Timeout())
+			loss.selfStop = loss.deadline
+		case !h.Manual:
+			loss.selfStop = 0
+			if h.Within > 0 {
+				loss.deadline = h.Within
+			}
+		}
+	}
+	for _, a := range e.using(ticket) {
+		loss.active = append(loss.active, a.Resource)
+		loss.selfStop -= stopTime(a)
+		if a.Unmanaged || e.session == nil { // no order will come
+			loss.selfStop = 0
+		}
+	}
+	return loss
+}
+
+// stopTime is how long a resource may take to stop, by the timeouts that it was started with.
+func stopTime(a Active) time.Duration {
+	timeout := func(ms int64) time.Duration {
+		return max(time.Duration(ms)*time.Millisecond, transition.TimeoutDefault)
+	}
+	if a.Role == RolePromoted {
+		return timeout(a.Action.DemoteTimeoutMS) + timeout(a.Action.StopTimeoutMS)
+	}
+	return timeout(a.Action.StopTimeoutMS)
+}
+
+// stopForTicket runs the self-stop for a ticket until it succeeds or ctx ends.
+func (e *Executor) stopForTicket(ctx context.Context, ticket, why string) {
+	for pause := stopRetryMin; ; pause = min(2*pause, stopRetryMax) {
+		err := e.selfStop(ctx, why, func(a Active) transition.StopGoal { return e.goalWithout(ticket, a) })
+		if err == nil || ctx.Err() != nil || errors.Is(err, errClosing) {
+			return
+		}
+		e.ticketStopFailed(ticket, err.Error())
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (e *Executor) ticketStopFailed(ticket, why string) {
+	e.log.Error("the resources of a lost ticket did not stop", "node", e.cfg.Node, "ticket", ticket, "cause", why)
+	if e.cfg.StopFailed != nil {
+		e.cfg.StopFailed(why)
+	}
+}
+
+// forgetPermit drops a permit whose end has been dealt with: the next daemon must not count a deadline from it.
+func (e *Executor) forgetPermit(ticket string, ended time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.permits.until[ticket] == ended {
+		delete(e.permits.until, ticket)
+		e.permitsChanged()
+	}
+}
+
+// goalWithout says what becomes of an active resource without a ticket; e.mu is held.
+func (e *Executor) goalWithout(ticket string, a Active) transition.StopGoal {
+	goal := transition.GoalKeep
+	if a.Unmanaged {
+		goal = transition.GoalUnmanaged
+	}
+	promoted := a.Role == RolePromoted || a.Role == RoleUnsure
+	for _, h := range e.lease.policy.Tickets {
+		switch {
+		case h.Ticket != ticket || !h.names(a.Resource) || a.Unmanaged && h.Quiet == 0 || h.Promoted && !promoted:
+		case h.Loss != PolicyDemote || !promotable(a):
+			return transition.GoalStop
+		case promoted:
+			goal = transition.GoalDemote
+		}
+	}
+	return goal
+}
+
+// using lists what has to be stopped or demoted here without a ticket; e.mu is held.
+func (e *Executor) using(ticket string) []Active {
+	return slices.DeleteFunc(e.active(), func(a Active) bool {
+		goal := e.goalWithout(ticket, a)
+		return goal != transition.GoalStop && goal != transition.GoalDemote
+	})
+}
