@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func Leftovers(c *cib.Configuration) []api.Constraint {
 		}
 		o.Text = o.Resource + " is kept on " + o.Node + " by an earlier move"
 		if ban {
-			o.Text = o.Resource + " is kept away from " + o.Node + " by an earlier move"
+			o.Text = o.Resource + " is kept away from " + cmp.Or(o.Node, "all nodes") + " by an earlier move"
 		}
 		out = append(out, o)
 	}

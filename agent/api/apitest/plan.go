@@ -98,7 +98,10 @@ func place(c *cib.CIB, p *status.Plan, top *cib.Resource, members []*cib.Resourc
 			}
 			node, text := l.Node, l.Score
 			if len(l.Rules) > 0 {
-				node, text = l.Rules[0].Expressions[0].Attribute.Value, l.Rules[0].Score
+				node, text = n.Uname, l.Rules[0].Score // a rule of dates alone is about every node
+				if a := l.Rules[0].Expressions[0].Attribute; a != nil {
+					node = a.Value
+				}
 			}
 			if v, err := cib.ParseScore(text); err == nil && node == n.Uname {
 				score = cib.AddScores(score, v)

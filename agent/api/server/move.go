@@ -283,7 +283,7 @@ func (s *handler) clear(ctx context.Context, q *request) (any, error) {
 func dropLeftovers(c *cib.Configuration, resource string) []cib.Change {
 	var out []cib.Change
 	for _, l := range status.Leftovers(c) {
-		if l.Resource == resource {
+		if l.Resource == resource || strings.HasPrefix(l.ID, replicasBan(resource)+clientsInfix) {
 			out = append(out, cib.Change{DropConstraint: &cib.DropConstraint{ID: l.ID}})
 		}
 	}

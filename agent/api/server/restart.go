@@ -49,15 +49,20 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	var actions []api.Action
 	again := []cib.Change{setMeta(t.Resource.ID, "target-role", before)}
 	if alone := s.primariesAlone(ctx, snap, t.Top(), wait); alone != nil {
-		e := resourceEdit(q, r, cib.Change{PutConstraint: &cib.PutConstraint{Constraint: cib.Constraint{Location: alone}}})
-		e.message += ": replicas first"
-		e.wait = wait
-		reply, err := s.commit(ctx, q, e)
-		if err != nil {
-			return nil, err
+		for _, step := range restartSteps(&snap.CIB.Configuration, alone) {
+			e := resourceEdit(q, r, step.apply)
+			e.message += ": " + step.name
+			e.wait = wait
+			reply, err := s.commit(ctx, q, e)
+			if err != nil && len(again) == 1 && api.AsError(err, "", "").Code != api.CodeNoCoordinator {
+				return nil, err // nothing was changed
+			}
+			again = append(again, step.undo...) // also after an error, which may have come after the commit
+			if err != nil {
+				break
+			}
+			actions = append(actions, reply.Actions...)
 		}
-		actions = reply.Actions
-		again = append(again, cib.Change{DropConstraint: &cib.DropConstraint{ID: alone.ID}})
 	}
 	first, stopErr := s.commit(ctx, q, down)
 	up := resourceEdit(q, r, cib.Change{Batch: again})
@@ -107,7 +112,7 @@ func (s *handler) primariesAlone(ctx context.Context, snap status.Snapshot, r *c
 	if len(primaries) == 0 || !replicas {
 		return nil
 	}
-	id := status.BanPrefix + r.ID + "-replicas"
+	id := replicasBan(r.ID)
 	rule := &cib.Rule{ID: id + "-rule", Score: "-INFINITY", BooleanOp: "and"}
 	for i, node := range slices.Sorted(maps.Keys(primaries)) {
 		rule.Expressions = append(rule.Expressions, cib.Expression{Attribute: &cib.AttributeExpr{

@@ -77,12 +77,25 @@ func TestMoveToAReplicaThatIsNotFit(t *testing.T) {
 func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	c, client := replicated(t)
 	var steps []string
+	base, err := client.Configuration(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conf := base.Configuration // with an address for the primary, which stops first
+	conf.Resources = append(conf.Resources, &cib.Resource{ID: "ip", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "ocf", Provider: "heartbeat", Type: "Dummy"}})
+	conf.Constraints = []*cib.Constraint{{Colocation: &cib.Colocation{ID: "with", Resource: "ip", With: "dbs", WithRole: "Promoted", Score: "INFINITY"}}}
+	if _, err := client.Change(t.Context(), api.ChangeRequest{Configuration: conf, BaseRevision: base.Revision}); err != nil {
+		t.Fatal(err)
+	}
 	c.Do(func(c *apitest.Cluster) {
 		c.Refusal = func(cmd server.Command) error {
 			step := "the rest"
-			if p := cmd.Change.PutConstraint; p != nil {
-				r := p.Constraint.Location.Rules[0]
-				step = r.Score + " for all but " + r.Expressions[0].Attribute.Value
+			if b := cmd.Change.Batch; len(b) == 1 && b[0].PutConstraint != nil {
+				ban := b[0].PutConstraint.Constraint.Location
+				step = ban.Rules[0].Score + " for " + ban.Resource
+				if node := ban.Rules[0].Expressions[0].Attribute; node != nil {
+					step += " but on " + node.Value
+				}
 			} else if m := cmd.Change.SetMeta; m != nil {
 				step = m.Name + " " + *m.Value
 			}
@@ -93,11 +106,11 @@ func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	if _, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(steps, []string{"-INFINITY for all but node2", "target-role Stopped", "the rest"}) {
+	if !slices.Equal(steps, []string{"-INFINITY for ip", "-INFINITY for dbs but on node2", "target-role Stopped", "the rest"}) {
 		t.Errorf("got %q", steps)
 	}
-	if n := len(c.Snap.CIB.Configuration.Constraints); n != 0 {
-		t.Errorf("%d constraints are left", n)
+	if n := len(c.Snap.CIB.Configuration.Constraints); n != 1 {
+		t.Errorf("%d constraints are left, want the colocation alone", n)
 	}
 }
 
