@@ -2,12 +2,18 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
 	"paceline/agent/coordinator"
 	"paceline/agent/membership"
+	"paceline/agent/nodeapi"
+	"paceline/agent/peer"
 	"paceline/agent/settings"
 	"paceline/fencing"
 	"paceline/fencing/manual"
@@ -34,6 +40,10 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 			}
 			n.leadership.Tell(coordinator.FenceConfirmed{Target: req.Node, Origin: origin})
 			return n.waitFence(ctx, req, fencing.Off, began)
+		}
+		if n.leadership.Verdict().MayFence == req.Node && (action == fencing.Off || action == fencing.Reboot) {
+			n.leadership.Tell(coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
+			return n.waitFence(ctx, req, action, began)
 		}
 		return api.FenceReply{}, api.Errorf(api.CodeNoCoordinator, "fence "+req.Node, "%s", n.verdictText())
 	}
@@ -75,8 +85,11 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 	kick := n.d.notify.listen(ctx)
 	for {
 		if c := n.State(); c != nil {
-			for i := len(c.Status.Fencing) - 1; i >= 0; i-- {
-				e := c.Status.Fencing[i]
+			var ended []*cib.FenceEvent
+			for _, e := range n.leadership.Unrecorded() {
+				ended = append(ended, &e)
+			}
+			for _, e := range slices.Backward(append(ended, c.Status.Fencing...)) {
 				if e.Target != target || e.State == fencing.StatePending || e.Completed < since.UnixMilli() || (e.Action == fencing.Test) != (action == fencing.Test) || req.Confirmed && e.Device != manual.Device {
 					continue
 				}
@@ -91,5 +104,25 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 		case <-ctx.Done():
 			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not end within %v", action, limit)
 		}
+	}
+}
+
+// askRecordFence hands the coordinator the end of a fencing that one of two voters saw without one. It changes only the history.
+var askRecordFence = nodeapi.Call[cib.FenceEvent, nodeapi.None]{Method: "POST", Path: "/node/v1/fenced", Max: 64 << 10}
+
+// fenceRecorder answers askRecordFence, and returns what asks it.
+func (n *node) fenceRecorder() func(context.Context, cib.FenceEvent) error {
+	askRecordFence.Handle(n.asked, func(ctx context.Context, _ peer.Identity, ev cib.FenceEvent) (nodeapi.None, error) {
+		if coordinator.Recorded(n.State(), ev.Target, ev.Started) {
+			return nodeapi.None{}, nil
+		}
+		return nodeapi.None{}, n.commitHere(ctx, "a fencing of "+ev.Target+" has ended", cib.Change{RecordFence: &cib.RecordFence{Event: ev}})
+	})
+	return func(ctx context.Context, ev cib.FenceEvent) error {
+		_, err := askRecordFence.Ask(ctx, n, ev)
+		if r, ok := errors.AsType[*nodeapi.Refusal](err); ok && r.Status != http.StatusServiceUnavailable {
+			return nil // the coordinator is of an older release
+		}
+		return err
 	}
 }

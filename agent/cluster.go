@@ -105,8 +105,8 @@ func (n *node) Epoch() int64 { return n.exec.Status().Epoch }
 // Leads reports whether this node was elected.
 func (n *node) Leads() bool { return n.leadership.Leads() }
 
-// CutOff reports whether this node acts for itself because no coordinator looks after it.
-func (n *node) CutOff() bool { return n.exec.Status().CutOff != "" }
+// CutOff reports whether this node has had no coordinator for longer than its lease: it acts for itself, or its lease is frozen.
+func (n *node) CutOff() bool { return n.exec.Status().CutOff != "" || n.exec.Frozen() }
 
 // Commit commits on the coordinator and lets its loop know.
 func (n *node) Commit(ctx context.Context, cmd store.Command) (store.Applied, error) {

@@ -160,7 +160,9 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.kept.DisableKeepAlives, n.kept.IdleConnTimeout = false, nodeapi.Timeout
 	n.parts.onStop("connections that were kept", n.kept.CloseIdleConnections)
 
+	disk := n.newStateDisk()
 	n.store, err = store.Open(store.Config{
+		StallIsShared: disk.stallIsShared, BeforeWrite: d.opt.beforeWrite,
 		ID: n.id.ID, Name: f.Node, Dir: data, Stream: &raftStream{n.peer, n.links, n.peer.Listener(peer.ALPNRaft)},
 		Address: listen, Resolve: n.raftAddresses, Timings: n.profile.raft, Compaction: d.opt.compaction, Bootstrap: f.Bootstrap, Apply: cib.Apply, Logger: n.log,
 		FormatOf: n.logFormatOf,
@@ -204,6 +206,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		Lease: n.profile.lease, Timing: n.profile.timing, Detect: n.profile.gossip.Detect(2),
 		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.listen, FenceAgent: fencer.How,
 		Dial: n.dialExecutor, DialRemote: n.dialRemote, Changed: d.notify.poke, Uptime: d.opt.uptime, Logger: n.log,
+		Announce: n.members.SetStanding, CheckDisk: disk.check, RecordFence: n.fenceRecorder(),
 	})
 	n.sites = sites.New(sites.Config{
 		Node: siteNode{n}, Dial: n.links.Dial, Uptime: d.opt.clock(), Changed: d.notify.listen, Watch: n.store.Watch, Tokens: filepath.Join(data, "site-tokens.json"), Logger: n.log,

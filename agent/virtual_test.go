@@ -78,6 +78,7 @@ type wholeNode struct {
 	name, ip, dir string
 	links         []string       // further addresses
 	tune          func(*Options) // changes the options of each daemon; may be nil
+	disk          wholeDisk
 
 	mu      gate
 	d       *Daemon
@@ -245,6 +246,7 @@ func (n *wholeNode) on() {
 	n.power = true
 	opt := n.options()
 	opt.network, opt.compaction = n.plug, n.w.short
+	opt.beforeWrite = n.disk.write
 	opt.uptime = func() time.Duration { return time.Since(n.w.began) }
 	if n.tune != nil {
 		n.tune(&opt)

@@ -83,6 +83,11 @@ type Order struct {
 	// Boot, if not empty, names the run of the target's machine that is to end. Where the same action of the same device against it is
 	// under way already, or was confirmed, by the order of a coordinator before, that counts.
 	Boot string `json:"boot,omitempty"`
+	// Completes says that the success of this order is the success of the whole fencing. Origin and StartedMS (Unix milliseconds) are then
+	// those of the fencing, so that the node that runs the order can record it if the coordinator cannot.
+	Completes bool   `json:"completes,omitempty"`
+	Origin    string `json:"origin,omitempty"`
+	StartedMS int64  `json:"started_ms,omitempty"`
 }
 
 // Result is how an Order ended.

@@ -286,6 +286,9 @@ func (m *Machine) ask(now time.Time, node string, hold, budget time.Duration) []
 	others := slices.ContainsFunc(m.list[m.way].tasks, func(x task) bool { return x.dev.ID != t.dev.ID })
 	if !others && (t.action == Off || t.action == Reboot) { // of several outlets one may be on again
 		o.Boot = m.req.Boot
+		if m.task == len(m.list[m.way].tasks)-1 {
+			o.Completes, o.Origin, o.StartedMS = true, m.req.Origin, m.started.UnixMilli()
+		}
 	}
 	m.pending = &pending{node: node, order: o, until: now.Add(hold + budget + answerGrace)}
 	return []Effect{Ask{Node: node, Order: o}}

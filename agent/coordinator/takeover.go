@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ type Takeover struct {
 	self, selfID string
 	incarnation  string
 	detect       time.Duration // by then a loss is known to either side
+	grace        time.Duration // what a peer gets to come back by itself
 	rng          *rand.Rand
 
 	view     membership.View
@@ -31,14 +33,21 @@ type Takeover struct {
 	voters   []string
 	settled  bool // that these are the voters is committed
 	growing  []string
-	together bool // this incarnation was in live quorum with the present voters
+	together bool   // this incarnation was in live quorum with the present voters
+	partner  string // ID of the other one of exactly two voters, committed and with no third on its way; kept while the store is down
+	fault    quorum.Fault
 	contact  uint64
 	met      time.Time // when that was last seen to grow
 	snap     *cib.CIB
 	restarts restarts  // of the peer's daemon, announced
 	waits    time.Time // until when such a one was last waited for
 
+	contest  contest
+	adoption *adoption
+
 	fence   *fence
+	boot    string    // of the fencing's target, when it was ordered
+	expels  bool      // the target was reachable then
 	held    courteous // the fencing's wait for the other side
 	sights  sights
 	late    bool // the loss was noticed while an order of before it was out: the other side may be far ahead
@@ -61,6 +70,8 @@ type LeaderIs struct {
 	// Committed says that the node knows the voter set to be committed. A leader that removes one of three acts by the set of
 	// two before the other of the two knows of it.
 	Committed bool
+	Fault     quorum.Fault // of this node's store
+	Ordered   *Ordered     // nil if there is none
 }
 
 // TakenOver answers a TakeOver.
@@ -83,12 +94,13 @@ func (TakeOver) effect() {}
 // NewTakeover returns a machine that has seen nothing, for this incarnation of the daemon. detect is the time by which gossip
 // knows of a loss; restart is Timing.Restart.
 func NewTakeover(self, selfID, incarnation string, detect, restart time.Duration, rng *rand.Rand) *Takeover {
-	return &Takeover{self: self, selfID: selfID, incarnation: incarnation, detect: detect, restarts: newRestarts(restart), rng: rng}
+	return &Takeover{self: self, selfID: selfID, incarnation: incarnation, detect: detect, grace: restart, restarts: newRestarts(restart), rng: rng}
 }
 
 // Verdict returns the quorum's state as this node sees it.
 func (t *Takeover) Verdict() quorum.Verdict {
-	in := quorum.Input{Self: t.selfID, Leader: t.leader, Together: t.together, Voters: t.heard()}
+	in := quorum.Input{Self: t.selfID, Leader: t.leader, Together: t.together, Voters: t.heard(), Fault: t.fault}
+	in.Stuck, in.Expel = t.contest.open && t.peerSays().Waits, t.contest.won || t.fence != nil && t.fence.person
 	if len(t.growing) > 0 {
 		in.Growing = cmp.Or(t.nodeByID(t.growing[0]), t.growing[0])
 	}
@@ -97,6 +109,9 @@ func (t *Takeover) Verdict() quorum.Verdict {
 
 // Fencing returns the fencing under way for a takeover, if there is one.
 func (t *Takeover) Fencing() (Fencing, bool) {
+	if a := t.adoption; t.adopting() {
+		return Fencing{Target: a.Order.Target, Action: a.Order.Action, Origin: a.Order.Origin, Since: a.since, Attempt: 1, Running: true}, true
+	}
 	if t.fence == nil {
 		return Fencing{}, false
 	}
@@ -119,7 +134,7 @@ func (t *Takeover) heard() []quorum.Voter {
 		v := quorum.Voter{ID: id, Name: id}
 		for _, m := range t.view.Members {
 			if m.ID == id {
-				v.Name, v.Heard = m.Name, m.Status == membership.Alive
+				v.Name, v.Heard, v.Fault = m.Name, m.Status == membership.Alive, quorum.ParseStanding(m.Standing).Fault
 			}
 		}
 		if n := t.nodeByID(id); n != "" {
@@ -153,7 +168,11 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 			t.met = now
 		}
 		t.leader, t.voters, t.growing, t.snap, t.contact = e.ID, e.Voters, e.Growing, e.CIB, e.Contact
-		t.term, t.settled = e.Term, e.Committed
+		t.term, t.settled, t.fault = e.Term, e.Committed, e.Fault
+		if len(e.Voters) > 0 {
+			t.partner = partnerOf(t.selfID, e)
+		}
+		t.follow(now, e.Ordered)
 		t.restarts.note(now, e.CIB)
 		if e.ID != "" {
 			t.led, t.ledTerm = e.ID, e.Term
@@ -166,6 +185,10 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 		}
 	case FenceConfirmed:
 		t.confirmed(now, e)
+	case FenceAsked:
+		t.asked(now, e)
+	case DiskChecked:
+		t.diskChecked(now, e)
 	case TakenOver:
 		t.taking = false
 		if e.Err != nil {
@@ -182,7 +205,18 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 	return t.effects
 }
 
+// partnerOf returns the ID of the other voter, if there is exactly one and no change of the voters is under way.
+func partnerOf(self string, e LeaderIs) string {
+	at := slices.Index(e.Voters, self)
+	if len(e.Voters) != 2 || at < 0 || len(e.Growing) > 0 || !e.Committed {
+		return ""
+	}
+	return e.Voters[1-at]
+}
+
 func (t *Takeover) decide(now time.Time) {
+	t.adopt(now)
+	t.contend(now)
 	if t.leader != "" {
 		t.late = false
 		if t.allHeard() && t.joined() && t.settled {
@@ -204,7 +238,7 @@ func (t *Takeover) decide(now time.Time) {
 		t.told = v.Reason
 		t.say("warn", "there is no coordinator", "cause", v.Reason)
 	}
-	if t.taking {
+	if t.taking || t.adopting() {
 		return
 	}
 	if v.Takeover == "" || t.snap == nil {
@@ -255,7 +289,7 @@ func (t *Takeover) forbidden(peer string) string {
 	case !settings.FencingEnabled(t.snap):
 		return "fencing is disabled: " + confirm
 	case t.maintenance():
-		return "no node is fenced automatically in maintenance-mode: " + confirm
+		return "no node is fenced automatically in maintenance-mode: fence it (paceline node fence " + peer + "), or " + confirm
 	}
 	return ""
 }
@@ -304,6 +338,13 @@ func (t *Takeover) joined() bool {
 func (t *Takeover) start(now time.Time, f *fence) {
 	f.attempt++
 	f.contact = t.contact
+	_, t.expels = t.reachablePeer()
+	t.boot = t.bootOf(f.target)
+	if t.expels { // there is no race: the peer knows that this node fences
+		t.say("warn", "the other voter is reachable but cannot take part: it is fenced before this node goes on alone", "node", f.target, "action", f.action)
+		t.order(now, f, 0)
+		return
+	}
 	t.say("warn", "the other voter is lost: it is fenced before this node goes on alone", "node", f.target, "action", f.action)
 	t.order(now, f, t.delay(now, f.target))
 }
@@ -367,22 +408,30 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 }
 
 func (t *Takeover) ended(now time.Time, f *fence, d fencing.Done) {
+	ev := cib.FenceEvent{
+		Target: f.target, Action: f.action, Device: d.Device, Executor: d.Node, Origin: f.origin, State: fencing.StateOK,
+		Started: d.Started.UnixMilli(), Completed: now.UnixMilli(), Attempt: f.attempt,
+	}
 	if !d.OK {
-		f.detail, f.blocked = d.Detail, d.Blocked
+		f.detail, f.blocked, t.contest.tried = d.Detail, d.Blocked, true
 		f.notBefore = now.Add(min(fenceRetryMin<<min(f.attempt-1, 6), fenceRetryMax))
 		t.say("error", "a fencing failed", "node", f.target, "attempt", f.attempt, "cause", d.Detail)
+		if f.person {
+			t.failed(ev, d.Detail)
+			t.fence = nil
+		}
 		return
 	}
-	if v := t.Verdict(); f.void || t.leader != "" || v.Takeover == "" || t.nodeByID(v.Takeover) != f.target {
+	// A peer that was of no use while it was reachable is not waited for when it has rebooted: it would only be fenced again.
+	due := t.nodeByID(t.Verdict().Takeover) == f.target || t.expels && t.MayFence() == f.target
+	if f.void || t.leader != "" || !due {
 		// Fenced, yes, but not in time: the pair goes on, or the peer has started again since and may lead by now.
 		t.say("warn", "the other voter was fenced and is back: there is nothing to take over", "node", f.target, "device", d.Device)
+		t.tooLate(ev, t.boot)
 		t.fence = nil
 		return
 	}
-	t.takeOver(f.contact, cib.FenceEvent{
-		Target: f.target, Action: f.action, Device: d.Device, Executor: d.Node, Origin: f.origin, State: fencing.StateOK,
-		Started: d.Started.UnixMilli(), Completed: now.UnixMilli(), Attempt: f.attempt,
-	})
+	t.takeOver(f.contact, ev)
 }
 
 // confirmed takes a person's word. It counts also on a node that started alone: both logs of two voters hold all that was

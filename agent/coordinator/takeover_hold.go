@@ -21,26 +21,28 @@ import (
 //
 // Where fencing is disabled, a peer whose quorum was forced does count on the lease. Where no device reaches the peer, there is no
 // takeover to wait for. The lease ends as usual in both cases.
+//
+// A peer that is reachable has to say that it cannot go on. One that does not may have taken over already, by a device that leaves this
+// node running.
 func (t *Takeover) HoldsLease() bool {
-	peer := t.nodeByID(t.Verdict().Takeover)
-	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) {
+	peer := t.nodeByID(t.partner)
+	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) || t.Verdict().Takeover == "" && !t.peerSays().Troubled() {
 		return false
 	}
 	if t.maintenance() {
 		return true
 	}
-	devices := settings.Devices(t.snap)
 	// A node that was fenced by access lives on, and all it notices is that its own fencing fails. The peer may run its resources by now.
 	byAccess := func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, t.self) }
-	if t.fence != nil && t.fence.detail != "" && slices.ContainsFunc(devices, byAccess) {
+	if t.contest.tried && slices.ContainsFunc(settings.Devices(t.snap), byAccess) {
 		return false
 	}
-	return t.mayFence(peer, devices)
+	return t.reaches(peer)
 }
 
-// mayFence reports whether this node has a device that may reach the peer.
-func (t *Takeover) mayFence(peer string, devices []fencing.Device) bool {
-	return slices.ContainsFunc(devices, func(d fencing.Device) bool {
+// reaches reports whether this node has a device that may reach the peer.
+func (t *Takeover) reaches(peer string) bool {
+	return slices.ContainsFunc(settings.Devices(t.snap), func(d fencing.Device) bool {
 		return settings.MayReach(d, peer) && !slices.Contains(d.Banned, t.self)
 	})
 }

@@ -11,3 +11,10 @@ func (e *Executor) HoldLease() {
 	defer e.mu.Unlock()
 	e.stepLease(leaseHold{})
 }
+
+// Frozen reports whether the lease has run out while it was held.
+func (e *Executor) Frozen() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.lease.frozen
+}

@@ -87,6 +87,7 @@ type Executor struct {
 	fencings   int
 	fenceOut   []fencing.Result     // not yet sent
 	fenceRuns  map[string]*fenceRun // the newest against each target, of orders that name its boot
+	lastFence  *orderedFence        // see LastFence
 	seen       map[transition.Numbers]bool
 	seenBefore map[transition.Numbers]bool
 	probesLeft int

@@ -99,7 +99,10 @@ func (e *Executor) runFence(o fencing.Order, arrived time.Time) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, min(o.Budget, o.Delay+o.Budget-time.Since(arrived)))
 	defer cancel()
-	return e.cfg.Fence(ctx, o)
+	ended := e.noteFence(o)
+	err = e.cfg.Fence(ctx, o)
+	ended(err)
+	return err
 }
 
 // fenceRun is one run of a device against one run of a machine.
@@ -152,12 +155,18 @@ func fenceLine(o fencing.Order) *FenceLine {
 	return &FenceLine{Term: o.Term, View: o.View, Fence: o.Fence, Step: o.Step, Device: o.Device.ID, Action: o.Action, Target: o.Target}
 }
 
-// fenced keeps a fence order's result until it is sent; e.mu is held.
-func (e *Executor) fenced(o fencing.Order, arrived time.Time, err error) {
-	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: e.cfg.Node, OK: err == nil, Took: time.Since(arrived)}
+func (e *Executor) fenceResult(o fencing.Order, err error) fencing.Result {
+	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: e.cfg.Node, OK: err == nil}
 	if err != nil {
 		r.Detail = resources.CleanText(err.Error(), resources.ReasonMax, false)
 	}
+	return r
+}
+
+// fenced keeps a fence order's result until it is sent; e.mu is held.
+func (e *Executor) fenced(o fencing.Order, arrived time.Time, err error) {
+	r := e.fenceResult(o, err)
+	r.Took = time.Since(arrived)
 	line := fenceLine(o)
 	line.OK = r.OK
 	e.j.note(Entry{Kind: KindFenceEnd, Fence: line, Reason: r.Detail})

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,6 +52,12 @@ type Config struct {
 	Viewed func(ctx context.Context) <-chan struct{}
 	// FenceAgent says how a fence agent fences; see stonith.Fencer.How.
 	FenceAgent func(ctx context.Context, agent string, run func(func())) (how string, asked bool)
+	// Announce puts this node's quorum.Standing into the gossip. It may wait for the other nodes.
+	Announce func(standing string)
+	// CheckDisk makes a test write to the state disk. It does not wait for a disk that has stalled.
+	CheckDisk func() error
+	// RecordFence has the coordinator put the end of a fencing into the history. It is called again after an error.
+	RecordFence func(ctx context.Context, ev cib.FenceEvent) error
 	// Uptime is the clock for Permit; nil means the time since this machine's boot.
 	Uptime func() time.Duration
 	// Changed is called when an answer of this package may have changed. It must not wait.
@@ -75,6 +82,8 @@ type Monitor struct {
 	leaving bool             // this node asked to be let go
 	fenced  []cib.FenceEvent // confirmed while there was no coordinator; for the next Elected
 	tally   Tally
+
+	unrecorded []cib.FenceEvent // see Unrecorded
 
 	permits   permits
 	stepTimes coordinator.StepTimes
@@ -175,6 +184,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 		}
 	}
 	m.takeBackAdmissions(ctx)
+	known := m.snapshot().CIB
 	m.permits.begin()
 	out := &environment{m, term}
 	r := coordinator.NewRunner(coordinator.Config{
@@ -185,7 +195,12 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	}, m.log, m.c.Changed)
 	m.mu.Lock()
 	m.runner = r
-	fenced := m.fenced
+	// The coordinator before may have got the success of an adopted fencing into the log after all.
+	fenced := slices.DeleteFunc(m.fenced, func(f cib.FenceEvent) bool {
+		return known != nil && slices.ContainsFunc(known.Status.Fencing, func(e *cib.FenceEvent) bool {
+			return e.Target == f.Target && e.Started == f.Started && e.State == f.State
+		})
+	})
 	m.fenced = nil
 	m.mu.Unlock()
 	defer func() {

@@ -100,6 +100,7 @@ func TestWhoIsElectedCoordinates(t *testing.T) {
 			Viewed:     func(context.Context) <-chan struct{} { return make(chan struct{}) },
 			Dial:       func(context.Context, string) (*peer.Conn, error) { return nil, errors.New("nobody is there") },
 			FenceAgent: func(context.Context, string, func(func())) (string, bool) { return "", true },
+			Announce:   func(string) {},
 			Changed:    func() {}, Logger: log,
 		})
 		if name, _ := m.Coordinator(); name != "" {

@@ -19,6 +19,9 @@ type Verdict struct {
 	Fencing []coordinator.Fencing
 	Restart []coordinator.Restart // the peer, if it is waited for because its daemon starts anew
 	due     uint64                // number of the fencing that is still called for
+	// MayFence names the peer that this node can fence although there is no coordinator; "" if there is none.
+	MayFence string
+	standing quorum.Standing
 }
 
 // takeoverPoll is how often the takeover looks at the voters and at what is known when nothing tells it to.
@@ -39,7 +42,11 @@ func (m *Monitor) look() coordinator.Event {
 // ledBy is look under that leadership, the newest or one shortly before it.
 func (m *Monitor) ledBy(l store.Leadership) coordinator.Event {
 	voters, growing, committed := m.group()
-	return coordinator.LeaderIs{ID: l.LeaderID, Voters: voters, Committed: committed, Growing: growing, CIB: m.c.Store.Snapshot().CIB, Contact: m.c.Store.Contact(), Term: m.c.Store.Term()}
+	// In this order: the state is no older than the fence order, and the term no older than the contact.
+	return coordinator.LeaderIs{
+		ID: l.LeaderID, Voters: voters, Committed: committed, Growing: growing, Fault: faultOf(m.c.Store.Health()),
+		Ordered: m.ordered(), CIB: m.c.Store.Snapshot().CIB, Contact: m.c.Store.Contact(), Term: m.c.Store.Term(),
+	}
 }
 
 // askTakeover lets the takeover's loop make an event and take it in; it never waits for longer than the node lives.
@@ -67,6 +74,8 @@ func (m *Monitor) takeoverLoop() {
 	states, groups := m.c.Store.Watch(m.ctx), m.c.Store.Groups(m.ctx)
 	poll := time.NewTimer(beat.Until(takeoverPoll))
 	defer poll.Stop()
+	announce := make(chan struct{}, 1)
+	m.wg.Go(func() { m.announce(announce) })
 	step := func(ev coordinator.Event) {
 		for _, e := range machine.Step(time.Now(), ev) {
 			m.takeoverEffect(e, timer)
@@ -75,14 +84,18 @@ func (m *Monitor) takeoverLoop() {
 		if _, fresh := ev.(coordinator.LeaderIs); fresh && machine.HoldsLease() {
 			m.c.Exec.HoldLease()
 		}
-		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Restart: machine.Restarting()}
+		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Restart: machine.Restarting(), MayFence: machine.MayFence(), standing: machine.Standing()}
 		if f, ok := machine.Fencing(); ok {
 			now.Fencing = append(now.Fencing, f)
 		}
 		m.mu.Lock()
 		changed := m.verdict.Verdict != now.Verdict || len(m.verdict.Fencing) != len(now.Fencing) || len(m.verdict.Restart) != len(now.Restart)
+		news := m.verdict.standing != now.standing
 		m.verdict = now
 		m.mu.Unlock()
+		if news && len(announce) == 0 { // nothing else sends
+			announce <- struct{}{}
+		}
 		if changed {
 			m.c.Changed()
 		}
@@ -127,6 +140,10 @@ func (m *Monitor) takeoverEffect(e coordinator.Effect, timer *time.Timer) {
 		m.wg.Go(func() { m.fenceForTakeover(e.Order) })
 	case coordinator.TakeOver:
 		m.wg.Go(func() { m.takeOver(e) })
+	case coordinator.CheckDisk:
+		m.wg.Go(func() { m.Tell(coordinator.DiskChecked{Err: m.c.CheckDisk()}) })
+	case coordinator.Unrecorded:
+		m.wg.Go(func() { m.record(e.Event) })
 	case coordinator.Wake:
 		if e.At.IsZero() {
 			timer.Reset(time.Hour)

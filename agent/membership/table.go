@@ -188,6 +188,7 @@ func fromSerf(m serf.Member) entry {
 			Name: m.Name, ID: m.Tags[tagID], Incarnation: m.Tags[tagIncarnation], Boot: m.Tags[tagBoot],
 			Addr: m.Addr.String(), Port: int(m.Port), PeerPort: peerPort,
 			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion], LogFormat: logFormat, Lineage: lineage,
+			Standing: m.Tags[tagStanding],
 		},
 		leaving: m.Tags[tagLeaving] != "",
 	}

@@ -36,7 +36,8 @@ type Member struct {
 	Role        string    `json:"role"`
 	Version     string    `json:"version,omitempty"`
 	LogFormat   int       `json:"log_format,omitempty"`
-	Lineage     uint64    `json:"lineage,omitempty"` // of its log: a quorum.Lineage
+	Lineage     uint64    `json:"lineage,omitempty"`  // of its log: a quorum.Lineage
+	Standing    string    `json:"standing,omitempty"` // a quorum.Standing
 	Status      Status    `json:"status"`
 	Since       time.Time `json:"since"` // of Status in this incarnation, as seen from here
 }

@@ -10,7 +10,8 @@ import (
 type Voter struct {
 	ID    string
 	Name  string
-	Heard bool // gossip says it is alive now (the node itself always is)
+	Heard bool  // gossip says it is alive now (the node itself always is)
+	Fault Fault // what it says of its store
 }
 
 // Input is what a verdict is made from.
@@ -20,12 +21,15 @@ type Input struct {
 	Growing  string // name of one that is being made a voter: by the word of others it may be one already; "" if there is none
 	Leader   string // ID of the raft leader that this node knows of; "" if none
 	Together bool   // this incarnation was in live quorum with every present voter: it saw a leader while all were heard
+	Fault    Fault  // of this node's store, which may not even name the voters then
+	Stuck    bool   // of two voters that reach each other by gossip, both have been without a leader for longer than an election takes
+	Expel    bool   // the other one of two counts as lost although it is reachable
 }
 
 // Verdict says whether this node is part of a quorate partition, and why.
 type Verdict struct {
 	Quorate bool   `json:"quorate"`
-	Votes   int    `json:"votes"`  // voters heard, this node included
+	Votes   int    `json:"votes"`  // voters that are reachable and can take part, this node included
 	Total   int    `json:"total"`  // voters
 	Needed  int    `json:"needed"` // majority
 	Reason  string `json:"reason"` // a sentence part for status
@@ -41,41 +45,57 @@ func Majority(n int) int { return n/2 + 1 }
 func Judge(in Input) Verdict {
 	v := Verdict{Total: len(in.Voters), Needed: Majority(len(in.Voters))}
 	self := false
-	var heard, missing []string
-	var missingID string
+	var missing, faulty []string
+	var otherID, other string
 	for _, m := range in.Voters {
 		if m.ID == in.Self {
-			self = true
-		}
-		if m.Heard || m.ID == in.Self {
-			heard = append(heard, m.Name)
+			self, m.Heard, m.Fault = true, true, in.Fault
 		} else {
-			missing, missingID = append(missing, m.Name), m.ID
+			otherID, other = m.ID, m.Name
+		}
+		switch {
+		case !m.Heard:
+			missing = append(missing, m.Name)
+		case m.Fault != "":
+			faulty = append(faulty, fmt.Sprintf("%s (%s)", m.Name, m.Fault.Text()))
+		default:
+			v.Votes++
 		}
 	}
-	sort.Strings(heard)
 	sort.Strings(missing)
-	v.Votes = len(heard)
+	sort.Strings(faulty)
+	reachable := v.Votes + len(faulty)
 	switch {
+	case in.Fault != "" && in.Leader == "":
+		v.Reason = "this node cannot take part: " + in.Fault.Text()
 	case v.Total == 0:
 		v.Reason = "this node does not know the voters: it has no copy of the cluster's state, and hears no coordinator yet"
-	case v.Votes >= v.Needed && in.Leader != "":
+	case reachable >= v.Needed && in.Leader != "": // a store that has halted still acknowledges entries
 		v.Quorate = true
 		v.Reason = fmt.Sprintf("%s of %d", plural(v.Votes, "voter"), v.Total)
-		if len(missing) > 0 {
-			v.Reason += ", without " + list(missing)
+		if without := append(missing, faulty...); len(without) > 0 {
+			v.Reason += ", without " + list(without)
 		}
-	case v.Votes >= v.Needed:
-		v.Reason = fmt.Sprintf("%s of %d heard, but no coordinator is elected", plural(v.Votes, "voter"), v.Total)
+	case reachable >= v.Needed:
+		v.Reason = fmt.Sprintf("%s of %d heard, but no coordinator is elected", plural(reachable, "voter"), v.Total)
+		if len(faulty) > 0 {
+			v.Reason += ": " + list(faulty) + " cannot take part"
+		} else if in.Stuck {
+			v.Reason += ": " + other + " answers gossip, but not on the peer port (check the firewall and the MTU)"
+		}
+		if v.Total == 2 && self && in.Together && in.Growing == "" && in.Expel {
+			v.Takeover = otherID
+			v.Reason += "; " + other + " must be fenced before this node may go on"
+		}
 	case v.Total == 2 && self && in.Together && in.Growing != "":
 		v.Reason = fmt.Sprintf("alone of two while %s was being made a voter, and may be one: it waits for either, or for a person (paceline cluster force-quorum)", in.Growing)
 	case v.Total == 2 && self && in.Together:
-		v.Takeover = missingID
+		v.Takeover = otherID
 		v.Reason = fmt.Sprintf("alone of two: %s must be confirmed fenced before this node may go on", list(missing))
 	case v.Total == 2 && self:
 		v.Reason = fmt.Sprintf("alone since this node started: it waits for %s, or for a person (paceline cluster force-quorum)", list(missing))
 	default:
-		v.Reason = fmt.Sprintf("%s of %d heard, %d needed; not heard: %s", plural(v.Votes, "voter"), v.Total, v.Needed, list(missing))
+		v.Reason = fmt.Sprintf("%s of %d heard, %d needed; not heard: %s", plural(reachable, "voter"), v.Total, v.Needed, list(missing))
 	}
 	return v
 }

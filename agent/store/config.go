@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,6 +31,10 @@ type Config struct {
 	Resolve func(id string) []string
 	// FormatOf returns the newest log format that another node reads, or 0 if that is unknown. It must not block, and may be nil.
 	FormatOf func(id string) int
+	// StallIsShared is asked, with the IDs of the other voters, while a write has stalled: see quorum.StallIsShared. nil means no.
+	StallIsShared func(ctx context.Context, others []string) bool
+	// BeforeWrite lets tests fail or stall the disk; nil otherwise.
+	BeforeWrite func() error
 	// Timings derive from the cluster's profile.
 	Timings Timings
 	// Compaction bounds the log; zero means Compact.

@@ -2,12 +2,12 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -34,6 +34,8 @@ type disk struct {
 	// lineage is that of the stored term, and met is told of one that wins over it; nil before raft runs.
 	lineage quorum.Lineage
 	met     func(quorum.Lineage)
+	// shared, if not nil, tells whether giving up a stalled write would help no other voter; see watchWrite.
+	shared func(context.Context) bool
 
 	mu     sync.Mutex // guards what follows; never held during a write
 	tail   tail
@@ -79,8 +81,7 @@ func (d *disk) change(write func(*bbolt.Tx, *tail, *position) error) error {
 	d.mu.Lock()
 	next, debt := d.tail, d.debt
 	d.mu.Unlock()
-	stuck := time.AfterFunc(writeTimeout, func() { d.fail(errStuck) })
-	defer stuck.Stop()
+	defer d.watchWrite()()
 	err := d.db.Update(func(tx *bbolt.Tx) error {
 		if d.fault != nil {
 			if err := d.fault(); err != nil {

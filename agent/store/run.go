@@ -125,6 +125,7 @@ func (s *Store) start() (*run, error) {
 	if r.disk, r.snaps, err = s.openInLineage(); err != nil {
 		return nil, err
 	}
+	r.disk.shared = r.stallIsShared
 	if err := r.disk.probe(); err != nil {
 		return nil, errors.Join(err, r.disk.close())
 	}

@@ -81,7 +81,7 @@ type Command struct {
 // Open opens the store in cfg.Dir and takes part in the cluster that it knows; it does not wait for a leader. A data
 // directory in use by another process, and one that is damaged beyond what the cluster can mend, are errors. A failed
 // Open leaves cfg.Stream to the caller; afterwards it is the store's.
-func Open(cfg Config) (*Store, error) { return open(cfg, nil, nil) }
+func Open(cfg Config) (*Store, error) { return open(cfg, nil, cfg.BeforeWrite) }
 
 func open(cfg Config, options *bbolt.Options, fault func() error) (*Store, error) {
 	if err := cfg.complete(); err != nil {

@@ -49,7 +49,7 @@ var endpoints = []endpoint{
 	{method: "POST", path: "/v1/nodes/{node}/online", limit: api.RequestMax, what: onNode("online"), answer: nodeMode("standby", "")},
 	{method: "POST", path: "/v1/nodes/{node}/maintenance", limit: api.RequestMax, what: onNode("maintenance"), answer: nodeMode("maintenance", "true")},
 	{method: "POST", path: "/v1/nodes/{node}/ready", limit: api.RequestMax, what: onNode("ready"), answer: nodeMode("maintenance", "")},
-	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: onNode("fence"), answer: (*handler).fence, elseHere: confirmedFence},
+	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: onNode("fence"), answer: (*handler).fence, elseHere: endsNode},
 	{method: "POST", path: "/v1/resources/{resource}/start", limit: api.RequestMax, what: onResource("start"), answer: (*handler).start},
 	{method: "POST", path: "/v1/resources/{resource}/stop", limit: api.RequestMax, what: onResource("stop"), answer: (*handler).stop},
 	{method: "POST", path: "/v1/resources/{resource}/restart", limit: api.WaitDefault, what: onResource("restart"), answer: (*handler).restart},

@@ -207,11 +207,11 @@ func (s *handler) fencePreview(snap status.Snapshot, node *cib.Node, r api.Fence
 	return reply, nil
 }
 
-// confirmedFence says whether a request is a person's word that a node is off. The survivor of two may be waiting for just
+// endsNode reports whether a request fences a node, or confirms that it is off. The survivor of two may be waiting for just
 // that, and has no coordinator until then.
-func confirmedFence(q *request) bool {
+func endsNode(q *request) bool {
 	var r api.FenceRequest
-	return q.decode(&r) == nil && r.Confirmed
+	return q.decode(&r) == nil && (r.Confirmed || r.Action != "on" && r.Action != "test")
 }
 
 // leavePreview says what the cluster would do if a node were to leave: as if it went to standby.

@@ -1,0 +1,103 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/outcome"
+	"paceline/fencing"
+)
+
+// When the coordinator of two voters has a live node fenced, its majority dies with the target, and the success cannot be committed. The
+// order always runs on the survivor, whichever of the two coordinated. The takeover adopts it instead of fencing a second time, if
+//   - no term has begun since, so the target cannot have rebooted and been given work, and
+//   - its coordinator has not recorded its end: after a failure it may have opened a session again, which voids a poison pill.
+
+// Ordered is the newest order of a coordinator that this node has begun to run, and whose success completes a fencing.
+type Ordered struct {
+	Order  fencing.Order
+	Result *fencing.Result // nil while the device works
+}
+
+// Unrecorded is the end of a fencing that leads to no takeover, and that no coordinator knows of. It belongs into the history, and
+// changes nothing else.
+type Unrecorded struct{ Event cib.FenceEvent }
+
+func (Unrecorded) effect() {}
+
+// adoption is an Ordered as the takeover follows it.
+type adoption struct {
+	Ordered
+	boot  string // of the target, when the order was first seen
+	since time.Time
+	spent bool // its end has been acted on
+}
+
+// Recorded reports whether the history has the end of the fencing of target that began at that time (Unix milliseconds).
+func Recorded(c *cib.CIB, target string, started int64) bool {
+	return c != nil && slices.ContainsFunc(c.Status.Fencing, func(e *cib.FenceEvent) bool {
+		return e.Target == target && e.Started == started && e.State != fencing.StatePending
+	})
+}
+
+func (t *Takeover) follow(now time.Time, o *Ordered) {
+	if o == nil {
+		return
+	}
+	if a := t.adoption; a == nil || a.Order.Term != o.Order.Term || a.Order.Fence != o.Order.Fence || a.Order.Step != o.Order.Step {
+		t.adoption = &adoption{boot: t.bootOf(o.Order.Target), since: now}
+	}
+	a := t.adoption
+	a.Ordered = *o
+	// Of three voters the next coordinator orders the fencing again, and records it.
+	a.spent = a.spent || Recorded(t.snap, o.Order.Target, o.Order.StartedMS) || len(t.voters) > 2 && t.term != o.Order.Term
+}
+
+// adopting reports whether an order of the last coordinator stands in for the takeover's own fencing.
+func (t *Takeover) adopting() bool {
+	a := t.adoption
+	return a != nil && !a.spent && a.Order.Term == t.term && a.Order.Target == t.MayFence()
+}
+
+// adopt acts on the end of the order that is followed.
+func (t *Takeover) adopt(now time.Time) {
+	a := t.adoption
+	if a == nil || a.spent || a.Result == nil || t.taking || t.leader != "" && a.Order.Term == t.term {
+		return // in its own term the coordinator records it
+	}
+	ev := cib.FenceEvent{
+		Target: a.Order.Target, Action: a.Order.Action, Device: a.Order.Device.ID, Executor: t.self, Origin: a.Order.Origin, State: fencing.StateOK,
+		Started: a.Order.StartedMS, Completed: now.UnixMilli(), Attempt: 1,
+	}
+	switch {
+	case a.Result.OK && t.adopting():
+		t.takeOver(t.contact, ev)
+	case t.partner == "" && a.Order.Term == t.term:
+		return // not a pair
+	case a.Result.OK:
+		t.tooLate(ev, a.boot)
+	default:
+		t.failed(ev, a.Result.Detail)
+	}
+	a.spent = true
+}
+
+// tooLate reports a confirmed fencing whose target is back.
+func (t *Takeover) tooLate(ev cib.FenceEvent, boot string) {
+	if heard(t.view, t.snap, ev.Target) && t.bootOf(ev.Target) == boot {
+		t.failed(ev, "the device confirmed it, but the node is reachable and has not rebooted")
+		return
+	}
+	t.effects = append(t.effects, Unrecorded{Event: ev})
+}
+
+func (t *Takeover) failed(ev cib.FenceEvent, detail string) {
+	ev.State, ev.Detail = fencing.StateFailed, outcome.Bounded(detail)
+	t.effects = append(t.effects, Unrecorded{Event: ev})
+}
+
+func (t *Takeover) bootOf(node string) string {
+	m, _ := t.view.Member(node)
+	return m.Boot
+}

@@ -1,0 +1,175 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/membership"
+	"paceline/agent/quorum"
+	"paceline/agent/settings"
+	"paceline/fencing"
+)
+
+// A peer may answer gossip and still be of no use: its disk is full, or the peer port is blocked. Then one of the two has to fence the other.
+// They need not race for it as over a cut link: each announces a quorum.Standing, and only the one whose standing beats the other's fences.
+// That nothing runs twice does not depend on this: the takeover still needs a confirmed fencing, and no contact since its order.
+
+// contest is one period in which a pair has no coordinator.
+type contest struct {
+	since    time.Time
+	open     bool      // it has lasted longer than an election: this node announces that it waits
+	checking bool      // a CheckDisk is not answered yet
+	checkAt  time.Time // when the next one may be asked for
+	writes   bool      // this node has shown that it can write
+	tried    bool      // a fencing by this node has failed
+	ahead    time.Time // since when this node's standing beats the peer's; zero if it does not
+	rival    string    // the incarnation of the peer that it beats
+	won      bool      // that has lasted long enough: the peer counts as lost
+}
+
+// CheckDisk asks for a test write to the state disk. A node finds out that its disk has stalled or is full only when it writes, and
+// without a coordinator it writes nothing.
+type CheckDisk struct{}
+
+// DiskChecked answers a CheckDisk.
+type DiskChecked struct{ Err error }
+
+func (CheckDisk) effect()  {}
+func (DiskChecked) event() {}
+
+// Standing returns what this node is to announce in gossip.
+func (t *Takeover) Standing() quorum.Standing {
+	if t.fault != "" || !t.contest.open {
+		return quorum.Standing{Fault: t.fault}
+	}
+	return quorum.Standing{Waits: true, Rank: t.rank()}
+}
+
+func (t *Takeover) rank() quorum.Rank {
+	peer := t.MayFence()
+	switch {
+	case peer == "":
+		return quorum.Unable
+	case t.taking || t.fence != nil && t.fence.running() || t.adopting():
+		return quorum.Fencing
+	case !t.contest.writes || t.forbidden(peer) != "" || !t.reaches(peer):
+		return quorum.Unable
+	case t.contest.tried:
+		return quorum.Tried
+	case preferred(t.snap, t.self, peer):
+		return quorum.Preferred
+	}
+	return quorum.Able
+}
+
+// preferred reports whether self should survive rather than its peer: the configured delays say so, or else it runs more resources.
+func preferred(c *cib.CIB, self, peer string) bool {
+	if lead := fixedDelay(c, peer, self) - fixedDelay(c, self, peer); lead != 0 {
+		return lead > 0
+	}
+	return activeCount(c, self) > activeCount(c, peer)
+}
+
+// activeCount counts the resources that the history has active on a node, without fencing devices.
+func activeCount(c *cib.CIB, node string) (count int) {
+	st, devices := c.NodeState(node), settings.DeviceIDs(&c.Configuration)
+	if st == nil {
+		return 0
+	}
+	for _, h := range st.Resources {
+		for _, op := range h.Ops {
+			if op.ID == h.ID+"_last_0" && op.Operation != "stop" && (op.RC == "0" || op.RC == "8") && !slices.Contains(devices, h.ID) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// MayFence returns the name of the peer while this node has no coordinator and could go on after fencing it; else "".
+func (t *Takeover) MayFence() string {
+	if t.leader != "" || !t.together || t.fault != "" {
+		return ""
+	}
+	return t.nodeByID(t.partner)
+}
+
+// reachablePeer returns the other one of two voters, if gossip has it alive.
+func (t *Takeover) reachablePeer() (membership.Member, bool) {
+	m, known := t.view.ByID(t.partner)
+	return m, t.partner != "" && known && m.Status == membership.Alive
+}
+
+// peerSays returns the standing of the other one of two voters; the zero value if it is unreachable.
+func (t *Takeover) peerSays() quorum.Standing {
+	if m, ok := t.reachablePeer(); ok {
+		return quorum.ParseStanding(m.Standing)
+	}
+	return quorum.Standing{}
+}
+
+// contend finds out whether a reachable peer counts as lost.
+func (t *Takeover) contend(now time.Time) {
+	c := &t.contest
+	if t.leader != "" || t.partner == "" {
+		*c = contest{}
+		return
+	}
+	if c.since.IsZero() {
+		c.since = now
+	}
+	m, reachable := t.reachablePeer()
+	opens := c.since.Add(t.detect)
+	c.open = !now.Before(opens) || reachable && t.reached(now, opens)
+	if c.open && reachable && !c.writes && !c.checking && t.MayFence() != "" && t.reached(now, c.checkAt) {
+		c.checking = true
+		t.effects = append(t.effects, CheckDisk{})
+	}
+	says := t.peerSays()
+	if !t.Standing().Beats(says, t.selfID, t.partner) {
+		c.ahead, c.won = time.Time{}, false
+		return
+	}
+	if c.ahead.IsZero() || c.rival != m.Incarnation {
+		c.ahead, c.rival = now, m.Incarnation
+	}
+	// A store that has failed gets as long as a daemon that restarts. Where neither side knows the cause it may pass: both keep their
+	// resources meanwhile, so waiting costs little.
+	wait := t.grace
+	if says.Fault == "" {
+		wait *= 2
+	}
+	c.won = t.reached(now, c.ahead.Add(wait))
+}
+
+// reached reports whether a time has come, and asks for a Tick at it otherwise.
+func (t *Takeover) reached(now, at time.Time) bool {
+	if now.Before(at) {
+		t.wakes = append(t.wakes, at)
+	}
+	return !now.Before(at)
+}
+
+func (t *Takeover) diskChecked(now time.Time, e DiskChecked) {
+	c := &t.contest
+	if !c.checking {
+		return
+	}
+	if e.Err != nil && c.checkAt.IsZero() {
+		t.say("error", "this node does not take over while it cannot write to its state disk", "err", e.Err)
+	}
+	c.checking, c.writes, c.checkAt = false, e.Err == nil, now.Add(t.grace)
+}
+
+// asked takes an operator's order to fence the peer while there is no coordinator. It is tried once, also in maintenance-mode.
+func (t *Takeover) asked(now time.Time, e FenceAsked) {
+	switch {
+	case e.Target == "" || e.Target != t.MayFence() || e.Action != fencing.Off && e.Action != fencing.Reboot || t.taking || t.adopting():
+	case t.fence != nil && t.fence.running():
+		t.fence.person = true
+	default:
+		t.fence = &fence{target: e.Target, action: e.Action, origin: e.Origin, person: true, since: now}
+		t.start(now, t.fence)
+	}
+}
