@@ -108,7 +108,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		if l.Quorum.Changing = p.Regrouping; p.Regrouping {
 			l.Quorum.Reason += ", and the set of voters is being changed"
 		}
-		l.Planned = p.Planned
+		l.Planned, l.Unchecked = p.Planned, p.Unchecked
 		l.Transition = transitionOf(p)
 		for _, u := range p.Unseen {
 			l.Missing = append(l.Missing, status.Missing{Node: u.Node, Lost: u.Lost, Holds: u.Holds, Powered: u.Powered})
@@ -181,7 +181,7 @@ func (n *node) memberOf(m membership.Member, voters, sessions map[string]bool) s
 }
 
 func transitionOf(p coordinator.Progress) api.Transition {
-	t := api.Transition{Running: p.Graph != 0, Idle: p.Idle, Graph: p.Graph, Revision: p.Revision, Done: p.Done, Total: p.Total}
+	t := api.Transition{Running: p.Graph != 0, Idle: p.Idle && len(p.Unchecked) == 0, Graph: p.Graph, Revision: p.Revision, Done: p.Done, Total: p.Total}
 	add := func(list []*transition.Action, flying bool) {
 		for _, a := range list {
 			t.Pending = append(t.Pending, api.Action{

@@ -35,6 +35,7 @@ import (
 	"paceline/agent/settings"
 	"paceline/agent/sites"
 	"paceline/agent/sites/bulletin"
+	"paceline/agent/software"
 	"paceline/agent/stonith"
 	"paceline/agent/store"
 	"paceline/agent/timeline"
@@ -70,6 +71,7 @@ type node struct {
 	attributes *attributes.Keeper
 	balancing  *balancing.Pools
 	units      *units.Units
+	software   *software.Watcher
 	overview   *overview.Overview // what agents of this node see of the cluster
 	told       *diagnostics.Told
 	alerts     *alerts.Alerts
@@ -184,6 +186,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		return err
 	}
 	n.units = units.New(f.Node, n, n.registry, n.asked, n.log)
+	n.software = n.newSoftware()
 	n.finders = append(n.finders, n.units.Problems, n.balancing.Problems)
 
 	role := membership.RoleVoter
@@ -234,6 +237,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.wg.Go(func() { n.sites.Run(n.ctx) })
 	n.wg.Go(func() { n.bulletins.Run(n.ctx) })
 	n.wg.Go(func() { n.units.Run(n.ctx) })
+	n.wg.Go(func() { n.software.Run(n.ctx) })
 	n.wg.Go(func() { n.overview.Run(n.ctx) })
 	n.wg.Go(func() { n.alerts.Run(n.ctx) })
 	n.wg.Go(n.serveMetrics)

@@ -197,7 +197,8 @@ func runLint(in *invocation) error {
 var configureImportCommand = command{
 	path: "configure import", short: "bring in the configuration of a Pacemaker cluster", run: runImport,
 	long: "Reads what `cibadmin -Q` prints there, from a file or from standard input ('-'); its status is left out. Tells what comes in\n" +
-		"and what does not map: parts that are unknown, options that mean nothing here, agents that this node does not have.",
+		"and what does not map: parts that are unknown, options that mean nothing here, agents that this node does not have.\n" +
+		"While Pacemaker, or a keepalived with the same addresses, is running or enabled on a node, it comes in in maintenance mode.",
 	args: []arg{{name: "FILE", kind: argFile}}, flags: writes,
 	examples: []string{"paceline configure import cib.xml --dry-run", "ssh old cibadmin -Q | paceline configure import -"},
 }
@@ -224,6 +225,10 @@ func runImport(in *invocation) error {
 			return nil, nil, err
 		}
 		next, more, err := applyFile(base, nameOf(file), text, true)
+		if err != nil {
+			return nil, nil, err
+		}
+		next, held, err := in.besideOtherManagers(next)
 		if err == nil && !told {
 			told = true
 			out := in.Out
@@ -232,13 +237,13 @@ func runImport(in *invocation) error {
 			}
 			importReport(out, conf, len(notes), append(more, in.foreign(conf)...))
 		}
-		return next, nil, err
+		return next, held, err
 	})
 }
 
 // foreign lists what of an imported configuration the cluster will not act upon.
 func (in *invocation) foreign(conf *cib.Configuration) []string {
-	var out []string
+	out := stackNeeds(conf)
 	known := cib.ClusterOptions()
 	for _, set := range conf.Options {
 		for _, p := range set.Pairs {

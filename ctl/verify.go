@@ -157,6 +157,7 @@ func check(c *cib.Configuration, agents catalogue) []api.Problem {
 		}
 	}
 	k.fencing()
+	k.deviceConflicts()
 	k.idleOptions(nil)
 	return append(out, k.list...)
 }
@@ -182,7 +183,7 @@ func (in *invocation) doubts(s *draft.Session) []api.Problem {
 	}
 	k.idleOptions(base)
 	out := filter(k.list, func(p api.Problem) bool {
-		return slices.Contains([]string{"missing-parameter", "unknown-parameter", "parameter-type", "unknown-operation", "idle-option", "name-without-resource", api.ProblemRival}, p.Name)
+		return slices.Contains([]string{"missing-parameter", "unknown-parameter", "parameter-type", "unknown-operation", "idle-option", "name-without-resource", "needs-old-stack", api.ProblemRival}, p.Name)
 	})
 	for i := range out {
 		out[i].Severity = api.SeverityWarning
@@ -235,6 +236,7 @@ func (k *checker) primitive(r *cib.Resource) {
 	}
 	k.names(r, name)
 	k.job(r, name)
+	k.stackNeed(r, name)
 	if !asked {
 		return
 	}

@@ -52,6 +52,12 @@ type Device struct {
 	Actions []string `json:"actions,omitempty"`
 	// Unfencing says who gives the target back what the device took from it; empty for devices that switch power.
 	Unfencing Unfencing `json:"unfencing,omitempty"`
+	// Scope says how the agent selects a machine, if that is known. Like the fields below it is not sent with an order.
+	Scope Scope `json:"-"`
+	// Unsafe has, by target, why the device must not be used for it: it would act on another machine, or confirm what does not happen.
+	Unsafe map[string]string `json:"-"`
+	// FailsOn are the nodes where the device is known not to work; the fencer tries them last.
+	FailsOn []string `json:"-"`
 }
 
 // Unfencing tells devices that fence by taking away a node's access to what the nodes share (a disk's reservation, a port of

@@ -126,6 +126,12 @@ func Plug(d Device, target string) string {
 	return target
 }
 
+// Mapped says whether pcmk_host_map has an entry for the target.
+func Mapped(d Device, target string) bool {
+	_, ok := lookup(HostMap(d), target)
+	return ok
+}
+
 // HostCheck returns how to find out whether the device reaches a node (pcmk_host_check). The default is static-list where a list
 // or a map is given, else what the agent can do: dynamic-list, status or none. While that is not known it is dynamic-list,
 // and the driver chooses.

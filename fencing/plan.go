@@ -44,6 +44,10 @@ func (m *Machine) ways() (list []way, why, broken []string) {
 			why = append(why, fmt.Sprintf("%s lists %s", d.ID, listed(d)))
 			continue
 		}
+		if unsafe := d.Unsafe[m.req.Target]; unsafe != "" {
+			why = append(why, unsafe)
+			continue
+		}
 		if len(m.candidates(d)) == 0 {
 			why = append(why, m.noNode(d))
 			continue
@@ -116,6 +120,8 @@ func (m *Machine) levels() (list []way, broken []string) {
 			case slices.ContainsFunc(devs, func(o Device) bool { return o.ID == id }):
 			case HostCheck(d) == StaticList && !lists(d, m.req.Target):
 				missing = append(missing, fmt.Sprintf("%s lists %s", id, listed(d)))
+			case d.Unsafe[m.req.Target] != "":
+				missing = append(missing, d.Unsafe[m.req.Target])
 			case len(m.candidates(d)) == 0:
 				missing = append(missing, m.noNode(d))
 			case !m.able(d):
@@ -174,20 +180,24 @@ func (m *Machine) able(d Device) bool {
 	return can(d, m.req.Action)
 }
 
-// candidates returns the nodes that may run the device, best first: where it is active, then as Live has them; from the second
-// attempt on beginning further down, in turn. The target never, but to get its access back: alone where the device wants it so,
-// else last.
+// candidates returns the nodes that may run the device, best first: where it is active, then as Live has them, last where it fails;
+// from the second attempt on beginning further down, in turn. The target never, but to get its access back: alone where the device wants
+// it so, else last.
 func (m *Machine) candidates(d Device) []string {
 	if d.Unfencing != "" && m.req.Action == On {
 		return m.unfencers(d)
 	}
-	var out []string
+	var out, last []string
 	for _, n := range slices.Concat(d.ActiveOn, m.req.Live) {
-		if n != m.req.Target && !slices.Contains(out, n) && m.mayRun(n, d) {
+		switch {
+		case n == m.req.Target || slices.Contains(out, n) || slices.Contains(last, n) || !m.mayRun(n, d):
+		case slices.Contains(d.FailsOn, n):
+			last = append(last, n)
+		default:
 			out = append(out, n)
 		}
 	}
-	return m.inTurn(out)
+	return m.inTurn(append(out, last...))
 }
 
 // inTurn lets each attempt begin with another node.

@@ -2,10 +2,14 @@ package integration
 
 import (
 	"cmp"
+	"context"
+	"net/netip"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"paceline/agent/api"
 	"paceline/integration/cluster"
@@ -30,7 +34,7 @@ var guideWords = map[string]word{
 }
 
 // The guide for the first day leads where it says: its commands, typed in their order on new machines, with its configurations. Only what a
-// lab does not have is another: the addresses, the power switch, and a service in the place of nginx.
+// lab does not have is another: the addresses, simulated BMCs, and a service in the place of nginx. At the end the active node crashes.
 func TestGettingStarted(t *testing.T) {
 	text, err := os.ReadFile("../docs/getting-started.md")
 	must(t, err)
@@ -45,15 +49,15 @@ func TestGettingStarted(t *testing.T) {
 	cleanUp(t, c)
 	w := &wordsStory{Cluster: c}
 
-	here := strings.NewReplacer("10.0.0.100", "10.77.0.200", "10.0.0.1", "10.77.0.11", "10.0.0.2", "10.77.0.12").Replace
+	simulateBMCs(t, c, "admin", "node1", "node2", "node3")
+
+	here := strings.NewReplacer("10.0.1.", bmcPrefix, "10.0.0.100", "10.77.0.200", "10.0.0.1", "10.77.0.11", "10.0.0.2", "10.77.0.12").Replace
 	blocks := regexp.MustCompile("(?s)```\n(primitive.*?)```").FindAllStringSubmatch(string(text), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the guide has %d configurations, want those of fencing.crm and web.crm", len(blocks))
 	}
-	device := regexp.MustCompile(`ip=\S+ username=.* (pcmk_host_list=)`)
 	for i, name := range []string{"fencing.crm", "web.crm"} {
-		conf := strings.ReplaceAll(device.ReplaceAllString(here(blocks[i][1]), "$1"), "fence_ipmilan", "fence_lab")
-		_, err := c.Node("node1").ExecInput(t.Context(), strings.NewReader(conf), "sh", "-ec", "mkdir -p /run/words; cat >/run/words/"+name)
+		_, err := c.Node("node1").ExecInput(t.Context(), strings.NewReader(here(blocks[i][1])), "sh", "-ec", "mkdir -p /run/words; cat >/run/words/"+name)
 		must(t, err)
 	}
 
@@ -86,4 +90,61 @@ func TestGettingStarted(t *testing.T) {
 	await(t, c, "the shop front to be open, and protected", func(s *api.Status) bool {
 		return three(s) && s.Protected.Yes && cluster.Where(s, "vip") == "node2" && cluster.Where(s, "web") == "node2"
 	})
+	survivesCrash(t, c, "vip", "web")
+}
+
+// The README's configuration works as printed, with the real fence_ipmilan. Only its addresses are the lab's.
+func TestReadmeConfiguration(t *testing.T) {
+	text, err := os.ReadFile("../README.md")
+	must(t, err)
+	block := regexp.MustCompile("(?s)```\n(property.*?)```").FindSubmatch(text)
+	if block == nil {
+		t.Fatal("the README has no configuration")
+	}
+	o := storyLab(t, 3)
+	if err := lab.SystemdUsable(); err != nil {
+		t.Skip(err)
+	}
+	o.Systemd = true
+	o.Units = map[string]string{"shop.service": "[Service]\nExecStart=sleep 1000000\n"}
+	c := start(t, cluster.Options{Lab: o})
+	simulateBMCs(t, c, "ha", "node1", "node2", "node3")
+	must(t, c.Load(t.Context(), strings.NewReplacer("10.0.9.", bmcPrefix, "10.0.0.100", vip).Replace(string(block[1]))))
+	await(t, c, "the shop to run, and to be protected", func(s *api.Status) bool {
+		return cluster.Quiet(s) && s.Protected.Yes && cluster.Where(s, "shop") != ""
+	})
+	survivesCrash(t, c, "ip", "shop")
+}
+
+// survivesCrash freezes the node that has the address, as a kernel panic does: its power stays on. Its BMC, and no other, has to cut the
+// power before the address and the service run on another node.
+func survivesCrash(t *testing.T, c *cluster.Cluster, address, service string) {
+	t.Helper()
+	active := cluster.Where(await(t, c, "an idle cluster", cluster.Quiet), address)
+	survivor := map[bool]string{true: "node2", false: "node1"}[active == "node1"]
+	before := len(c.Switch().Events())
+	must(t, c.Node(active).Pause())
+	crashed := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), storyMax)
+	defer cancel()
+	_, err := c.AwaitOn(ctx, survivor, "the service on another node", func(s *api.Status) bool {
+		on := cluster.Where(s, service)
+		return on != "" && on != active && cluster.Where(s, address) == on
+	})
+	must(t, err)
+	t.Logf("the service was back %v after the crash", time.Since(crashed).Round(100*time.Millisecond))
+	var cut []string
+	for _, e := range c.Switch().Events()[before:] {
+		if e.What == "cut" {
+			cut = append(cut, e.Node)
+		}
+	}
+	if !slices.Equal(cut, []string{active}) {
+		t.Errorf("the power of %v was cut, want that of %s", cut, active)
+	}
+	ping, err := c.Client().Ping(ctx, netip.MustParseAddr(vip), 10*time.Millisecond)
+	must(t, err)
+	defer ping.Stop()
+	_, err = ping.Await(ctx, crashed, func(r lab.Reply) bool { return r.From != active })
+	must(t, err)
 }

@@ -8,6 +8,9 @@ type ProblemKind struct {
 	Doctor bool
 }
 
+// ProblemOtherManager names the problem that another cluster manager may start the same resources.
+const ProblemOtherManager = "other-manager"
+
 // ProblemKinds lists the names of all problems that a cluster can have, sorted.
 var ProblemKinds = []ProblemKind{
 	{"address-collision", "Two nodes claim one address.", false},
@@ -17,6 +20,7 @@ var ProblemKinds = []ProblemKind{
 	{"clock-skew", "The clocks of two nodes differ by more than a second.", true},
 	{"configuration", "The configuration has an error, or something that is rarely meant.", false},
 	{"degraded", "A resource runs, and its agent says that something about it is not as it should be.", false},
+	{"device-conflict", "Fencing devices would act on one machine for several nodes, and are used for none of them.", false},
 	{"device-delay", "A fencing device waits for as long as a whole fencing may take, or longer.", true},
 	{"device-disabled", "A fencing device is stopped on purpose.", true},
 	{"device-not-running", "A fencing device answers on no node.", true},
@@ -49,6 +53,7 @@ var ProblemKinds = []ProblemKind{
 	{"mtu-differs", "The members of a balancer have links for packets of different sizes.", false},
 	{"name-collision", "Two nodes have one name.", false},
 	{"name-without-resource", "A DNS name stands for a resource that is not configured, and has no address.", false},
+	{"needs-old-stack", "The agent of a resource needs Corosync or the sbd daemon, and a node does not have it.", true},
 	{"no-fencing-device", "No fencing device is configured.", true},
 	{"no-quorum", "Too few voters are heard: nothing is started or recovered on this side.", true},
 	{"no-room", "If a node died, the others would have no room for something that it runs: their capacity is too small.", true},
@@ -63,6 +68,7 @@ var ProblemKinds = []ProblemKind{
 	{"node-without-access", "A node was fenced by taking its access to the shared storage away, runs on, and has to be rebooted.", false},
 	{"not-running", "A resource does not run, though nobody stopped it.", true},
 	{"operation-timeout", "An operation is given less time than its agent advises.", true},
+	{ProblemOtherManager, "Pacemaker, or a keepalived that has one of the cluster's addresses, is running or enabled on a node.", false},
 	{"page-not-served", "A node cannot serve the cluster's page to browsers: the port is taken, or its certificate cannot be used.", false},
 	{"peer-refused", "A node refused a connection to its peer port.", false},
 	{"pill-gap", "A node does not read the shared disks, so that no poison pill reaches it.", true},

@@ -298,6 +298,6 @@ func (j *judge) fencing() {
 			return
 		}
 	}
-	j.add(SeverityWarning, "fencing-enabled", "configure one (primitive ... stonith:AGENT), or set fencing-enabled=false and accept the risk",
+	j.add(SeverityWarning, "fencing-enabled", "configure one (primitive ... stonith:AGENT); docs/fencing.md says which one fits",
 		"fencing is on and there is no fencing device: nothing of a failed node would be recovered")
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -21,7 +22,7 @@ func (c *Core) knowAgents(now time.Time) bool {
 	if c.cfg.FenceAgent == nil || c.snap.CIB == nil {
 		return true
 	}
-	known := c.snap.CIB.FenceAgents()
+	known := c.snap.CIB.FenceAgentFacts()
 	next, waits := map[string]string{}, false
 	for _, agent := range configuredFenceAgents(c.snap.CIB) {
 		how, asked := c.cfg.FenceAgent(agent)
@@ -48,13 +49,26 @@ func (c *Core) knowAgents(now time.Time) bool {
 	return !c.noteAgents(next)
 }
 
+// awaitAgents asks again for the agents that this node could not read when the last plan was made, and notes what they have said since. It
+// reports whether any is still unread.
+func (c *Core) awaitAgents() (unread bool) {
+	known, facts, news := c.snap.CIB.FenceAgentFacts(), map[string]string{}, false
+	for _, agent := range configuredFenceAgents(c.snap.CIB) {
+		how, _ := c.cfg.FenceAgent(agent)
+		unread, news = unread || how == "", news || how != "" && how != known[agent]
+		if how = cmp.Or(how, known[agent]); how != "" {
+			facts[agent] = how
+		}
+	}
+	if news && len(c.commits) == 0 {
+		c.noteAgents(facts)
+	}
+	return unread
+}
+
 // noteAgents commits how the agents fence, on the state of every member. It reports whether there was anything to commit.
 func (c *Core) noteAgents(agents map[string]string) bool {
-	var words []string
-	for _, agent := range sortedKeys(agents) {
-		words = append(words, agent+"="+agents[agent])
-	}
-	text := strings.Join(words, " ")
+	text := cib.FenceAgentsText(agents)
 	var batch []cib.Change
 	for _, st := range c.snap.CIB.Status.Nodes {
 		if !settings.Online(st) || st.RemoteNode != "" || attribute(c.snap.CIB, st, cib.FenceAgentsAttribute) == text {

@@ -26,8 +26,8 @@ type Config struct {
 	Clock func(now time.Time) time.Time
 	// Rand draws delays of fencing devices (pcmk_delay_max).
 	Rand *rand.Rand
-	// FenceAgent says how a fence agent fences (a value of cib.FenceAgentsAttribute), empty if this node cannot tell; asked is false
-	// while that is being found out. It must not block. Nil: nobody can tell.
+	// FenceAgent says how a fence agent fences (a value of cib.FenceAgentFacts), empty if this node cannot tell; asked is false
+	// while that is being found out. It must not block. Nil: nobody can tell, and devices are not checked.
 	FenceAgent func(agent string) (how string, asked bool)
 }
 
@@ -69,6 +69,7 @@ type Core struct {
 
 	fences   map[string]*fence // by target
 	tests    map[string]*rehearsal
+	checks   deviceChecks
 	fenceNo  uint64
 	tied     map[string]time.Time // by node: when its last session of this term was seen to begin or end
 	fencedAt map[string]fenced    // targets confirmed fenced in this term

@@ -29,6 +29,8 @@ type Progress struct {
 	// time of one may be just over.
 	Restarting []Restart
 	Plan       *scheduler.Result // the newest plan; may be nil
+	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
+	Unchecked map[string][]string
 }
 
 // Unseen is a member that was not heard since the cluster came up, and when it counts as lost if that stays so.
@@ -69,7 +71,7 @@ func (c *Core) Progress() Progress {
 	for _, target := range sortedKeys(c.fences) {
 		p.Fences = append(p.Fences, c.fences[target].report())
 	}
-	p.Regrouping = c.changingVoters
+	p.Regrouping, p.Unchecked = c.changingVoters, c.unchecked()
 	p.Idle = c.ready && c.machine == nil && c.dirty == "" && len(c.commits) == 0 && len(p.Fences) == 0
 	if c.machine == nil {
 		return p

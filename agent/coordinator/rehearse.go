@@ -23,7 +23,7 @@ func (c *Core) rehearse(now time.Time, e FenceRehearsed) {
 	c.fenceNo++
 	req := fencing.Request{
 		Number: c.fenceNo, Target: e.Target, Action: settings.FencingAction(c.snap.CIB), Origin: e.Origin, Term: c.term, View: c.view.Seq,
-		Devices: aimed(c.snap.CIB, settings.Devices(c.snap.CIB), c.stateByName(e.Target)), Levels: settings.Levels(c.snap.CIB, e.Target), Live: c.live(), Self: c.cfg.Self,
+		Devices: aimed(c.snap.CIB, settings.DevicesFor(c.snap.CIB, e.Target), c.stateByName(e.Target)), Levels: settings.Levels(c.snap.CIB, e.Target), Live: c.live(), Self: c.cfg.Self,
 	}
 	c.tests[e.Target] = &rehearsal{req, fencing.NewRehearsal(req, c.isUp(e.Target))}
 	c.stepRehearsal(now, e.Target, nil)
@@ -41,22 +41,24 @@ func (c *Core) stepRehearsal(now time.Time, target string, ev fencing.Event) {
 			r := e.Record(t.Request, now)
 			r.Action, r.Detail = fencing.Test, outcome.Bounded(r.Detail)
 			c.say("info", "a fencing was rehearsed", "node", target, "ok", e.OK, "devices", e.Device, "cause", e.Detail)
-			c.commit(cib.Change{RecordFence: &cib.RecordFence{Event: eventOf(r)}}, nil)
+			c.commit(cib.Change{Batch: append(c.checkedByTest(now, target, e), cib.Change{RecordFence: &cib.RecordFence{Event: eventOf(r)}})}, nil)
 			return
 		}
 	}
 	c.wakeAt(t.machine.Deadline())
 }
 
-// tendRehearsals gives rehearsals their time.
+// tendRehearsals gives rehearsals, and the checks of devices, their time.
 func (c *Core) tendRehearsals(now time.Time) {
+	c.tendChecks(now)
 	for _, target := range sortedKeys(c.tests) {
 		c.stepRehearsal(now, target, nil)
 	}
 }
 
-// rehearsalEvent hands an event to the rehearsals: a result, or the loss of a node.
+// rehearsalEvent hands an event to the rehearsals and the checks of devices: a result, or the loss of a node.
 func (c *Core) rehearsalEvent(now time.Time, ev fencing.Event) {
+	c.checkEvent(now, ev)
 	for _, target := range sortedKeys(c.tests) {
 		c.stepRehearsal(now, target, ev)
 	}

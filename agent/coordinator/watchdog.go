@@ -18,7 +18,7 @@ const watchdogActionTime = 10 * time.Second
 // coordinator had with it, or from its election: the coordinator before may have had one until then.
 func (c *Core) devices(now time.Time, f *fence) []fencing.Device {
 	st := c.stateByName(f.target)
-	list := aimed(c.snap.CIB, settings.Devices(c.snap.CIB), st)
+	list := aimed(c.snap.CIB, settings.DevicesFor(c.snap.CIB, f.target), st)
 	f.presumedFrom = time.Time{}
 	if f.unfences() {
 		if !settings.Online(st) { // it may run on since it was fenced: only its next start may give it back what it lost

@@ -37,6 +37,18 @@ func DeviceIDs(c *cib.Configuration) []string {
 // Devices returns the fencing devices that nobody stopped, with their parameters and where they are started, in document order. Rules
 // in the sets of a device's parameters are not applied: which device reaches a node must not hang on the time of day.
 func Devices(c *cib.CIB) []fencing.Device {
+	out := configuredDevices(c, c.FenceAgentScopes())
+	for _, m := range conflicts(c, out) {
+		for _, use := range m.uses {
+			markUnsafe(&out[use.device], use.node, m.Text)
+		}
+	}
+	markWithoutWatcher(c, out)
+	return out
+}
+
+// configuredDevices is Devices without the judgement of which are unsafe to use. scopes are those of the agents.
+func configuredDevices(c *cib.CIB, scopes map[string]string) []fencing.Device {
 	s := Of(&c.Configuration)
 	how := c.FenceAgents()
 	var out []fencing.Device
@@ -48,7 +60,7 @@ func Devices(c *cib.CIB) []fencing.Device {
 		provides, _ := s.Meta(r, nil, "provides")
 		out = append(out, fencing.Device{
 			ID: r.ID, Agent: a.Type, Params: s.Params(r), ActiveOn: activeOn(c, r.ID), Banned: banned(c, r.ID),
-			Unfencing: unfencing(how[a.Type], provides),
+			Unfencing: unfencing(how[a.Type], provides), Scope: fencing.Scope(scopes[a.Type]), FailsOn: failsOn(c, r.ID),
 		})
 	})
 	return out
@@ -76,11 +88,12 @@ func activeOn(c *cib.CIB, device string) []string {
 	var out []string
 	for _, st := range c.Status.Nodes {
 		for _, h := range st.Resources {
-			if h.ID != device {
+			if !instanceOf(h.ID, device) {
 				continue
 			}
 			for _, op := range h.Ops {
-				if op.Operation == "start" && op.RC == "0" && op.OpStatus == "0" && Online(st) {
+				found := op.Operation == "monitor" && strings.HasSuffix(op.ID, "_last_0") // by a probe, after a cleanup
+				if (op.Operation == "start" || found) && op.RC == "0" && op.OpStatus == "0" && Online(st) {
 					out = append(out, st.Uname)
 				}
 			}
@@ -88,6 +101,33 @@ func activeOn(c *cib.CIB, device string) []string {
 	}
 	sort.Strings(out)
 	return slices.Compact(out)
+}
+
+// failsOn returns the nodes on which the device's start has failed and it is not active now.
+func failsOn(c *cib.CIB, device string) []string {
+	var out []string
+	for _, st := range c.Status.Nodes {
+		for _, h := range st.Resources {
+			if instanceOf(h.ID, device) && slices.ContainsFunc(h.Ops, failedStart) && !slices.ContainsFunc(h.Ops, goodStart) {
+				out = append(out, st.Uname)
+			}
+		}
+	}
+	return out
+}
+
+func goodStart(op *cib.OpRecord) bool {
+	return op.Operation == "start" && op.RC == "0" && op.OpStatus == "0"
+}
+
+func failedStart(op *cib.OpRecord) bool {
+	return op.Operation == "start" && strings.HasSuffix(op.ID, "_last_failure_0")
+}
+
+// instanceOf says whether a history is that of the resource, or of one of its clone instances.
+func instanceOf(history, resource string) bool {
+	rest, ok := strings.CutPrefix(history, resource)
+	return ok && (rest == "" || rest[0] == ':')
 }
 
 // banned returns the nodes that a location constraint of minus infinity keeps the device from.
@@ -106,7 +146,11 @@ func banned(c *cib.CIB, device string) []string {
 }
 
 // MayReach says whether a device may be able to fence a node: its lists name the node, or it finds out itself which nodes it reaches.
-func MayReach(d fencing.Device, node string) bool {
+// One that is unsafe for the node does not.
+func MayReach(d fencing.Device, node string) bool { return d.Unsafe[node] == "" && Lists(d, node) }
+
+// Lists is MayReach by the configured lists alone.
+func Lists(d fencing.Device, node string) bool {
 	if fencing.HostCheck(d) != fencing.StaticList {
 		return true
 	}

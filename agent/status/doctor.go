@@ -59,7 +59,7 @@ func (p Patient) fencing() api.Check {
 	c := api.Check{Name: "fencing", Text: "configured, and shown to work on every node"}
 	f := p.Status.Fencing
 	if !f.Enabled {
-		add(&c, api.SeverityError, "fencing-off", "", "paceline configure property fencing-enabled=true", "fencing is switched off")
+		add(&c, api.SeverityError, "fencing-off", "", enableFencingHint(f), "fencing is switched off")
 	}
 	if f.Watchdog != nil {
 		for _, gap := range watchdogGaps(f.Watchdog) {
@@ -72,7 +72,7 @@ func (p Patient) fencing() api.Check {
 			severity = api.SeverityError
 		}
 		for _, gap := range pillGaps(f.Pills) {
-			add(&c, severity, "pill-gap", "", "paceline fence sbd list shows the shared disks; docs/fencing.md says what they need", "%s", gap)
+			add(&c, severity, "pill-gap", "", "`paceline fence sbd list` shows the shared disks; docs/fencing.md says what they need", "%s", gap)
 		}
 	}
 	if len(f.Devices) == 0 && f.Watchdog != nil {
@@ -80,11 +80,11 @@ func (p Patient) fencing() api.Check {
 		return c
 	}
 	if len(f.Devices) == 0 {
-		add(&c, api.SeverityError, "no-fencing-device", "", "paceline ra list stonith, then paceline configure primitive NAME stonith:AGENT ...", "no fencing device is configured")
+		add(&c, api.SeverityError, "no-fencing-device", "", "`paceline ra list stonith` lists the agents; docs/fencing.md says which one fits", "no fencing device is configured")
 		return c
 	}
 	for _, b := range f.Blocked {
-		add(&c, api.SeverityError, "recovery-blocked", "", "paceline status names the ways out", "%s", b)
+		add(&c, api.SeverityError, "recovery-blocked", "", "`paceline status` names the ways out", "%s", b)
 	}
 	for _, id := range f.Devices {
 		r := findStatus(p.Status.Resources, id)
@@ -97,7 +97,7 @@ func (p Patient) fencing() api.Check {
 			add(&c, api.SeverityError, "device-not-running", id, "paceline explain "+id, "fencing device %s answers on no node", id)
 		}
 	}
-	gaps := unfenceables(p.CIB, p.Status)
+	gaps := unfenceables(p.CIB, p.Live, p.Status)
 	for _, n := range p.Status.Nodes {
 		if n.Role == api.RoleWitness || n.Role == api.RoleRemote {
 			continue
@@ -125,7 +125,7 @@ func (p Patient) quorum() api.Check {
 	case !v.Quorate:
 		add(&c, api.SeverityError, "no-quorum", "", "paceline cluster status", "there is no quorum: %s", v.Reason)
 	case v.Total == 2 && v.Witness == "":
-		add(&c, api.SeverityWarning, "two-voters", "", "paceline cluster join --witness TOKEN, on a third machine of any size",
+		add(&c, api.SeverityWarning, "two-voters", "", "run the command that `paceline cluster token` prints, with --witness added, on a third machine of any size",
 			"two voters and no witness: after a loss everything hangs on the fencing device, and a node that starts alone waits for its peer")
 	case v.Total > 1 && v.Votes == v.Needed && v.Votes < v.Total:
 		add(&c, api.SeverityWarning, "quorum-margin", "", "bring the missing nodes back",
@@ -143,7 +143,7 @@ func (p Patient) nodes() api.Check {
 				add(&c, api.SeverityError, "no-session", n.Name, "see that its port of peers is open, and its log", "the coordinator has no connection to %s", n.Name)
 			}
 		case api.NodeUnclean:
-			add(&c, api.SeverityError, "node-unclean", n.Name, "paceline explain or paceline status says what it waits for", "%s has to be fenced%s", n.Name, because(n.Cause))
+			add(&c, api.SeverityError, "node-unclean", n.Name, "`paceline explain "+n.Name+"` says what it waits for", "%s has to be fenced%s", n.Name, because(n.Cause))
 		case api.NodeStandby:
 			add(&c, api.SeverityWarning, "node-standby", n.Name, "paceline node online "+n.Name, "%s is in standby: it takes over nothing", n.Name)
 		case api.NodeMaintenance:
@@ -182,7 +182,7 @@ func (p Patient) clocks() api.Check {
 			off = l.Time.Sub(l.Answered)
 		}
 		if off > skewMax {
-			add(&c, api.SeverityWarning, "clock-skew", name, "chronyc makestep, or another time service, on "+name,
+			add(&c, api.SeverityWarning, "clock-skew", name, "run a time service (chrony, systemd-timesyncd) on "+name+" and "+p.Live.Node,
 				"the clock of %s differs from that of %s by %v", name, p.Live.Node, off.Round(100*time.Millisecond))
 		}
 	}
@@ -333,7 +333,7 @@ func (p Patient) failures() api.Check {
 func (p Patient) attention() api.Check {
 	c := api.Check{Name: "attention", Text: "everything is in the cluster's hands"}
 	if p.Status.Maintenance {
-		add(&c, api.SeverityWarning, "maintenance", "", "paceline maintenance off", "the whole cluster is in maintenance mode")
+		add(&c, api.SeverityWarning, "maintenance", "", endMaintenanceHint(p.CIB), "the whole cluster is in maintenance mode")
 	}
 	var walk func(rs []api.Resource, covered string)
 	walk = func(rs []api.Resource, covered string) {
@@ -379,7 +379,8 @@ func (p Patient) configuration() api.Check {
 		}
 		c.Findings = append(c.Findings, f)
 	}
-	c.Findings = append(c.Findings, nameless(&p.CIB.Configuration)...)
+	c.Findings = slices.Concat(c.Findings, nameless(&p.CIB.Configuration), deviceConflicts(p.CIB))
+	p.stackNeeds(&c)
 	poolProblems(p.CIB, p.Status, func(name, severity, object, what, hint string) { add(&c, severity, name, object, hint, "%s", what) })
 	slices.SortStableFunc(c.Findings, func(a, b api.Problem) int { return cmp.Compare(a.Severity, b.Severity) })
 	return c
@@ -388,7 +389,7 @@ func (p Patient) configuration() api.Check {
 // daemons is what they find wrong themselves: disks, refused peers, foreign packets.
 func (p Patient) daemons() api.Check {
 	c := api.Check{Name: "daemons", Text: "no daemon reports anything wrong"}
-	c.Findings = append(c.Findings, p.Live.Problems...)
+	c.Findings = slices.Concat(p.Live.Problems, OtherManagers(&p.CIB.Configuration, ReportedSoftware(p.CIB)))
 	return c
 }
 
@@ -409,4 +410,18 @@ type Look struct {
 	api.Inspection
 	Asked, Answered time.Time // by the clock of the node that asks
 	Err             error
+}
+
+// stackNeeds finds the resources whose agents need a part of the Pacemaker stack that some online node lacks.
+func (p Patient) stackNeeds(c *api.Check) {
+	reported := ReportedSoftware(p.CIB)
+	for _, r := range p.CIB.Configuration.Primitives() {
+		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
+		need, ok := cib.StackNeedOf(agent)
+		if ok && slices.ContainsFunc(p.Status.Nodes, func(n api.Node) bool {
+			return n.Online && n.Role != api.RoleWitness && n.Role != api.RoleRemote && (need.Met == nil || !need.Met(reported[n.Name]))
+		}) {
+			add(c, api.SeverityError, "needs-old-stack", r.ID, need.Instead, "%s: agent %s needs %s", r.ID, agent, need.Needs)
+		}
+	}
 }

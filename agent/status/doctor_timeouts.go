@@ -38,7 +38,7 @@ func (p Patient) timeouts() api.Check {
 		for _, name := range []string{"pcmk_delay_max", "pcmk_delay_base"} {
 			if v, ok := params[name]; ok {
 				if d, good := span(v); good && d >= budget {
-					add(&c, api.SeverityError, "device-delay", id, "paceline resource param "+id+" set "+name+" 5s",
+					add(&c, api.SeverityError, "device-delay", id, "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
 						"%s waits up to %v before it acts (%s), but the whole fencing may take only %v", id, d, name, budget)
 				}
 			}
@@ -46,7 +46,7 @@ func (p Patient) timeouts() api.Check {
 	}
 	if v, ok := cfg.Option("priority-fencing-delay"); ok {
 		if d, good := span(v); good && d >= budget {
-			add(&c, api.SeverityError, "fencing-delay", "", "paceline configure property priority-fencing-delay=5s",
+			add(&c, api.SeverityError, "fencing-delay", "", "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
 				"priority-fencing-delay is %v, but the whole fencing may take only %v", d, budget)
 		}
 	}
@@ -81,7 +81,7 @@ func (p Patient) operations(c *api.Check, r *cib.Resource) {
 		interval, _ := span(op.Interval)
 		if v, ok := settings.Of(cfg).Value(r.Meta, "failure-timeout"); ok && op.Name == "monitor" && interval > 0 {
 			if d, good := span(v); good && d > 0 && d < interval {
-				add(c, api.SeverityWarning, "failure-timeout", r.ID, "paceline resource meta "+r.ID+" set failure-timeout "+(2*interval).String(),
+				add(c, api.SeverityWarning, "failure-timeout", r.ID, "paceline resource meta "+r.ID+" set failure-timeout "+seconds(2*interval),
 					"failures of %s are forgotten after %v, before its next monitor after %v could show them again", r.ID, d, interval)
 			}
 		}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"maps"
 	"slices"
 
 	"paceline/agent/api"
@@ -20,16 +21,17 @@ type unfenceable struct {
 
 func (u unfenceable) text(nodes ...string) string { return u.before + List(nodes) + u.after }
 
-// unfenceables lists the nodes that run resources and that no device which works reaches: none lists them, those that do answer on no
-// node, or the last rehearsal failed. A node that ends by its own watchdog is not among them.
-func unfenceables(c *cib.CIB, st *api.Status) []unfenceable {
+// unfenceables lists the nodes that run resources and that no device which works reaches: none lists them, those that do are unsafe or
+// work on no other node, or the last rehearsal failed.
+// A node that ends by its own watchdog is not among them.
+func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
-	devices := settings.Devices(c)
+	e := evidence{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
 	for _, n := range st.Nodes {
 		if n.Role == api.RoleWitness || n.Role == api.RoleRemote || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
 		}
-		u := unreached(c, st, devices, n.Name)
+		u := unreached(c, st, e, n.Name)
 		if last := testedOn(c, n.Name); u == nil && last != nil && !last.OK {
 			u = &unfenceable{name: "fencing-test-failed", before: "the last rehearsal of fencing ", after: " failed: " + last.Detail, hint: rehearsalHint(n.Name)}
 		}
@@ -41,35 +43,42 @@ func unfenceables(c *cib.CIB, st *api.Status) []unfenceable {
 	return out
 }
 
+// evidence is what is known of the fencing devices.
+type evidence struct {
+	devices   []fencing.Device
+	checks    []settings.Check
+	unchecked map[string][]string // Live.Unchecked
+	software  map[string]cib.Software
+}
+
 func rehearsalHint(node string) string {
-	return "paceline fence test " + node + " (with --for-real, in a quiet hour: its services move)"
+	return "`paceline fence test " + node + "` queries the devices; with --for-real it cuts the node's power, and its services fail over"
 }
 
 // unreached says why no way of fencing a node can work: a level of its topology with all its devices, or any one device. It is nil if one
 // can.
-func unreached(c *cib.CIB, st *api.Status, devices []fencing.Device, node string) *unfenceable {
-	ways := settings.Levels(c, node)
+func unreached(c *cib.CIB, st *api.Status, e evidence, node string) *unfenceable {
+	devices, ways := e.devices, settings.Levels(c, node)
 	topology := len(ways) > 0
 	if !topology {
 		for _, d := range devices {
-			if settings.MayReach(d, node) {
+			if settings.Lists(d, node) {
 				ways = append(ways, []string{d.ID})
 			}
 		}
 	}
 	if len(ways) == 0 {
 		if len(devices) == 0 {
-			return &unfenceable{name: "node-not-fenceable", before: "every fencing device is stopped on purpose, so nothing fences ", hint: "paceline resource start DEVICE"}
+			return &unfenceable{name: "node-not-fenceable", before: "every fencing device is stopped on purpose, so nothing fences ", hint: "paceline resource start " + st.Fencing.Devices[0]}
 		}
-		return &unfenceable{name: "node-not-fenceable", before: "no fencing device lists ",
-			hint: "paceline configure edit " + devices[0].ID + ": add it to pcmk_host_list or pcmk_host_map"}
+		return &unfenceable{name: "node-not-fenceable", before: "no fencing device lists ", hint: addNodeHint(devices, node)}
 	}
 	first := (*unfenceable)(nil)
 	for _, way := range ways {
 		fault := (*unfenceable)(nil)
 		for _, id := range way {
 			if fault == nil {
-				fault = deviceFault(st, devices, id, node)
+				fault = deviceFault(st, e, id, node)
 			}
 		}
 		if fault == nil {
@@ -82,8 +91,9 @@ func unreached(c *cib.CIB, st *api.Status, devices []fencing.Device, node string
 	return first
 }
 
-// deviceFault says why a device could not fence a node now; nil if nothing speaks against it. One that was not started yet can be.
-func deviceFault(st *api.Status, devices []fencing.Device, id, node string) *unfenceable {
+// deviceFault says why a device could not fence a node now; nil if nothing speaks against it.
+func deviceFault(st *api.Status, e evidence, id, node string) *unfenceable {
+	devices := e.devices
 	fault := func(why, hint string) *unfenceable {
 		return &unfenceable{name: "node-not-fenceable", before: "no fencing device that works reaches ", after: ": " + why, hint: hint}
 	}
@@ -92,13 +102,19 @@ func deviceFault(st *api.Status, devices []fencing.Device, id, node string) *unf
 		return fault(id+", which its topology names, is stopped or not configured", "paceline resource start "+id)
 	}
 	d := devices[at]
-	if !settings.MayReach(d, node) {
-		return fault(id+", which its topology names, does not list it", "paceline configure edit "+id+": add it to pcmk_host_list or pcmk_host_map")
+	if !settings.Lists(d, node) {
+		return fault(id+", which its topology names, does not list it", addNodeHint([]fencing.Device{d}, node)+"; the node's fencing_topology has to name that device")
+	}
+	if why := d.Unsafe[node]; why != "" {
+		return fault(why, "`paceline doctor configuration` says how to correct "+id)
+	}
+	if s, online := e.software[node]; online && d.Agent == cib.SBDAgent && s.SBDWatcher == "" {
+		return fault(id+" needs the sbd daemon on the node to be fenced, and the node has not reported whether it runs", "a node of an older release does not report it: upgrade that node")
 	}
 	if !slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
 		return n.Role != api.RoleWitness && n.Role != api.RoleRemote && n.Name != node && !slices.Contains(d.Banned, n.Name)
 	}) {
-		return fault("no other node may run "+id, "paceline resource clear "+id)
+		return fault("no other node may run "+id, "remove the location constraints that ban it; `paceline configure show related:"+id+"` lists them")
 	}
 	if p := st.Fencing.Pills; p != nil && d.Agent == settings.PillAgent && (p.Useless != "" || slices.Contains(p.Unreached, node)) {
 		u := fault("it does not read the shared disks, or its watchdog is not armed", "paceline fence sbd list")
@@ -109,6 +125,16 @@ func deviceFault(st *api.Status, devices []fencing.Device, id, node string) *unf
 	}
 	if why := silent(st, id); why != "" {
 		return fault(why, "paceline explain "+id)
+	}
+	if slices.Contains(e.unchecked[node], id) {
+		return fault(id+" has not been checked from another node yet", "the check starts automatically; `paceline status --watch` shows its result")
+	}
+	for _, k := range e.checks {
+		if k.Device.ID == id && k.Target == node && len(k.WorksOn) == 0 && len(k.Errors) > 0 {
+			on := slices.Sorted(maps.Keys(k.Errors))
+			return fault(id+" fails on "+List(on)+because(k.Errors[on[0]]),
+				"a node never fences itself: make "+id+" work on the other nodes (agent, password file, network path), then run `paceline fence test "+node+"`")
+		}
 	}
 	return nil
 }
@@ -128,11 +154,11 @@ func silent(st *api.Status, device string) string {
 }
 
 // unprotected says which members nothing would fence, one sentence for each reason.
-func unprotected(c *cib.CIB, st *api.Status) []string {
+func unprotected(c *cib.CIB, live Live, st *api.Status) []string {
 	var out []string
 	var told []unfenceable
 	nodes := map[int][]string{}
-	for _, u := range unfenceables(c, st) {
+	for _, u := range unfenceables(c, live, st) {
 		if n := slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.Name == u.node }); st.Nodes[n].State == api.NodeOffline || st.Nodes[n].State == api.NodeLeft {
 			continue
 		}

@@ -36,6 +36,8 @@ type Live struct {
 	Fencing  []api.FencePending // under way or blocked, oldest first
 	Problems []api.Problem      // what the daemon finds wrong, beside what follows from the CIB
 	Stale    string             // not empty: why this node's knowledge may be old
+	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
+	Unchecked map[string][]string
 	// Unheard says that this daemon has heard no coordinator since it started: what its copy of the state says of resources is of an
 	// earlier time, and says nothing of now.
 	Unheard bool

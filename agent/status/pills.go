@@ -44,8 +44,8 @@ func pillsOf(c *cib.CIB, devices []string, nodes []api.Node) *api.PillFencing {
 	}
 	// A message wait is over in time only if the fencing lasts longer, with a fifth for the writing and the judging.
 	if least := time.Duration(out.MessageWait) * 6 / 5; pillTime(c, sender) < least {
-		out.Useless = fmt.Sprintf("a fencing ends after %v, and a poison pill takes %v (message wait): set fencing-timeout to %v at least",
-			pillTime(c, sender), time.Duration(out.MessageWait), least)
+		out.Useless = fmt.Sprintf("a fencing ends after %v, and a poison pill takes %v (message wait): set fencing-timeout to %s at least, "+
+			"and the device's pcmk_off_timeout and pcmk_reboot_timeout if it has them", pillTime(c, sender), time.Duration(out.MessageWait), seconds(least))
 	}
 	return out
 }

@@ -107,5 +107,5 @@ func NewProblems(old, next *cib.CIB) (warnings, faults []api.Problem) {
 			warnings = append(warnings, w)
 		}
 	}
-	return warnings, append(faults, newJobFaults(&old.Configuration, &next.Configuration)...)
+	return append(warnings, newConflicts(old, next)...), append(faults, newJobFaults(&old.Configuration, &next.Configuration)...)
 }

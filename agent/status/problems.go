@@ -19,11 +19,11 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 	}
 	if p.Broken != "" {
 		add("scheduler-broken", api.SeverityError, "", "the scheduler cannot plan for this state: "+p.Broken,
-			"this is a fault of paceline: please report it, with `paceline configure xml`; an earlier configuration may help: `paceline configure rollback`")
+			"this is a bug in paceline: please report it, with the file from `paceline report`; `paceline configure commit-history` lists earlier configurations to roll back to")
 	}
 	if !st.Fencing.Enabled {
 		add("fencing-off", api.SeverityWarning, "", "fencing is switched off: a failed node's work is taken over without knowing that it is dead",
-			"configure a fencing device and set fencing-enabled=true")
+			enableFencingHint(st.Fencing))
 	}
 	for _, b := range blockedFencings(live, st.Nodes, st.Fencing) {
 		add("recovery-blocked", api.SeverityError, b.node, b.text(), b.hint)
@@ -40,7 +40,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 	}
 	if st.Maintenance {
 		add("maintenance", api.SeverityWarning, "", "the whole cluster is in maintenance mode: nothing is monitored or recovered",
-			"paceline maintenance off")
+			endMaintenanceHint(c))
 	}
 	for _, l := range st.Leftovers {
 		text := l.Text
@@ -61,13 +61,13 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 			then += "; nothing is started before that"
 		}
 		add("node-missing", api.SeverityWarning, m.Node, fmt.Sprintf("%s was not heard since the cluster came up: at %s it counts as lost, and %s",
-			m.Node, m.Lost.Local().Format(time.TimeOnly), then), "switch it on, or see whether its network works; if it is off for good: paceline node fence --confirmed "+m.Node)
+			m.Node, m.Lost.Local().Format(time.TimeOnly), then), "switch it on, or check its network; only if you have verified that it is powered off: `paceline node fence --confirmed "+m.Node+"`")
 	}
 	for _, n := range st.Nodes {
 		late := n.Online && !n.Session && st.Time.Sub(n.Since) > sessionGrace && n.Role != api.RoleWitness && n.State != api.NodeRestarting
 		if late && !st.Stale && live.Coordinator == live.Node && !strings.HasSuffix(n.Cause, cib.MustRestart) {
 			add("no-session", api.SeverityError, n.Name, "the coordinator has no connection to "+n.Name+", though it is alive: it can give it no orders",
-				"see that port 7947 is open between "+live.Coordinator+" and "+n.Name+", and the logs of pacelined on both")
+				"see that the peer port (7947 by default) is open between "+live.Coordinator+" and "+n.Name+", and the logs of pacelined on both")
 		}
 	}
 	for _, n := range st.Nodes {
@@ -77,11 +77,13 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status) []api.Problem {
 				what = ": without its vote the next node that is lost may take the quorum with it"
 				hint += "; if it is lost permanently: paceline cluster leave " + n.Name
 			} else {
-				hint += "; if it is certain that no other part of the cluster runs: paceline cluster force-quorum"
+				hint += "; only if you have verified that all unreachable nodes are powered off: `paceline cluster force-quorum`"
 			}
 			add("witness-lost", api.SeverityWarning, n.Name, "the witness "+n.Name+" is not heard"+what, hint)
 		}
 	}
+	out = append(out, deviceConflicts(c)...)
+	out = append(out, OtherManagers(&c.Configuration, ReportedSoftware(c))...)
 	poolProblems(c, st, add)
 	out = append(out, nameless(&c.Configuration)...)
 	for _, d := range degradations(c, st) {
@@ -127,7 +129,7 @@ func leftRunning(n api.Node, p Plan) []string {
 }
 
 // protection says whether the promise of the cluster holds now: nothing runs twice, and what fails is recovered.
-func protection(c *cib.CIB, st *api.Status) api.Protected {
+func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	var no []string
 	add := func(format string, args ...any) { no = append(no, fmt.Sprintf(format, args...)) }
 	if st.Stale {
@@ -145,7 +147,7 @@ func protection(c *cib.CIB, st *api.Status) api.Protected {
 	case !st.Fencing.Enabled:
 		add("fencing is switched off")
 	case len(st.Fencing.Devices) > 0:
-		no = append(no, unprotected(c, st)...)
+		no = append(no, unprotected(c, live, st)...)
 	case st.Fencing.Watchdog == nil:
 		add("no fencing device is configured")
 	default:
@@ -176,7 +178,7 @@ func protection(c *cib.CIB, st *api.Status) api.Protected {
 		add("the cluster is in maintenance mode")
 	}
 	for _, p := range st.Problems {
-		if p.Name == "scheduler-broken" || p.Name == "node-missing" {
+		if p.Name == "scheduler-broken" || p.Name == "node-missing" || p.Name == api.ProblemOtherManager {
 			add("%s", p.What)
 		}
 	}

@@ -50,7 +50,7 @@ func Summarize(snap Snapshot, live Live, p Plan, now time.Time) *api.Status {
 	st.Counts = count(st)
 	st.Links, st.Alerts, st.Sites = live.Links, live.Alerts, live.Sites
 	st.Problems = append(problems(c, live, p, st), Hazards(c, live)...)
-	st.Protected = protection(c, st)
+	st.Protected = protection(c, live, st)
 	return st
 }
 

@@ -63,12 +63,14 @@ func New(c Config) *Fencer {
 
 const (
 	// agentTime bounds asking an agent how it fences: some import half a cloud's library first.
-	agentTime = 10 * time.Second
-	// agentAgain is when one is asked again that could not say: it may have been installed meanwhile.
-	agentAgain = time.Minute
+	agentTime = 30 * time.Second
+	// orderAgentTime bounds it where an order waits.
+	orderAgentTime = 5 * time.Second
+	// agentAgain is when one is asked again that could not say: it may have been installed meanwhile, or the machine was busy.
+	agentAgain = 5 * time.Second
 )
 
-// How says how a fence agent fences, as cib.FenceAgentsAttribute has it; empty where that is not known. It does not wait: the agent is
+// How says how a fence agent fences, as cib.FenceAgentFacts has it; empty where that is not known. It does not wait: the agent is
 // asked in the background, by run, and asked is false until it has answered once.
 func (f *Fencer) How(ctx context.Context, agent string, run func(func())) (how string, asked bool) {
 	f.mu.Lock()
@@ -79,7 +81,8 @@ func (f *Fencer) How(ctx context.Context, agent string, run func(func())) (how s
 		run(func() {
 			ctx, cancel := context.WithTimeout(ctx, agentTime)
 			defer cancel()
-			how := f.ofAgent(ctx, agent)
+			how, scope := f.ofAgent(ctx, agent)
+			how = cib.FenceAgentFact(how, string(scope))
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.asked[agent] = answer{how: how, at: time.Now()}
@@ -88,30 +91,36 @@ func (f *Fencer) How(ctx context.Context, agent string, run func(func())) (how s
 	return a.how, !a.at.IsZero()
 }
 
-// ofAgent reads how an agent fences from its meta-data.
-func (f *Fencer) ofAgent(ctx context.Context, agent string) string {
+// ofAgent reads from an agent's meta-data how it fences, and how it selects a machine.
+func (f *Fencer) ofAgent(ctx context.Context, agent string) (how string, scope fencing.Scope) {
 	raw, err := f.driver.MetaData(ctx, agent)
 	if err != nil {
-		return ""
+		return "", ""
 	}
 	m, err := exec.ParseMetaData(raw)
+	scope = fencing.ScopeOf(agent, m.Parameters)
 	switch {
 	case err != nil:
-		return ""
+		return "", ""
 	case m.Unfencing == fencing.UnfencedByTarget:
-		return cib.UnfencedByTarget
+		return cib.UnfencedByTarget, scope
 	case m.Unfencing == fencing.UnfencedByAny:
-		return cib.UnfencedByAny
+		return cib.UnfencedByAny, scope
 	case slices.Contains(m.Actions, fencing.Reboot):
-		return cib.FencesPower
+		return cib.FencesPower, scope
 	}
-	return cib.FencesOff
+	return cib.FencesOff, scope
 }
 
 // mayUnfence refuses to give another node its access back where the device wants that node to do it itself: it would register this
 // node's path to the disk in the other's name. Coordinators of older versions ask for it.
 func (f *Fencer) mayUnfence(ctx context.Context, o fencing.Order) error {
-	if o.Action == fencing.On && o.Target != f.node && f.ofAgent(ctx, o.Device.Agent) == cib.UnfencedByTarget {
+	if o.Action != fencing.On || o.Target == f.node {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, orderAgentTime)
+	defer cancel()
+	if how, _ := f.ofAgent(ctx, o.Device.Agent); how == cib.UnfencedByTarget {
 		return fmt.Errorf("%s gives a node its access only on that node itself", o.Device.Agent)
 	}
 	return nil

@@ -76,7 +76,7 @@ func (d *Driver) find(agent string) (string, error) {
 	return "", fmt.Errorf("fence agent %s is not installed (looked in %s): %w", agent, strings.Join(d.path, ", "), fs.ErrNotExist)
 }
 
-// Do has the device act on the target; a monitor has no target. For Status, fencing.ErrPowerOff means that the device
+// Do has the device act on the target; a monitor needs none. For Status, fencing.ErrPowerOff means that the device
 // answered and the power is off. The error of an agent that did not end in time is the context's.
 func (d *Driver) Do(ctx context.Context, dev fencing.Device, action, target string) error {
 	file, err := d.find(dev.Agent)
@@ -90,6 +90,7 @@ func (d *Driver) Do(ctx context.Context, dev fencing.Device, action, target stri
 	if dev.Unfencing == "" {
 		dev.Unfencing = meta.Unfencing
 	}
+	dev.Scope = fencing.ScopeOf(dev.Agent, meta.Parameters)
 	done, err := d.turns.take(ctx, dev, action)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", dev.Agent, action, err)
@@ -109,8 +110,13 @@ func (d *Driver) Do(ctx context.Context, dev fencing.Device, action, target stri
 		return d.off(ctx, file, dev, meta, known, target)
 	case fencing.Status:
 		if cannot(dev, fencing.Status) { // one that cannot see the power may still answer
-			action, target = fencing.Monitor, ""
+			action = fencing.Monitor
 		}
+	}
+	if action == fencing.Monitor && fencing.AddressParameter(dev) == "" {
+		target = ""
+	} else if action == fencing.Monitor && target == "" {
+		return d.again(ctx, dev, action, func() error { return d.monitorAnyBMC(ctx, file, dev, meta) })
 	}
 	return d.again(ctx, dev, action, func() error {
 		_, err := d.act(ctx, file, dev, meta, known, action, target)
@@ -277,6 +283,9 @@ func options(dev fencing.Device, meta MetaData, known bool, action, target strin
 	}
 	if target != "" {
 		values["nodename"] = target
+		if fencing.AddressParameter(dev) == "ip" && dev.Params["pcmk_host_argument"] == "" && !fencing.Mapped(dev, target) {
+			return nil, fmt.Errorf("pcmk_host_map has no BMC address for %s", target)
+		}
 		if arg := plugArgument(dev, meta, known); arg != "" {
 			// A plug that the configuration states is the right one, as the device then is for one node.
 			if v := values[arg]; v == "" || v == "dynamic" {
@@ -305,6 +314,10 @@ func plugArgument(dev fencing.Device, meta MetaData, known bool) string {
 	switch arg := dev.Params["pcmk_host_argument"]; {
 	case arg == "none":
 		return ""
+	case fencing.AddressParameter(dev) == "ip" && slices.Contains(meta.Parameters, "ip"):
+		return "ip"
+	case fencing.AddressParameter(dev) == "ip":
+		return "ipaddr"
 	case arg != "":
 		return arg
 	case !known:

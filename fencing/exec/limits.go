@@ -10,6 +10,12 @@ const (
 	// metaDataRetry is when an agent is asked again that could not say what it is: a fencing must not wait for that
 	// each time.
 	metaDataRetry = 5 * time.Minute
+	// metaDataSoon takes its place after a timeout, which is mostly due to a busy machine.
+	metaDataSoon = 10 * time.Second
+	// metaDataPatience bounds the run where no fencing waits for it.
+	metaDataPatience = 30 * time.Second
+	// nextBMC is how long a monitor waits for one BMC of a host map before it also asks the next.
+	nextBMC = 3 * time.Second
 	// listMax bounds what an agent lists.
 	listMax = 1 << 20
 	// outputMax is how much of the end of its output is kept of an agent that acts.

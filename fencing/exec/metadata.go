@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -104,7 +105,7 @@ func (d *Driver) MetaData(ctx context.Context, agent string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := d.ask(ctx, file)
+	c, err := d.ask(ctx, file, metaDataPatience, 0)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", agent, err)
 	}
@@ -113,7 +114,7 @@ func (d *Driver) MetaData(ctx context.Context, agent string) ([]byte, error) {
 
 // known returns what an agent says of itself, if it says anything.
 func (d *Driver) known(ctx context.Context, file string) (MetaData, bool) {
-	c, err := d.ask(ctx, file)
+	c, err := d.ask(ctx, file, metaDataTime, metaDataSoon)
 	if err != nil {
 		d.log.Warn("fence agent without usable meta-data: it is taken to reboot, and to know its target as port", "agent", file, "cause", err)
 		return MetaData{}, false
@@ -122,8 +123,8 @@ func (d *Driver) known(ctx context.Context, file string) (MetaData, bool) {
 }
 
 // ask returns what an agent says of itself. It is run once as long as its file is the same; an agent that failed to say
-// is asked again after metaDataRetry.
-func (d *Driver) ask(ctx context.Context, file string) (cached, error) {
+// is asked again after metaDataRetry, or after afterTimeout if it took longer than limit.
+func (d *Driver) ask(ctx context.Context, file string, limit, afterTimeout time.Duration) (cached, error) {
 	info, err := os.Stat(file)
 	if err != nil {
 		return cached{}, err
@@ -131,11 +132,16 @@ func (d *Driver) ask(ctx context.Context, file string) (cached, error) {
 	d.mu.Lock()
 	c, ok := d.meta[file]
 	d.mu.Unlock()
-	if ok && c.modified.Equal(info.ModTime()) && c.size == info.Size() && (c.err == nil || time.Since(c.asked) < metaDataRetry) {
+	retry := metaDataRetry
+	if errors.Is(c.err, context.DeadlineExceeded) {
+		retry = afterTimeout
+	}
+	if ok && c.modified.Equal(info.ModTime()) && c.size == info.Size() && (c.err == nil || time.Since(c.asked) < retry) {
 		return c, c.err
 	}
-	c = cached{modified: info.ModTime(), size: info.Size(), asked: time.Now()}
-	c.raw, c.meta, c.err = askNow(ctx, file)
+	c = cached{modified: info.ModTime(), size: info.Size()}
+	c.raw, c.meta, c.err = askNow(ctx, file, limit)
+	c.asked = time.Now()
 	if ctx.Err() != nil && c.err != nil {
 		return c, c.err // the caller's time ran out, which says nothing about the agent
 	}
@@ -146,8 +152,8 @@ func (d *Driver) ask(ctx context.Context, file string) (cached, error) {
 }
 
 // askNow runs an agent for its meta-data.
-func askNow(ctx context.Context, file string) ([]byte, MetaData, error) {
-	ctx, cancel := context.WithTimeout(ctx, metaDataTime)
+func askNow(ctx context.Context, file string, limit time.Duration) ([]byte, MetaData, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// Most take options as arguments too; those that do not read the same from standard input.
 	out := run(ctx, file, []string{"-o", fencing.MetaData}, []byte("action="+fencing.MetaData+"\n"), metaDataMax)

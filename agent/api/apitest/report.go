@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
 	"paceline/agent/invariants"
 )
 
@@ -40,3 +41,6 @@ func (c *Cluster) AuditPart(context.Context) (*invariants.Part, error) {
 func (c *Cluster) Reach(_ context.Context, node string) (http.RoundTripper, error) {
 	return nil, api.Errorf(api.CodeUnreachable, "reach "+node, "it is not heard")
 }
+
+// Software has no fresher answers than the status holds.
+func (c *Cluster) Software(context.Context) map[string]cib.Software { return nil }

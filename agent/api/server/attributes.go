@@ -41,6 +41,9 @@ func (s *handler) setAttributes(ctx context.Context, q *request) (any, error) {
 				c.Name, len(*c.Value), api.AttributeValueMax)
 		}
 	}
+	if err := s.mayEndMaintenance(ctx, q, r.Changes); err != nil {
+		return nil, err
+	}
 	if err := s.Attributes.SetAttributes(ctx, r); err != nil {
 		return nil, err
 	}

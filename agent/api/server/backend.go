@@ -163,6 +163,8 @@ type Diagnostics interface {
 	Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error)
 	// Traces lists what operations of traced resources did. With a file's name it returns that one alone, with its text.
 	Traces(ctx context.Context, resource, file string) ([]api.TraceFile, error)
+	// Software has the members look now for other cluster software on their machines, and returns the answers by node.
+	Software(ctx context.Context) map[string]cib.Software
 	// AuditPart returns what truly happened on this node.
 	AuditPart(ctx context.Context) (*invariants.Part, error)
 	// AuditSites returns a part for each other site, also for one that does not answer.

@@ -62,6 +62,11 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if err != nil {
 		return nil, err
 	}
+	others, err := s.otherManagers(ctx, q, snap.CIB, next, e.dryRun)
+	if err != nil {
+		return nil, err
+	}
+	warnings = append(warnings, others...)
 	reply := &api.ChangeReply{
 		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, DryRun: e.dryRun, Problems: warnings,
 		Changes: status.Differences(&snap.CIB.Configuration, &next.Configuration), Actions: []api.Action{},

@@ -93,6 +93,9 @@ func waitsFor(l status.Live) string {
 	if !l.Quorum.Quorate {
 		return "there is no quorum: " + l.Quorum.Reason
 	}
+	if len(l.Unchecked) > 0 {
+		return "the fencing devices are being checked"
+	}
 	return "the plan is still being made"
 }
 

@@ -1,0 +1,30 @@
+package cib
+
+// SBDAgent is the fence agent that writes messages for the sbd daemon.
+const SBDAgent = "fence_sbd"
+
+// StackNeed is a part of the Pacemaker stack that an agent cannot work without.
+type StackNeed struct {
+	Needs   string // completes "the agent needs ..."
+	Instead string // what to do
+	// Met says whether a node reports that part; nil where the agent cannot work under paceline at all.
+	Met func(Software) bool
+}
+
+var stackNeeds = map[string]StackNeed{
+	"stonith:" + SBDAgent: {
+		Needs:   "the sbd daemon on every node, which stops with Corosync; a node without it cannot be fenced by this device",
+		Instead: "replace it with stonith:sbd, which needs no other daemon (docs/fencing.md, \"Poison pills on shared disks\")",
+		Met:     func(s Software) bool { return s.SBDWatcher == SoftwareRunning },
+	},
+	"ocf:pacemaker:controld": {
+		Needs:   "Corosync, from which the DLM takes its membership; GFS2, OCFS2 and lvmlockd depend on the DLM",
+		Instead: "keep these resources under Pacemaker, or use storage that one node mounts at a time",
+	},
+}
+
+// StackNeedOf returns what an agent, by its full name, needs of the Pacemaker stack.
+func StackNeedOf(agent string) (StackNeed, bool) {
+	need, ok := stackNeeds[agent]
+	return need, ok
+}

@@ -1,0 +1,326 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/outcome"
+	"paceline/agent/settings"
+	"paceline/fencing"
+)
+
+// The scheduler places a fencing device like any resource, often on the very node that it fences, where its monitor proves nothing. The
+// coordinator therefore has such a device queried from another node (settings.Check), and records the result in the status. Checks use
+// ordinary fence orders, which every release runs, and never touch the power.
+
+const (
+	// checkTime bounds one action of a check, unless the device has a timeout for it; checkGrace is added for the result's way back.
+	checkTime  = 20 * time.Second
+	checkGrace = 2 * time.Second
+	// checkRarely is the interval of checks for which no monitor interval applies.
+	checkRarely = time.Hour
+	// A check that fails everywhere is repeated after a pause that doubles between these bounds: failed logins get BMC accounts locked.
+	checkPauseMin = 5 * time.Second
+	checkPauseMax = 10 * time.Minute
+	// checkNodes is how many nodes are tried without a pause.
+	checkNodes = 3
+	// checksParallel bounds the checks in flight; each device has one at most.
+	checksParallel = 8
+	// checksBusy is how often the needed checks are derived while a transition commits results.
+	checksBusy = time.Second
+	// agentAgain is how often an agent that could not be read is looked at.
+	agentAgain = 5 * time.Second
+)
+
+// deviceChecks is the coordinator's state of the checks.
+type deviceChecks struct {
+	of      *cib.CIB // from which needed is derived
+	needed  []settings.Check
+	looked  time.Time // when the needed checks were last acted on
+	tidied  *cib.CIB  // from which outdated records were removed
+	agents  time.Time // when unread agents are looked at next; zero if there are none
+	running map[string]*runningCheck
+	times   map[string]*checkTimes // by attribute
+}
+
+// runningCheck is the check of a device that is in flight, or whose result is being committed.
+type runningCheck struct {
+	settings.Check
+	node  string
+	order fencing.Order
+	until time.Time // zero while its result is committed
+}
+
+// checkTimes says when a check is repeated.
+type checkTimes struct {
+	state  string // of the device when the check last ran: after a change or a cleanup a failed check is repeated at once
+	last   time.Time
+	rounds int // failures since the last success
+}
+
+func (c *Core) checksOn() bool {
+	return c.cfg.FenceAgent != nil && c.snap.CIB != nil && settings.FencingEnabled(c.snap.CIB) && !settings.Of(&c.snap.CIB.Configuration).Maintenance()
+}
+
+func (c *Core) neededChecks() []settings.Check {
+	if c.checks.of != c.snap.CIB {
+		c.checks.of, c.checks.needed = c.snap.CIB, settings.Checks(c.snap.CIB)
+	}
+	return c.checks.needed
+}
+
+// checkers returns the nodes that may run a check, best first. A device whose resource has failed and runs nowhere is left to its cleanup.
+func checkers(k settings.Check, live []string) []string {
+	if len(k.Device.ActiveOn) == 0 && len(k.Device.FailsOn) > 0 {
+		return nil
+	}
+	var out []string
+	for _, n := range slices.Concat(k.WorksOn, k.Device.ActiveOn, live) {
+		if n != k.Target && slices.Contains(live, n) && !slices.Contains(k.Device.Banned, n) && !slices.Contains(out, n) {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// untried returns the node on which a check without a success has yet to be tried; empty if there is none.
+func untried(k settings.Check, nodes []string) string {
+	if len(k.WorksOn) > 0 || len(k.Errors) >= checkNodes {
+		return ""
+	}
+	if at := slices.IndexFunc(nodes, func(n string) bool { return k.Errors[n] == "" }); at >= 0 {
+		return nodes[at]
+	}
+	return ""
+}
+
+// unchecked returns, by target, the devices whose check has no verdict yet.
+func (c *Core) unchecked() map[string][]string {
+	if !c.checksOn() {
+		return nil
+	}
+	if c.machine == nil { // during a transition tendChecks derives them, at its own pace
+		c.neededChecks()
+	}
+	out, live := map[string][]string{}, c.checkingNodes()
+	for _, k := range c.checks.needed {
+		if untried(k, checkers(k, live)) != "" {
+			out[k.Target] = append(out[k.Target], k.Device.ID)
+		}
+	}
+	return out
+}
+
+// checkingNodes returns the live members whose records count.
+func (c *Core) checkingNodes() []string {
+	online := map[string]bool{}
+	for _, st := range c.snap.CIB.Status.Nodes {
+		online[st.Uname] = settings.Online(st)
+	}
+	return slices.DeleteFunc(c.live(), func(n string) bool { return !online[n] })
+}
+
+// tendChecks ends the checks whose time is over, and starts those that are due. None starts during a fencing: many devices take one login at
+// a time.
+func (c *Core) tendChecks(now time.Time) {
+	s := &c.checks
+	for _, device := range sortedKeys(s.running) {
+		if r := s.running[device]; !r.until.IsZero() && !now.Before(r.until) {
+			c.checkEnded(now, r, "no answer within "+r.order.Budget.String())
+		} else {
+			c.wakeAt(r.until)
+		}
+	}
+	if c.cfg.FenceAgent == nil || c.snap.CIB == nil || !c.ready || c.dirty != "" || len(c.fences) > 0 {
+		return
+	}
+	if next := s.looked.Add(checksBusy); c.machine != nil && now.Before(next) {
+		c.wakeAt(next)
+		return
+	}
+	s.looked = now
+	if s.tidied != c.snap.CIB || !s.agents.IsZero() && !now.Before(s.agents) {
+		if s.agents = (time.Time{}); c.awaitAgents() {
+			s.agents = now.Add(agentAgain)
+		}
+	}
+	c.wakeAt(s.agents)
+	c.forgetChecks()
+	if !c.checksOn() || len(c.neededChecks()) == 0 {
+		return
+	}
+	live := c.checkingNodes()
+	for _, k := range c.neededChecks() {
+		starting := len(k.Device.ActiveOn) == 0 && c.machine != nil // where it starts decides which checks it needs
+		if s.running[k.Device.ID] != nil || len(s.running) >= checksParallel || starting {
+			continue
+		}
+		if node := c.checkDue(now, k, checkers(k, live)); node != "" {
+			c.sendCheck(now, &runningCheck{Check: k, node: node}, 1)
+		}
+	}
+}
+
+// checkDue returns the node that is to run a check now; empty if it is not due.
+func (c *Core) checkDue(now time.Time, k settings.Check, nodes []string) string {
+	if node := untried(k, nodes); node != "" || len(nodes) == 0 {
+		return node
+	}
+	t := c.timesOf(now, k)
+	node, pause := nodes[0], cmp.Or(k.Every, checkRarely)
+	if len(k.WorksOn) == 0 {
+		if t.state != deviceState(k.Device) {
+			t.rounds, t.last = 0, time.Time{}
+		}
+		node, pause = nodes[t.rounds%len(nodes)], min(checkPauseMin<<min(t.rounds, 8), checkPauseMax)
+	}
+	if due := t.last.Add(pause); now.Before(due) {
+		c.wakeAt(due)
+		return ""
+	}
+	return node
+}
+
+func deviceState(d fencing.Device) string {
+	return strings.Join(d.ActiveOn, ",") + " " + strings.Join(d.FailsOn, ",")
+}
+
+// timesOf returns the times of a check. What an earlier coordinator recorded counts as found now.
+func (c *Core) timesOf(now time.Time, k settings.Check) *checkTimes {
+	if c.checks.times == nil {
+		c.checks.times = map[string]*checkTimes{}
+	}
+	if c.checks.times[k.Attribute()] == nil {
+		c.checks.times[k.Attribute()] = &checkTimes{state: deviceState(k.Device), last: now}
+	}
+	return c.checks.times[k.Attribute()]
+}
+
+// sendCheck orders one action of a check; the first step is 1.
+func (c *Core) sendCheck(now time.Time, r *runningCheck, step int) {
+	action := r.Actions[step-1]
+	budget, own := fencing.ActionTimeout(r.Device, action)
+	if !own {
+		budget = checkTime
+	}
+	c.fenceNo++
+	r.order = fencing.Order{Term: c.term, View: c.view.Seq, Fence: c.fenceNo, Step: step, Device: r.Device, Action: action, Target: r.Target, Budget: budget}
+	r.until = now.Add(budget + checkGrace)
+	if c.checks.running == nil {
+		c.checks.running = map[string]*runningCheck{}
+	}
+	c.checks.running[r.Device.ID] = r
+	c.effects = append(c.effects, SendFence{Node: r.node, Order: r.order})
+	c.wakeAt(r.until)
+}
+
+// checkEvent takes in the result of an order, or the loss of a node.
+func (c *Core) checkEvent(now time.Time, ev fencing.Event) {
+	for _, device := range sortedKeys(c.checks.running) {
+		r := c.checks.running[device]
+		if r.until.IsZero() {
+			continue
+		}
+		switch ev := ev.(type) {
+		case fencing.NodeLost:
+			if ev.Node == r.node {
+				delete(c.checks.running, device)
+			}
+		case fencing.Result:
+			switch {
+			case ev.Term != c.term || ev.Fence != r.order.Fence:
+			case !ev.OK:
+				c.checkEnded(now, r, cmp.Or(ev.Detail, "it failed"))
+			case r.order.Step < len(r.Actions):
+				c.sendCheck(now, r, r.order.Step+1)
+			default:
+				c.checkEnded(now, r, "")
+			}
+		}
+	}
+}
+
+// checkEnded records a result. failure is empty for a success.
+func (c *Core) checkEnded(now time.Time, r *runningCheck, failure string) {
+	if failure != "" && len(c.fences) > 0 { // the fencing may have kept the device busy
+		delete(c.checks.running, r.Device.ID)
+		return
+	}
+	t := c.timesOf(now, r.Check)
+	t.state, t.last, t.rounds = deviceState(r.Device), now, t.rounds+1
+	if failure == "" {
+		t.rounds = 0
+	}
+	if failure != "" && r.Errors[r.node] == "" {
+		c.say("warn", "a fencing device failed its check", "device", r.Device.ID, "target", r.Target, "node", r.node, "cause", failure)
+	}
+	record := c.checkRecord(r.Check, r.node, failure)
+	if len(record) == 0 || failure != "" && r.Errors[r.node] != "" { // the wording of a failure may differ each time
+		delete(c.checks.running, r.Device.ID)
+		return
+	}
+	r.until = time.Time{}
+	c.commit(record[0], func(time.Time, error) { delete(c.checks.running, r.Device.ID) })
+}
+
+// checkRecord returns the change that records a result; none if the status has it already, or the node is gone.
+func (c *Core) checkRecord(k settings.Check, node, failure string) []cib.Change {
+	value := strings.TrimSpace(settings.Digest(k.Device) + " " + outcome.Bounded(failure))
+	st := c.stateByName(node)
+	if !settings.Online(st) || attribute(c.snap.CIB, st, k.Attribute()) == value {
+		return nil
+	}
+	return []cib.Change{{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: k.Attribute(), Value: &value}}}
+}
+
+// checkedByTest returns the records that a successful `fence test` is worth. Where several nodes took part, the checks are repeated instead.
+func (c *Core) checkedByTest(now time.Time, target string, d fencing.Done) []cib.Change {
+	if !d.OK || !c.checksOn() {
+		return nil
+	}
+	var out []cib.Change
+	for _, k := range c.neededChecks() {
+		if k.Target != target || len(k.WorksOn) > 0 || !slices.Contains(strings.Split(d.Device, "+"), k.Device.ID) {
+			continue
+		}
+		record := c.checkRecord(k, d.Node, "")
+		if out = append(out, record...); len(record) == 0 {
+			c.timesOf(now, k).last = time.Time{}
+		}
+	}
+	return out
+}
+
+// forgetChecks removes the records of checks that are no longer needed, so that none is outdated when it is needed again. Those of a target
+// that is away stay: its fencing goes by them.
+func (c *Core) forgetChecks() {
+	if c.checks.tidied == c.snap.CIB || len(c.commits) > 0 {
+		return
+	}
+	c.checks.tidied = c.snap.CIB
+	needed := map[string]bool{}
+	for _, k := range c.neededChecks() {
+		needed[k.Attribute()] = true
+	}
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		for _, set := range st.Attributes {
+			for _, p := range set.Pairs {
+				pair, is := strings.CutPrefix(p.Name, settings.CheckAttribute)
+				if !is || needed[p.Name] {
+					continue
+				}
+				if target := c.stateByName(pair[strings.LastIndex(pair, ":")+1:]); target == nil || settings.Online(target) {
+					batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+					delete(c.checks.times, p.Name)
+				}
+			}
+		}
+	}
+	if len(batch) > 0 {
+		c.commit(cib.Change{Batch: batch}, nil)
+	}
+}

@@ -1,0 +1,139 @@
+// Package software finds other cluster software on this machine (Pacemaker, keepalived, the sbd daemon), and reports it in the node's
+// transient attribute cib.SoftwareAttribute.
+//
+// Guarantee: it only reads. Processes of other network namespaces, such as those of containers, do not count.
+package software
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"paceline/agent/api"
+	"paceline/agent/beat"
+	"paceline/agent/cib"
+	"paceline/agent/membership"
+	"paceline/agent/nodeapi"
+	"paceline/agent/peer"
+)
+
+const (
+	// lookEvery is how often the machine is looked at; each look reads the name of every process.
+	lookEvery = 10 * time.Second
+	// retryEvery is the pause after a report that was not committed, and how often NeedsSBD is asked.
+	retryEvery = 2 * time.Second
+)
+
+// Config is what a Watcher works with.
+type Config struct {
+	Cluster nodeapi.Cluster
+	// Look finds out what is on this machine; nil: this node runs no resources, and reports nothing.
+	Look func(context.Context) cib.Software
+	// NeedsSBD says whether the configuration relies on the sbd daemon. Its absence is reported only then, so most nodes report nothing.
+	NeedsSBD func() bool
+	// Get and Set read and change attributes of this node.
+	Get    func(context.Context, api.Attribute) ([]api.Attribute, error)
+	Set    func(context.Context, api.AttributesRequest) error
+	Logger *slog.Logger
+}
+
+// Watcher keeps the node's report up to date, and answers the other nodes.
+type Watcher struct {
+	c    Config
+	kick chan struct{}
+}
+
+// look asks a node to look at its machine now. The answer is a value of cib.SoftwareAttribute.
+var look = nodeapi.Call[nodeapi.None, string]{Method: "GET", Path: "/node/v1/software"}
+
+// New returns the watcher of a node, which answers at s.
+func New(c Config, s *nodeapi.Server) *Watcher {
+	w := &Watcher{c: c, kick: make(chan struct{}, 1)}
+	look.Handle(s, func(ctx context.Context, _ peer.Identity, _ nodeapi.None) (string, error) {
+		if c.Look == nil {
+			return "", nil
+		}
+		select {
+		case w.kick <- struct{}{}:
+		default:
+		}
+		return c.Look(ctx).String(), nil
+	})
+	return w
+}
+
+// Run reports what is on the machine until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	if w.c.Look == nil {
+		return
+	}
+	var due time.Time
+	cleared, needed := false, false // cleared: the status is known to hold no report
+	for {
+		if needs := w.c.NeedsSBD(); needs != needed || !time.Now().Before(due) {
+			needed, due = needs, time.Now().Add(lookEvery)
+			// A report is compared each time: the cluster drops the transient attributes of a node that it has fenced.
+			if found := w.find(ctx, needs); found != "" || !cleared {
+				err := w.report(ctx, found)
+				if cleared = err == nil && found == ""; err != nil {
+					w.c.Logger.Debug("other cluster software could not be reported", "cause", err)
+					due = time.Time{}
+				}
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.kick:
+			due = time.Time{}
+		case <-beat.Tick(retryEvery):
+		}
+	}
+}
+
+func (w *Watcher) find(ctx context.Context, needsSBD bool) string {
+	s := w.c.Look(ctx)
+	if needsSBD && s.SBDWatcher == "" {
+		s.SBDWatcher = cib.SoftwareAbsent
+	}
+	return s.String()
+}
+
+func (w *Watcher) report(ctx context.Context, found string) error {
+	if _, err := w.c.Cluster.Coordinator(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, nodeapi.Timeout)
+	defer cancel()
+	have, err := w.c.Get(ctx, api.Attribute{Scope: api.ScopeTransient, Name: cib.SoftwareAttribute})
+	if err != nil || len(have) == 0 && found == "" || len(have) > 0 && have[0].Value == found {
+		return err
+	}
+	change := api.AttributeChange{Scope: api.ScopeTransient, Name: cib.SoftwareAttribute}
+	if found != "" {
+		change.Value = &found
+	}
+	return w.c.Set(ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}, Origin: "the daemon"})
+}
+
+// Survey has all living members look at their machines now. Those that do not answer, or are of an older release, are left out.
+func (w *Watcher) Survey(ctx context.Context) map[string]cib.Software {
+	out := map[string]cib.Software{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, m := range w.c.Cluster.View().Members {
+		if m.Status != membership.Alive {
+			continue
+		}
+		wg.Go(func() {
+			if text, err := look.AskNode(ctx, w.c.Cluster, m.Name, nodeapi.None{}); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				out[m.Name] = cib.ParseSoftware(text)
+			}
+		})
+	}
+	wg.Wait()
+	return out
+}

@@ -1,0 +1,65 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/settings"
+)
+
+// ReportedSoftware returns the other cluster software that the nodes have reported, by node.
+func ReportedSoftware(c *cib.CIB) map[string]cib.Software {
+	out := map[string]cib.Software{}
+	for _, st := range c.Status.Nodes {
+		if settings.Online(st) {
+			out[st.Uname] = st.Software()
+		}
+	}
+	return out
+}
+
+// OtherManagers lists the cluster managers that may start the resources of a configuration a second time.
+func OtherManagers(c *cib.Configuration, software map[string]cib.Software) []api.Problem {
+	var out []api.Problem
+	for _, node := range slices.Sorted(maps.Keys(software)) {
+		add := func(what, hint string) {
+			out = append(out, api.Problem{Name: api.ProblemOtherManager, Severity: api.SeverityError, Object: node, What: what, Hint: hint})
+		}
+		s := software[node]
+		switch s.Pacemaker {
+		case cib.SoftwareRunning:
+			add("Pacemaker is running on "+node+": a resource that both clusters manage can run twice",
+				"set maintenance-mode=true in Pacemaker, so that it leaves the services running; then, on "+node+": `systemctl disable --now pacemaker`")
+		case cib.SoftwareEnabled:
+			add("Pacemaker is enabled on "+node+": after the next boot a resource that both clusters manage can run twice", "on "+node+": `systemctl disable pacemaker`")
+		}
+		if shared := sharedAddresses(c, s.Addresses); s.Keepalived != "" && len(shared) > 0 {
+			add(fmt.Sprintf("keepalived is %s on %s and also manages %s: the address can be on two nodes", s.Keepalived, node, List(shared)),
+				"remove the address from keepalived's configuration, or run `systemctl disable --now keepalived`: on its backup nodes first, on its master last")
+		}
+	}
+	return out
+}
+
+// sharedAddresses returns those of the addresses that a resource manages, as "ADDRESS (resource ID)".
+func sharedAddresses(c *cib.Configuration, addresses []string) []string {
+	if len(addresses) == 0 {
+		return nil
+	}
+	var out []string
+	s := settings.Of(c)
+	for _, r := range c.Primitives() {
+		for _, name := range []string{"ip", "ipv6addr"} {
+			text, _, _ := strings.Cut(s.Params(r)[name], "/")
+			if a, err := netip.ParseAddr(text); err == nil && s.Agent(r).Class != "stonith" && slices.Contains(addresses, a.String()) {
+				out = append(out, a.String()+" (resource "+r.ID+")")
+			}
+		}
+	}
+	return out
+}
