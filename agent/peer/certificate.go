@@ -152,14 +152,16 @@ var ErrOtherKey = errors.New("its certificate is of another cluster key")
 
 // verify checks a peer's chain against the accepted authorities (one, or two while a key is being rotated) and returns
 // whose it is. Errors are sentence parts for people.
+//
+// Expiry is not checked. Every node issues its own certificate from the cluster key, so expiry would lock out only a node whose clock
+// is wrong. Certificates are still renewed, because older releases check it.
 func verify(chain []*x509.Certificate, accepted []*authority, cluster string, usage x509.ExtKeyUsage, now time.Time) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, errors.New("it showed no certificate")
 	}
 	leaf := chain[0]
 	if now.After(leaf.NotAfter) {
-		return Identity{}, fmt.Errorf("the certificate of %s ended on %s and it is %s here: compare the clocks of the two nodes",
-			leaf.Subject.CommonName, leaf.NotAfter.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+		now = leaf.NotAfter
 	}
 	roots := x509.NewCertPool()
 	for _, a := range accepted {

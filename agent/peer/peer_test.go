@@ -377,7 +377,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	})
 }
 
-func TestExpiredCertificateSpeaksOfClocks(t *testing.T) {
+func TestACertificateIsAcceptedWhateverTheClocksSay(t *testing.T) {
 	a, err := newAuthority(testKey(1))
 	if err != nil {
 		t.Fatal(err)
@@ -387,13 +387,16 @@ func TestExpiredCertificateSpeaksOfClocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, skew := range []time.Duration{-30 * 365 * 24 * time.Hour, 0, certificateLife - time.Hour} {
+	for _, skew := range []time.Duration{-30 * 365 * 24 * time.Hour, 0, certificateLife + time.Hour, 30 * 365 * 24 * time.Hour} {
 		if _, err := verify(chainOf(cert), []*authority{a}, "c", 1, now.Add(skew)); err != nil {
 			t.Errorf("a clock that is %s off: %v", skew, err)
 		}
 	}
-	_, err = verify(chainOf(cert), []*authority{a}, "c", 1, now.Add(certificateLife+time.Hour))
-	if err == nil || !strings.Contains(err.Error(), "certificate of n1 ended on 2026-01-15") {
+	other, err := newAuthority(testKey(2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = verify(chainOf(cert), []*authority{other}, "c", 1, now.Add(certificateLife+time.Hour)); !errors.Is(err, ErrOtherKey) {
 		t.Error(err)
 	}
 }
