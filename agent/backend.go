@@ -144,7 +144,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	l.Problems = append(n.problems(), n.told.Problems(time.Now())...)
 	switch {
 	case name == "":
-		l.Stale = "there is no coordinator: " + v.Reason
+		l.Stale, l.StillActive = "there is no coordinator: "+v.Reason, n.stillActive()
 	case !local:
 		l.Stale = "this is what " + n.file.Node + " knows; the coordinator is " + name
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/status"
 	"paceline/fencing"
 )
 
@@ -206,6 +208,28 @@ func TestAFrozenLeaseCountsAsCutOff(t *testing.T) {
 		time.Sleep(time.Minute)
 		if !survivor.daemon().current().CutOff() {
 			w.violate("%s still expects a coordinator", survivor.name)
+		}
+	})
+}
+
+func TestStatusDoesNotShowWhatANodeHasStoppedItself(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		w.expectFencing()
+		w.setDevice("refuses")
+		n := w.nodes[slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return slices.Contains(w.activeOn("r1"), n.name) })]
+		w.network(0, "both", true, n)
+		time.Sleep(time.Minute)
+		snap, err := member{n.daemon().current()}.Snapshot(context.Background())
+		live, liveErr := backend{n.daemon()}.Live(context.Background())
+		if err != nil || liveErr != nil {
+			w.violate("no status: %v, %v", err, liveErr)
+			return
+		}
+		plan := status.Plan{Active: []status.Placement{{Resource: "r1", Node: n.name, Role: "Started"}, {Resource: "r2", Node: "elsewhere", Role: "Started"}}}
+		for _, r := range status.Summarize(snap, live, plan, time.Now()).Resources {
+			if want, ok := map[string]string{"r1": "Stopped", "r2": "Started"}[r.ID]; ok && r.Role != want {
+				w.violate("%s is shown as %s", r.ID, r.Role)
+			}
 		}
 	})
 }

@@ -41,6 +41,9 @@ type Live struct {
 	// Unheard says that this daemon has heard no coordinator since it started: what its copy of the state says of resources is of an
 	// earlier time, and says nothing of now.
 	Unheard bool
+	// StillActive lists what is active on this node after it has applied no-quorum-policy, which no coordinator has recorded yet. It is
+	// nil while the node has a coordinator or its lease.
+	StillActive []string
 	// Sites are those that this cluster is one of; nil if it is none, or that is not known here.
 	Sites *api.Sites
 	// Site is its name among them, and OtherSites what they tell of what lives there.
