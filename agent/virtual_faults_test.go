@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/agent/invariants"
 	"paceline/resources"
 )
@@ -65,6 +67,32 @@ func (w *whole) opening(rng *rand.Rand) {
 		w.outage(6*time.Second + time.Duration(rng.Int64N(int64(6*time.Second))))
 	case kind < 3:
 		w.singleFailure(rng)
+	case kind == 5:
+		w.coldStart(rng)
+	case kind == 6, kind == 7:
+		w.forcedQuorum(rng)
+	}
+}
+
+// routine is what operators do on any day. None of it is a reason to fence a node or to cut a stop short.
+func (w *whole) routine(rng *rand.Rand) {
+	n := w.on(longResource)
+	if n == nil {
+		return
+	}
+	switch rng.IntN(3) {
+	case 0:
+		w.count("graceful shutdown")
+		n.leave()
+		n.off(true, "it has shut down")
+	case 1:
+		w.count("reload during a stop")
+		on := "true"
+		w.apply("standby "+n.name, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: n.name, Name: "standby", Value: &on}})
+		time.Sleep(time.Duration(rng.Int64N(int64(time.Second + w.takes.long/2))))
+		n.reloadNow(time.Duration(rng.Int64N(int64(time.Second))))
+	default:
+		time.Sleep(20 * time.Second)
 	}
 }
 
@@ -129,6 +157,102 @@ func (w *whole) singleFailure(rng *rand.Rand) {
 	w.mu.Unlock()
 	w.partition(nodes[:1], nodes, false)
 	nodes[0].on()
+}
+
+// coldStart shuts all nodes down gracefully, one after the other. Any majority then has to elect a coordinator.
+func (w *whole) coldStart(rng *rand.Rand) {
+	w.count("cold start")
+	for _, n := range w.shuffled(rng) {
+		n.leave()
+		n.off(true, "it has shut down")
+	}
+	nodes := w.shuffled(rng)
+	majority := len(nodes)/2 + 1
+	for _, n := range nodes[:majority] {
+		n.on()
+	}
+	w.must(15*time.Second, "elect a coordinator after a cold start", w.coordinated)
+	for _, n := range nodes[majority:] {
+		n.on()
+	}
+}
+
+func (w *whole) coordinated() string {
+	if w.coordinator() == nil {
+		return "none or two coordinate"
+	}
+	return ""
+}
+
+// forcedMark is the attribute that is committed after a forced quorum.
+const forcedMark = "committed-after-force"
+
+// forcedQuorum has all nodes but one lose power, and the operator force a quorum on that one, which may have missed what the others did
+// last. They return while the other faults of the run begin, at first perhaps without reaching the survivor.
+func (w *whole) forcedQuorum(rng *rand.Rand) {
+	w.count("forced quorum")
+	nodes := w.shuffled(rng)
+	survivor, lost := nodes[0], nodes[1:]
+	w.mu.Lock()
+	w.dark = true
+	w.mu.Unlock()
+	if rng.IntN(2) == 0 {
+		survivor.off(true, "a power cut")
+		time.Sleep(w.takes.device + 4*time.Second)
+		w.apply("a change that the survivor misses", standbyOff(survivor))
+	}
+	w.mu.Lock()
+	w.device = "refuses" // the BMCs have no power either
+	w.mu.Unlock()
+	for _, n := range lost {
+		n.off(true, "a power cut of the room")
+	}
+	survivor.on()
+	time.Sleep(3 * time.Second)
+	w.mu.Lock()
+	w.device = ""
+	w.mu.Unlock()
+	if n := survivor.daemon().current(); n.Voter() {
+		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		defer cancel()
+		if err := (member{n}).ForceQuorum(ctx); err != nil {
+			w.violate("force a quorum on %s: %v", survivor.name, err)
+		}
+		mark := cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: survivor.name, Name: forcedMark, Value: &survivor.name}}
+		w.forced = w.must(10*time.Second, "commit after a forced quorum", func() string {
+			if !w.apply("a change after the forced quorum", mark) {
+				return "it fails"
+			}
+			return ""
+		})
+		time.Sleep(time.Duration(rng.Int64N(int64(8 * time.Second))))
+	}
+	w.mu.Lock()
+	w.dark = false
+	w.mu.Unlock()
+	apart := time.Duration(rng.IntN(2)) * time.Duration(rng.Int64N(int64(25*time.Second)))
+	w.partition(nodes[:1], lost, apart > 0)
+	for _, n := range lost {
+		n.on()
+	}
+	time.Sleep(apart)
+	w.partition(nodes[:1], lost, false)
+}
+
+// keptAfterForce demands that the forced history has won.
+func (w *whole) keptAfterForce() {
+	d := w.coordinator()
+	if !w.forced || d == nil {
+		return
+	}
+	for _, n := range d.current().State().Configuration.Nodes {
+		for _, set := range n.Attributes {
+			if slices.ContainsFunc(set.Pairs, func(p cib.NVPair) bool { return p.Name == forcedMark }) {
+				return
+			}
+		}
+	}
+	w.violate("a change that was acknowledged after the forced quorum is lost")
 }
 
 // judgeStops applies the rules that an audit leaves out because it does not know the whole run.

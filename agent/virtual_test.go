@@ -67,7 +67,8 @@ type whole struct {
 	stops     map[string]int // begun, by node
 	troubled  bool           // the faults of a drawn run have begun
 
-	known []invariants.Fact // what no journal tells
+	known  []invariants.Fact // what no journal tells
+	forced bool              // a change was acknowledged after a forced quorum
 
 	virtual time.Duration
 	wg      sync.WaitGroup
@@ -162,7 +163,9 @@ func runWhole(t *testing.T, seed uint64) (sum *whole) {
 		}
 		w.trouble()
 		w.heal()
-		w.settle(4*time.Minute+w.takes.long, false, "come to rest after all is healed")
+		if w.settle(4*time.Minute+w.takes.long, false, "come to rest after all is healed") {
+			w.keptAfterForce()
+		}
 		w.audit()
 	})
 	return sum
@@ -700,7 +703,7 @@ func (w *whole) trouble() {
 	w.troubled = true
 	w.mu.Unlock()
 	if w.calm {
-		time.Sleep(20 * time.Second)
+		w.routine(rng)
 		return
 	}
 	w.opening(rng)
@@ -721,7 +724,7 @@ func (w *whole) trouble() {
 	}
 	// A disk is lost once, and where nobody leaves, so that there are three voters: what a majority has written down stays.
 	stays := len(w.nodes) >= 3 && rng.IntN(2) == 0
-	wipes := stays
+	wipes := stays && !w.forced // the forced history may be on one disk alone
 	end := time.Now().Add(between(5*time.Second, 30*time.Second))
 	for time.Now().Before(end) {
 		time.Sleep(between(100*time.Millisecond, 6*time.Second))

@@ -10,6 +10,8 @@ import (
 	"paceline/agent/scheduler"
 )
 
+const coldStart = "L10 a majority starts after a graceful shutdown"
+
 // The times of a graceful shutdown, as the daemon has them.
 const (
 	leavePoll    = 200 * time.Millisecond
@@ -133,16 +135,19 @@ func (w *world) reboot() bool {
 	})
 }
 
-// coldStart shuts all nodes down, one after the other, and starts a majority; the others follow later.
+// coldStart shuts all nodes down, one after the other, and starts a majority; the others follow later. If nothing else goes wrong
+// meanwhile, the majority has to elect a coordinator, whoever is in it.
 func (w *world) coldStart() bool {
 	if slices.ContainsFunc(w.nodes, func(n *node) bool { return n.leaving }) {
 		return false
 	}
 	down, up := w.rng.Perm(len(w.nodes)), w.rng.Perm(len(w.nodes))
 	late := coldStartMax + w.between(0, 5*time.Second)
+	judged, disturbances := w.wasWhole, w.disturbances
 	w.holds++
 	var next func(graceful bool)
 	next = func(graceful bool) {
+		judged = judged && graceful
 		if len(down) > 0 {
 			n := w.nodes[down[0]]
 			if down = down[1:]; !w.shutDown(n, next) {
@@ -160,6 +165,13 @@ func (w *world) coldStart() bool {
 		}
 		w.after(coldStartMax, func() {
 			w.holds--
+			if !judged || w.disturbances != disturbances {
+				return
+			}
+			w.judgedLive(coldStart)
+			if w.leading() == nil {
+				w.violate(coldStart, "%d of %d nodes have had power for %v, and none coordinates", len(up)/2+1, len(up), coldStartMax)
+			}
 		})
 	}
 	next(true)

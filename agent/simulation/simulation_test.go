@@ -155,7 +155,7 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("%s is never put to the test", r.Name)
 		}
 	}
-	for _, name := range []string{oneView, oneCoordinator, idleInTime, rejoined, movesOnce, staysPut, fencingPaced, healsItself, nothingLeft, foreignLeftAlone, restartAwaited, restartBounded, silenceIsLoss, noTakeoverInMaintenance} {
+	for _, name := range []string{oneView, oneCoordinator, idleInTime, rejoined, movesOnce, staysPut, fencingPaced, healsItself, nothingLeft, foreignLeftAlone, restartAwaited, restartBounded, silenceIsLoss, noTakeoverInMaintenance, coldStart} {
 		t.Logf("  judged %9d times: %s", sum.Live[name], name)
 		if *seeds >= 1000 && sum.Live[name] == 0 {
 			t.Errorf("%s is never put to the test", name)
