@@ -55,6 +55,11 @@ func TestDraw(t *testing.T) {
 	if !differ {
 		t.Error("two seeds draw the same")
 	}
+	for _, k := range slowKinds {
+		if !drawn[k] {
+			t.Errorf("%s is never drawn", k)
+		}
+	}
 	for _, k := range kinds {
 		if !drawn[k.kind] {
 			t.Errorf("%s is never drawn", k.kind)

@@ -185,6 +185,8 @@ func (r *run) inject(ctx context.Context, f Fault, nodes []string) (mend func(co
 		return r.faultyDisk(f, nodes[0])
 	case Load:
 		return nil, "", burn(ctx, f.For)
+	case SlowDevice, LongStop, ColdStart, ForcedQuorum, MixedFailure:
+		return r.injectSlow(ctx, f, nodes)
 	case Operator:
 		return r.operate(ctx, f, nodes[0])
 	}

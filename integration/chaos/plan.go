@@ -97,8 +97,10 @@ func (r Round) String() string {
 func (r Round) Needless() bool {
 	return !slices.ContainsFunc(r.Faults, func(f Fault) bool {
 		switch f.Kind {
-		case Nothing, KillService, PartialBoot, Leave, LeaveAll, Reattach, Restarts, Upgrade:
+		case Nothing, KillService, PartialBoot, Leave, LeaveAll, Reattach, Restarts, Upgrade, ColdStart:
 			return false
+		case LongStop:
+			return f.Way == "network outage"
 		case Operator:
 			return f.Way == "fence"
 		}
@@ -210,6 +212,10 @@ func (d *drawer) some(n int) []string {
 func Draw(seed uint64, number int, nodes []string, scale float64) Round {
 	d := &drawer{rand.New(rand.NewPCG(seed, uint64(number))), nodes, scale}
 	r := Round{Number: number}
+	if own := (&drawer{rand.New(rand.NewPCG(^seed, uint64(number))), nodes, scale}); own.IntN(slowEvery) == 0 {
+		r.Faults = []Fault{own.slow()}
+		return r
+	}
 	count := 1 + d.IntN(3)
 	for len(r.Faults) < count {
 		k := d.kind()

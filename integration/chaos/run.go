@@ -101,6 +101,11 @@ func (r *run) all(ctx context.Context) (err error) {
 				return err
 			}
 		}
+		if r.stateful { // without the host's OCF directory the lab has no agents of its own
+			if err := l.PutAgent("slow", slowAgent); err != nil {
+				return err
+			}
+		}
 		return os.MkdirAll(filepath.Join(l.Dir(), "shared", "leases"), 0o777)
 	}
 	c, err := cluster.Start(ctx, cluster.Options{Bin: r.bin, Daemon: cluster.DaemonLink, Prepare: prepare,

@@ -45,7 +45,7 @@ location archive-away archive 50: node2
 	if stateful {
 		b.WriteString("primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted\n" +
 			"clone dbs db meta promotable=true clone-max=3\n" +
-			"primitive vault ocf:pacemaker:Dummy params passwd=" + canary + " op monitor interval=10s\n")
+			"primitive vault ocf:pacemaker:Dummy params passwd=" + canary + " op monitor interval=10s\n" + slowWorkload)
 	}
 	return b.String()
 }
@@ -75,6 +75,9 @@ func atRest(s *api.Status, nodes []string, stateful bool) string {
 		return fmt.Sprintf("everywhere runs on %v", on)
 	}
 	if stateful {
+		if cluster.Together(s, "volume", "database") == "" {
+			return "the storage group does not run on one node"
+		}
 		if on := active(s, "dbs", ""); len(on) != 3 {
 			return fmt.Sprintf("db runs on %v", on)
 		}
