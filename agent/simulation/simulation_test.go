@@ -225,7 +225,8 @@ func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 	family := map[Broken]string{
 		{SelfStopBudget: true}: "long operations", {FixedShutdownLimit: true}: "long operations", {ReloadLingers: true}: "long operations",
 		{SurvivorStops: true}: "pair with a BMC", {TakeoverInMaintenance: true}: "pair with a BMC", {GrowthUnknown: true}: "growth",
-		{FailureForbids: true}: "passing failures", {WaitsForEver: true}: "restarts",
+		{FailureForbids: true}: "passing failures", {WaitsForEver: true}: "restarts", {StopOfNothing: true}: "changes", {ForeignIsOurs: true}: "changes",
+		{SilentIsStopped: true}: "maintenance",
 	}
 	calm["a shutdown is given up after three minutes"], calm["a reload waits for operations after its announcement"] = true, true
 	for _, c := range []struct {
