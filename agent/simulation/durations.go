@@ -60,6 +60,11 @@ func (d *durations) timeout(resource string) time.Duration {
 	return (d.operation * 5 / 4).Truncate(time.Second) + ordinaryTimeout
 }
 
+// delayMax bounds how much later than otherwise a healed cluster may come to rest.
+func (d *durations) delayMax() time.Duration {
+	return 8*d.device + (longOperationsMax+1)*d.operation*5/4
+}
+
 // deviceOperations configures timeouts that a slow device can meet.
 func (d *durations) deviceOperations() string {
 	if d.device < ordinaryTimeout/2 {

@@ -476,7 +476,7 @@ func (w *world) settle() {
 		if why != justNow {
 			kept = why
 		}
-		if w.now > max(deadline, min(w.takes.until, healed+slowMax)+settleMax) {
+		if w.now > max(deadline, min(w.takes.until, healed+w.takes.delayMax())+settleMax) {
 			w.violate(atRest, "after %v: %s", settleMax, kept)
 			return
 		}

@@ -32,8 +32,6 @@ const (
 	// settleMax is the longest that a healed cluster may take to come to rest: start-up fencing waits 20 s, fencing
 	// retries up to a minute, and the calm after circles of plans.
 	settleMax = 4 * time.Minute
-	// slowMax bounds how much longer slow devices and long operations can make that.
-	slowMax = (longOperationsMax + 1) * operationMax * 5 / 4
 	// clearEvery is how often a person looks after failures that nothing else ends.
 	clearEvery = 30 * time.Second
 	// circlesMax is how often in a row a transition that ran to its end may be followed by another. One is ordinary: what
