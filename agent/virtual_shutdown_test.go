@@ -105,11 +105,19 @@ func TestACoordinatorReturnsDuringAShutdown(t *testing.T) {
 // A coordinator that returns during a long self-stop does not take the stopping resource for a running one.
 func TestACoordinatorReturnsDuringASelfStop(t *testing.T) {
 	tell(t, 3, 1, func(w *whole) {
-		w.slowGroup(2 * time.Minute)
+		conf := w.coordinator().current().State().Configuration
+		conf.OpDefaults = []cib.NVSet{{ID: "d", Pairs: []cib.NVPair{{ID: "d-t", Name: "timeout", Value: "5min"}}}}
+		w.apply("long timeouts", cib.Change{Configure: &cib.Configure{Configuration: conf}})
+		time.Sleep(10 * time.Second)
+		w.setOpTime("g1", "stop", 2*time.Minute)
 		w.network(0, "both", true, w.nodes...)
 		time.Sleep(8 * time.Second)
 		w.network(0, "both", false, w.nodes...)
-		time.Sleep(2 * time.Minute)
+		time.Sleep(100 * time.Second)
+		if on := w.activeOn("g2"); len(on) > 0 {
+			w.violate("g2 is active on %v while g1 stops", on)
+		}
+		time.Sleep(20 * time.Second)
 		w.settle(time.Minute, false, "start the group again")
 	})
 }

@@ -51,10 +51,9 @@ type (
 	closeSession struct{ why string }
 	// cutOff says that the node acts for itself: how is one of the Policy constants.
 	cutOff struct {
-		how    string
-		budget time.Duration
-		late   time.Duration // how long ago the lease ended
-		why    string
+		how  string
+		late time.Duration // how long ago the lease ended
+		why  string
 	}
 	// pauseSeen says that orders which have not begun are void.
 	pauseSeen struct{ why string }
@@ -146,10 +145,6 @@ func (c *leaseCore) expire(now time.Time) []leaseEffect {
 	if c.binding && how != PolicySuicide {
 		how = PolicyStop // this node ends: what can be stopped in good order is
 	}
-	budget := c.policy.StopBudget
-	if budget <= 0 {
-		budget = StopBudgetDefault
-	}
 	c.acted = fmt.Sprintf("no coordinator for %v, longer than the node lease of %v; no-quorum-policy is %s",
 		now.Sub(c.renewed).Round(time.Millisecond), c.lease, how)
 	var out []leaseEffect
@@ -158,7 +153,7 @@ func (c *leaseCore) expire(now time.Time) []leaseEffect {
 		out = append(out, closeSession{why: c.acted})
 	}
 	late := max(now.Sub(c.renewed)-c.lease, 0)
-	return append(out, cutOff{how: how, budget: budget, late: late, why: c.acted})
+	return append(out, cutOff{how: how, late: late, why: c.acted})
 }
 
 // wake is when the core wants a tick at the latest: often enough to see a pause, and exactly when the lease ends.

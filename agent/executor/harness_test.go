@@ -212,7 +212,7 @@ type coordinator struct {
 
 func hello(term uint64) Hello {
 	return Hello{Term: term, Coordinator: fmt.Sprintf("c%d", term), Cluster: "demo", NodeLease: lease,
-		Policy: Policy{NoQuorum: PolicyStop, StopBudget: 20 * time.Second}}
+		Policy: Policy{NoQuorum: PolicyStop}}
 }
 
 func connect(t *testing.T, e *Executor, h Hello) (*coordinator, error) {

@@ -20,9 +20,6 @@ const (
 	QueueMax = 16
 	// SessionQueueMax bounds messages waiting to be written to one node; beyond, the session is lost rather than slow.
 	SessionQueueMax = 4096
-	// StopBudgetDefault bounds stopping everything by itself when the coordinator stated nothing: Pacemaker's default
-	// operation time-out, three times.
-	StopBudgetDefault = 60 * time.Second
 	// RotateBytes is the size at which a journal file is rotated, and JournalsKept how many older files stay: some hundred
 	// thousand operations, and below 50 MiB in all.
 	RotateBytes  = 8 << 20

@@ -49,8 +49,6 @@ type Policy struct {
 	// NoQuorum is stop (also when empty or not known), freeze, ignore, demote (demote what is promotable, stop the rest) or
 	// suicide.
 	NoQuorum string `json:"no_quorum_policy"`
-	// StopBudget is how long stopping everything may take in all; 0 means StopBudgetDefault.
-	StopBudget time.Duration `json:"stop_budget"`
 	// StopOrder has the dependencies and timeouts for a self-stop. Coordinators of earlier releases send none.
 	StopOrder *transition.StopOrder `json:"stop_order,omitempty"`
 	// WatchdogFencing says that the others will take this node for dead when it was cut off for long enough: with a watchdog
