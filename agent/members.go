@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -78,8 +79,12 @@ func (n *node) stateOf(ctx context.Context, from peer.Identity, _ nodeapi.None) 
 	if st == nil {
 		st = &cib.NodeState{ID: from.ID}
 	}
+	expected, voters := st.Expected, n.leadership.Voters()
+	if slices.Contains(voters, from.ID) && !coordinator.Lingers(c, st, len(voters), time.Now()).IsZero() {
+		expected = "member" // a node that shuts down waits until it is told otherwise
+	}
 	return &cib.NodeState{
-		ID: st.ID, Uname: st.Uname, Join: st.Join, Expected: st.Expected, Incarnation: st.Incarnation, Cause: why,
+		ID: st.ID, Uname: st.Uname, Join: st.Join, Expected: expected, Incarnation: st.Incarnation, Cause: why,
 	}, nil
 }
 

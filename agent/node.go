@@ -231,6 +231,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.serve()
 	n.wg.Go(n.watchViews)
 	n.wg.Go(n.announceLineage)
+	n.wg.Go(n.tendWitnesses)
 	n.wg.Go(func() { n.contact.Run(n.ctx, contacts) })
 	n.wg.Go(n.leadership.Run)
 	n.wg.Go(n.attributes.Run)

@@ -112,3 +112,53 @@ func TestColdStartWithoutTheLastNode(t *testing.T) {
 		})
 	})
 }
+
+func (w *whole) force(n *wholeNode) {
+	if err := (member{n.daemon().current()}).ForceQuorum(context.Background()); err != nil {
+		w.violate("force-quorum on %s: %v", n.name, err)
+	}
+}
+
+// The forced node has missed elections. Those that return have seen higher terms than it had, and still accept its sessions.
+func TestAQuorumIsForcedOnANodeThatMissedElections(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		w.expectFencing()
+		stale := w.nodes[2]
+		w.kill(stale)
+		for range 5 {
+			if !w.must(30*time.Second, "go on as two", func() string { return w.rest(2) }) {
+				return
+			}
+			w.coordinator().current().handOver(context.Background())
+		}
+		w.kill(w.nodes[0])
+		w.kill(w.nodes[1])
+		stale.on()
+		time.Sleep(5 * time.Second)
+		w.force(stale)
+		if w.leadsWith(stale) {
+			w.rejoins(stale, w.nodes[:2]...)
+		}
+	})
+}
+
+// Each of two is forced while the other is off. The later one wins, though its ID and the length of its log may say otherwise.
+func TestBothSidesForceAQuorum(t *testing.T) {
+	for first := range 2 {
+		tell(t, 2, 1, func(w *whole) {
+			w.expectFencing()
+			earlier, later := w.nodes[first], w.nodes[1-first]
+			for _, n := range []*wholeNode{earlier, later} {
+				w.kill(earlier)
+				w.kill(later)
+				n.on()
+				time.Sleep(10 * time.Second)
+				w.force(n)
+				if !w.leadsWith(n) {
+					return
+				}
+			}
+			w.rejoins(later, earlier)
+		})
+	}
+}

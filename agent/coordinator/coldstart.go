@@ -6,7 +6,10 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/membership"
+	"paceline/agent/outcome"
+	"paceline/agent/scheduler"
 	"paceline/agent/settings"
+	"paceline/agent/transition"
 	"paceline/fencing"
 )
 
@@ -25,6 +28,11 @@ type coldStart struct {
 	forked  bool // an operator has just forced the quorum, and vouches for those that are unreachable: they are fenced at once
 	marking bool // the marks are being committed
 	waits   map[string]*memberWait
+	// found is the state at the election, and marked has the IDs that this coordinator marked. Gossip may be behind at an election: the
+	// marks are taken back if it then shows a member that was running all along.
+	found    *cib.CIB
+	marked   []string
+	released bool // a member was allowed to shut down during the wait
 }
 
 // memberWait is the wait for one member.
@@ -32,17 +40,21 @@ type memberWait struct {
 	node     string
 	extended time.Duration // because it has power
 	asked    []uint64      // numbers of this round's questions to devices; nil: they are still to be asked
-	until    time.Time     // zero: without a limit
+	until    time.Time
 }
 
 // beginColdStart marks the members of which the log may tell nothing true. It is the first commit of a term.
 func (c *Core) beginColdStart(e Elected) {
 	c.cold = coldStart{forked: e.Forked, waits: map[string]*memberWait{}}
 	state := c.snap.CIB
-	if state == nil || !e.Forked && !c.comesUp || e.Forked && !settings.FencingEnabled(state) {
+	if state == nil || !e.Forked && !c.comesUp || !settings.FencingEnabled(state) {
 		return
 	}
 	distrustsStopped := settings.Of(&state.Configuration).OptionTrue("startup-fencing", true)
+	if !e.Forked && !distrustsStopped {
+		return
+	}
+	c.cold.found = state
 	var batch []cib.Change
 	for _, st := range c.otherMembers() {
 		m, seen := c.view.ByID(st.ID)
@@ -50,7 +62,9 @@ func (c *Core) beginColdStart(e Elected) {
 		case st.Incarnation == "": // it has never joined
 		case slices.ContainsFunc(e.Fenced, func(f cib.FenceEvent) bool { return f.Target == st.Uname && f.State == fencing.StateOK }):
 		case st.Expected == "down" && (!distrustsStopped || seen && m.Status == membership.Left && m.Incarnation == st.Incarnation):
+		case attribute(state, st, awaitedAttribute) == st.Incarnation: // by an earlier coordinator
 		default:
+			c.cold.marked = append(c.cold.marked, st.ID)
 			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: awaitedAttribute, Value: &st.Incarnation}})
 		}
 	}
@@ -77,13 +91,15 @@ func (c *Core) awaitMarked(now time.Time) bool {
 		return true
 	}
 	before, holds := c.cold.waits, false
-	c.cold.waits, c.awaits = map[string]*memberWait{}, nil
+	c.cold.waits = map[string]*memberWait{}
+	mistaken := !c.cold.forked && !comesUp(c.cold.found, c.view)
 	for _, st := range c.otherMembers() {
 		mark := attribute(c.snap.CIB, st, awaitedAttribute)
 		if mark == "" {
 			continue
 		}
-		if mark != st.Incarnation || settings.Online(st) && c.isUp(st.Uname) && c.sessions[st.Uname].incarnation == mark {
+		if mark != st.Incarnation || mistaken && slices.Contains(c.cold.marked, st.ID) ||
+			settings.Online(st) && c.isUp(st.Uname) && c.sessions[st.Uname].incarnation == mark {
 			c.commitOnce("unmark:"+st.ID, unmark(st))
 			continue
 		}
@@ -98,7 +114,31 @@ func (c *Core) awaitMarked(now time.Time) bool {
 		c.cold.waits[st.ID] = w
 		c.awaitMember(now, st, w)
 	}
+	if holds {
+		c.releaseIdle(now)
+	}
 	return holds
+}
+
+// releaseIdle lets the members that ask to shut down do so, if nothing is active on them. No plan does that during the wait.
+func (c *Core) releaseIdle(now time.Time) {
+	for _, st := range c.snap.CIB.Status.Nodes {
+		if !settings.Online(st) || !shuttingDown(c.snap.CIB, st) || !c.isUp(st.Uname) || len(c.sessions[st.Uname].inFlight) > 0 || c.busy["node:"+st.ID] {
+			continue
+		}
+		plan, _, broken := c.makePlan(now)
+		if broken != "" || slices.ContainsFunc(plan.Initial, func(p scheduler.Placement) bool { return p.Node == st.Uname }) {
+			continue
+		}
+		c.cold.released = true
+		changes, _ := outcome.ClusterChanges(st, &transition.Action{Operation: outcome.Shutdown}, now)
+		c.nodeCommit(st.ID, st.Uname+" may leave: nothing runs there", changes)
+	}
+}
+
+// hasDevice reports whether a configured device may be able to fence a node.
+func hasDevice(c *cib.CIB, node string) bool {
+	return slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool { return d.ID != settings.WatchdogDevice && settings.MayReach(d, node) })
 }
 
 func (c *Core) alive(id string) (membership.Member, bool) {
@@ -126,9 +166,6 @@ func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
 	case alive: // its session is about to open
 		w.until = maxOf(m.Since, c.started).Add(c.patience(c.cfg.Timing.Unseen))
 	case c.cold.forked:
-	case settings.WaitForAll(c.snap.CIB):
-		w.until, c.awaits = time.Time{}, append(c.awaits, st.Uname)
-		return
 	default:
 		w.until = c.started.Add(c.patience(c.cfg.Timing.Unseen) + w.extended)
 		c.askPower(now, w)
@@ -136,7 +173,7 @@ func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
 	switch {
 	case now.Before(w.until):
 		c.wakeAt(w.until)
-	case !settings.FencingEnabled(c.snap.CIB):
+	case !settings.FencingEnabled(c.snap.CIB), st.Expected == "down" && !hasDevice(c.snap.CIB, st.Uname): // the log is all there is to go by
 		c.commitOnce("unmark:"+st.ID, unmark(st))
 	default:
 		why := "it has not joined since the cluster started"

@@ -506,7 +506,7 @@ func (c *Core) loseOrders(node, why string) {
 
 // reconcileVoters asks for the next change of the voter set.
 func (c *Core) reconcileVoters(now time.Time) {
-	if c.changingVoters || c.snap.CIB == nil || !c.ready {
+	if c.changingVoters || c.snap.CIB == nil || !c.ready && !c.cold.released {
 		return
 	}
 	known := map[string]bool{} // voters that gossip knows
@@ -521,7 +521,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if m.Status == membership.Alive && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // let go in good order, still saying goodbye
 		}
-		if c.outvoices(now, m) {
+		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
 			cand.Gone = false
 		}
 		if st != nil {
@@ -537,7 +537,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 			continue
 		}
 		st := c.snap.CIB.NodeState(id)
-		nodes = append(nodes, quorum.Candidate{ID: id, Voter: true, Gone: st != nil && st.Expected == "down"})
+		nodes = append(nodes, quorum.Candidate{ID: id, Voter: true, Gone: st != nil && st.Expected == "down" && !c.keepsVote(now, st, false)})
 	}
 	step := quorum.Next(c.cfg.SelfID, nodes)
 	if step.None() {

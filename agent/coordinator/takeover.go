@@ -132,6 +132,9 @@ func (t *Takeover) heard() []quorum.Voter {
 	var out []quorum.Voter
 	for _, id := range t.voters {
 		v := quorum.Voter{ID: id, Name: id}
+		if t.snap != nil { // only a witness votes without being configured
+			v.Name = "the witness with ID " + id
+		}
 		for _, m := range t.view.Members {
 			if m.ID == id {
 				v.Name, v.Heard, v.Fault = m.Name, m.Status == membership.Alive, quorum.ParseStanding(m.Standing).Fault
