@@ -66,6 +66,9 @@ func (f siteFacts) takeover() takeover {
 	if why := leftRunning(f.state, hangs); why != "" {
 		return takeover{obstacle: why}
 	}
+	if why := f.leftBehind(hangs); why != "" {
+		return takeover{obstacle: why}
+	}
 	for _, p := range f.remote {
 		if slices.ContainsFunc(hangs, func(h settings.Hang) bool { return h.Covers(p.Resource, p.Role) }) {
 			return takeover{obstacle: p.Resource + " runs on " + p.Node + ", a remote node, which has no watchdog"}
@@ -98,6 +101,24 @@ func (f siteFacts) takeover() takeover {
 	}
 	t.awaited = f.unconfirmed()
 	return t
+}
+
+// leftBehind names a node without a session that was last told to leave a resource of the ticket running; "" if there is none. A daemon
+// that is stopped in maintenance disarms its watchdog, and does not learn that the maintenance has ended.
+func (f siteFacts) leftBehind(hangs []settings.Hang) string {
+	s := settings.Of(&f.state.Configuration)
+	for _, st := range f.state.Status.Nodes {
+		if _, answered := f.nodes[st.Uname]; answered {
+			continue
+		}
+		record, _ := s.Value(st.Attributes, cib.LeftAloneAttribute)
+		for _, h := range hangs {
+			if settings.IsLeftAlone(record, h.Resource) {
+				return fmt.Sprintf("%s may still run on %s, which left while it was unmanaged (start the daemon there, or fence the node)", h.Resource, st.Uname)
+			}
+		}
+	}
+	return ""
 }
 
 // unconfirmed says who may not know yet that the ticket is enforced.

@@ -35,14 +35,19 @@ func TestTakeoverIsOfferedOnlyWhereEnforced(t *testing.T) {
 		"stale confirmation":   {func(f *siteFacts) { f.since = 2 * time.Hour }, "n1 has not confirmed"},
 		"silent node":          {func(f *siteFacts) { delete(f.nodes, "n2") }, "n2 has not confirmed"},
 		"node lost afterwards": {func(f *siteFacts) { delete(f.nodes, "n2"); f.settled = true }, ""},
-		"not committed":        {func(f *siteFacts) { f.state.Status.Tickets = nil }, "have not confirmed"},
-		"remote node":          {func(f *siteFacts) { f.remote = []Placement{{"db:0", "far", "Started"}} }, "runs on far, a remote node"},
-		"idle remote node":     {func(f *siteFacts) { f.remote = []Placement{{"other", "far", "Started"}} }, ""},
-		"freeze":               {func(f *siteFacts) { f.state.Configuration.Constraints[0].Ticket.LossPolicy = "freeze" }, "loss-policy is freeze"},
-		"no constraint":        {func(f *siteFacts) { f.state.Configuration.Constraints = nil }, "no rsc_ticket constraint"},
-		"cluster maintenance":  {change(cib.Change{SetOption: &cib.SetOption{Name: "maintenance-mode", Value: &on}}), "db is not managed"},
-		"group maintenance":    {change(cib.Change{SetMeta: &cib.SetMeta{Resource: "g", Name: "maintenance", Value: &on}}), "db is not managed"},
-		"node maintenance":     {change(cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: "n2", Name: "maintenance", Value: &on}}), "n2 is in maintenance"},
+		"left in maintenance": {func(f *siteFacts) {
+			change(cib.Change{NodeStatus: &cib.NodeStatus{ID: "2", Expected: "down"}})(f)
+			change(cib.Change{SetTransient: &cib.SetTransient{NodeID: "2", Name: cib.LeftAloneAttribute, Value: new("*")}})(f)
+			delete(f.nodes, "n2")
+		}, "db may still run on n2"},
+		"not committed":       {func(f *siteFacts) { f.state.Status.Tickets = nil }, "have not confirmed"},
+		"remote node":         {func(f *siteFacts) { f.remote = []Placement{{"db:0", "far", "Started"}} }, "runs on far, a remote node"},
+		"idle remote node":    {func(f *siteFacts) { f.remote = []Placement{{"other", "far", "Started"}} }, ""},
+		"freeze":              {func(f *siteFacts) { f.state.Configuration.Constraints[0].Ticket.LossPolicy = "freeze" }, "loss-policy is freeze"},
+		"no constraint":       {func(f *siteFacts) { f.state.Configuration.Constraints = nil }, "no rsc_ticket constraint"},
+		"cluster maintenance": {change(cib.Change{SetOption: &cib.SetOption{Name: "maintenance-mode", Value: &on}}), "db is not managed"},
+		"group maintenance":   {change(cib.Change{SetMeta: &cib.SetMeta{Resource: "g", Name: "maintenance", Value: &on}}), "db is not managed"},
+		"node maintenance":    {change(cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: "n2", Name: "maintenance", Value: &on}}), "n2 is in maintenance"},
 	} {
 		c, _, err := cibxml.Decode(strings.NewReader(`<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
 <resources><group id="g"><primitive id="db" class="ocf" provider="x" type="y"/></group></resources>
