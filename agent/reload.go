@@ -10,6 +10,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/agent/membership"
 	"paceline/agent/peer"
+	"paceline/agent/selffencing"
 )
 
 // Reload connects a daemon to the program that replaces it in a reload. Any field may be nil.
@@ -145,6 +146,12 @@ func (n *node) admitSuccessor(logFormat int) error {
 	if need := n.store.LogFormat(); need > logFormat {
 		return fmt.Errorf("the log has format %d, and the installed release reads formats up to %d; install the newer release again", need, logFormat)
 	}
+	if n.exec.Held() {
+		return errors.New("this node keeps its services running without a coordinator, which a new daemon could not continue; reload when the cluster has a coordinator again")
+	}
+	if n.guard.Armed() && !n.exec.Status().Connected {
+		return errors.New("the watchdog is armed, and a new daemon feeds it only once it reaches a coordinator; reload when this node has a coordinator again")
+	}
 	f, ring, err := n.d.opt.memberFiles()
 	if errors.Is(err, errNoMember) {
 		return err
@@ -155,8 +162,12 @@ func (n *node) admitSuccessor(logFormat int) error {
 	return n.keepsItsPlace(f, ring)
 }
 
-// keepsItsPlace returns the reason why the other nodes would not recognize a daemon that starts with these files.
+// keepsItsPlace returns the reason why the other nodes would not recognize a daemon that starts with these files, or why
+// its watchdog would reset the node.
 func (n *node) keepsItsPlace(f config.File, ring peer.Ring) error {
+	if err := selffencing.KeepsDevices(n.file, f); err != nil && n.guard.Armed() {
+		return fmt.Errorf("%s: %w; `systemctl restart pacelined` moves the services away first", n.d.opt.filePath(), err)
+	}
 	if !n.exec.Status().Connected || n.contact.Alone() {
 		return nil // there is no place to lose, and the change may be the repair
 	}

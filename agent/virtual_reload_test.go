@@ -241,3 +241,26 @@ func TestSlowCoordinatorKeepsItsTerm(t *testing.T) {
 		w.unmoved(before, "slow steps")
 	})
 }
+
+// The survivor of two refuses a reload while it cannot fence its peer: a new daemon would stop the services.
+func TestReloadIsRefusedDuringATakeover(t *testing.T) {
+	eitherOfTwo(t, func(w *whole, victim, survivor *wholeNode) {
+		w.expectFencing()
+		check := w.untouched(survivor)
+		w.setDevice("refuses")
+		w.kill(victim)
+		for _, wait := range []time.Duration{3 * time.Second, 20 * time.Second} { // the lease is held, then frozen
+			time.Sleep(wait)
+			if survivor.requestReload() == nil {
+				w.violate("the reload proceeds after another %v", wait)
+				return
+			}
+		}
+		w.setDevice("")
+		if w.takesOver(survivor, check) {
+			if err := survivor.requestReload(); err != nil {
+				w.violate("after the takeover: %v", err)
+			}
+		}
+	})
+}
