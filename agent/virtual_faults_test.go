@@ -159,14 +159,17 @@ func (w *whole) singleFailure(rng *rand.Rand) {
 	nodes[0].on()
 }
 
-// coldStart shuts all nodes down gracefully, one after the other. Any majority then has to elect a coordinator.
+// coldStart shuts all nodes down gracefully, one after the other. A majority with the one that went last then has to elect a coordinator.
 func (w *whole) coldStart(rng *rand.Rand) {
 	w.count("cold start")
-	for _, n := range w.shuffled(rng) {
+	nodes := w.shuffled(rng)
+	for _, n := range nodes {
 		n.leave()
 		n.off(true, "it has shut down")
 	}
-	nodes := w.shuffled(rng)
+	last := len(nodes) - 1
+	rng.Shuffle(last, func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	slices.Reverse(nodes)
 	majority := len(nodes)/2 + 1
 	for _, n := range nodes[:majority] {
 		n.on()

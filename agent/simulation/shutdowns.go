@@ -136,14 +136,14 @@ func (w *world) reboot() bool {
 }
 
 // coldStart shuts all nodes down, one after the other, and starts a majority; the others follow later. If nothing else goes wrong
-// meanwhile, the majority has to elect a coordinator, whoever is in it.
+// meanwhile, a majority with the node that went last has to elect a coordinator. Any other needs an operator's confirmation, which is not modelled.
 func (w *world) coldStart() bool {
 	if slices.ContainsFunc(w.nodes, func(n *node) bool { return n.leaving }) {
 		return false
 	}
 	down, up := w.rng.Perm(len(w.nodes)), w.rng.Perm(len(w.nodes))
 	late := coldStartMax + w.between(0, 5*time.Second)
-	judged, disturbances := w.wasWhole, w.disturbances
+	judged, disturbances := w.wasWhole && slices.Index(up, down[len(down)-1]) <= len(up)/2, w.disturbances
 	w.holds++
 	var next func(graceful bool)
 	next = func(graceful bool) {

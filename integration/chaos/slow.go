@@ -73,6 +73,11 @@ func (r *run) injectSlow(ctx context.Context, f Fault, nodes []string) (mend fun
 			err = errors.Join(err, r.leave(ctx, n), r.c.Node(n).Kill())
 		}
 		err = errors.Join(err, r.booting(nodes[:len(nodes)/2+1])(ctx))
+		if len(nodes) > 2 { // the one that went last stays off, and it is the only voter
+			pause(ctx, 3*time.Second)
+			_, refused := r.command(ctx, "", "node", "fence", "--confirmed", nodes[len(nodes)-1], "--yes")
+			err = errors.Join(err, refused)
+		}
 		r.expect(ctx, "a majority to elect a coordinator after a cold start", func(s *api.Status) bool { return s.Coordinator != "" && !s.Stale })
 		return r.booting(nodes), "", err
 	case ForcedQuorum:
