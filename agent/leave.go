@@ -45,17 +45,20 @@ func (n *node) drain(ctx context.Context) error {
 func (n *node) depart(ctx context.Context) departure {
 	n.log.Info("this node asks to leave")
 	n.leadership.Leave()
-	asked := false
+	asked, askedAs := false, ""
 	return departure{exec: n.exec, log: n.log, changed: n.d.notify.listen(ctx), released: func(ctx context.Context) (bool, error) {
-		if !asked {
+		st, err := askState.Ask(ctx, n, nodeapi.None{})
+		if err != nil {
+			return false, err
+		}
+		if !asked || st.Incarnation != askedAs { // the join of a daemon that has just started clears an earlier request
 			if _, err := askLeave.Ask(ctx, n, nodeapi.None{}); err != nil {
 				return false, err
 			}
-			asked = true
+			asked, askedAs = true, st.Incarnation
 		}
-		st, err := askState.Ask(ctx, n, nodeapi.None{})
-		if err != nil || st.Expected == "member" {
-			return false, err
+		if st.Expected == "member" {
+			return false, nil
 		}
 		n.log.Info("the coordinator has released this node")
 		return true, nil
