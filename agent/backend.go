@@ -15,6 +15,7 @@ import (
 	"paceline/agent/coordinator"
 	"paceline/agent/membership"
 	"paceline/agent/metrics"
+	"paceline/agent/quorum"
 	"paceline/agent/scheduler"
 	"paceline/agent/status"
 	"paceline/agent/store"
@@ -164,6 +165,7 @@ func (n *node) memberOf(m membership.Member, voters, sessions map[string]bool) s
 	out := status.Member{
 		Name: m.Name, ID: m.ID, Role: api.RoleMember, State: status.MemberFailed, Incarnation: m.Incarnation, Version: m.Version,
 		Address: net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), Since: m.Since, Session: sessions[m.Name],
+		StoreFailed: quorum.ParseStanding(m.Standing).Fault != "",
 	}
 	switch {
 	case m.Role == membership.RoleWitness:

@@ -233,3 +233,22 @@ func TestStatusDoesNotShowWhatANodeHasStoppedItself(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeWithAFullDiskDoesNotProtect(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		leader, _ := w.term()
+		for _, n := range w.nodes {
+			if n.name != leader {
+				n.disk.set(syscall.ENOSPC, 0)
+				break
+			}
+		}
+		w.writeSomething()
+		time.Sleep(10 * time.Second)
+		var st api.Status
+		err := w.callAPI("GET", "/v1/status", nil, &st)
+		if why := strings.Join(st.Protected.Because, "; "); err != nil || !strings.Contains(why, "2 nodes can take over; 2 voters of 3") {
+			w.violate("protected because %q: %v", why, err)
+		}
+	})
+}

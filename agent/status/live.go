@@ -87,6 +87,7 @@ type Member struct {
 	Version     string
 	Since       time.Time // of the last change of State
 	Session     bool      // the coordinator has a session to its executor
+	StoreFailed bool      // it announces that its store cannot take part
 }
 
 // States of a Member, as gossip has them.

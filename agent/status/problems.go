@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -158,6 +159,7 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	for _, n := range st.Nodes {
 		switch {
 		case n.Role == api.RoleWitness:
+		case slices.ContainsFunc(live.Members, func(m Member) bool { return m.Name == n.Name && m.StoreFailed }) && n.State == api.NodeOnline:
 		case n.State == api.NodeOnline:
 			able++
 		case n.State == api.NodeUnclean:
