@@ -11,7 +11,9 @@ import (
 
 // When the coordinator of two voters has a live node fenced, its majority dies with the target, and the success cannot be committed. The
 // order always runs on the survivor, whichever of the two coordinated. The takeover adopts it instead of fencing a second time, if
-//   - no term has begun since, so the target cannot have rebooted and been given work, and
+//   - the target has been the other one of exactly two voters ever since the order,
+//   - no term has begun since, and the committed state has the same run of the target, not fenced: it has been given no new work,
+//   - the target has not been in contact since the device confirmed the order, and
 //   - its coordinator has not recorded its end: after a failure it may have opened a session again, which voids a poison pill.
 
 // Ordered is the newest order of a coordinator that this node has begun to run, and whose success completes a fencing.
@@ -31,7 +33,22 @@ type adoption struct {
 	Ordered
 	boot  string // of the target, when the order was first seen
 	since time.Time
-	spent bool // its end has been acted on
+	spent bool // its end has been acted on, or it says nothing about the target as it is now
+
+	run     targetRun // when the order was first seen
+	contact uint64    // when its result was first seen
+}
+
+// targetRun is what the committed state says of a node's current run.
+type targetRun struct{ boot, incarnation, fenced string }
+
+func (t *Takeover) partnerRun() targetRun {
+	if t.snap != nil {
+		if st := t.snap.NodeState(t.partner); st != nil {
+			return targetRun{st.Boot, st.Incarnation, st.Fenced}
+		}
+	}
+	return targetRun{}
 }
 
 // Recorded reports whether the history has the end of the fencing of target that began at that time (Unix milliseconds).
@@ -46,12 +63,16 @@ func (t *Takeover) follow(now time.Time, o *Ordered) {
 		return
 	}
 	if a := t.adoption; a == nil || a.Order.Term != o.Order.Term || a.Order.Fence != o.Order.Fence || a.Order.Step != o.Order.Step {
-		t.adoption = &adoption{boot: t.bootOf(o.Order.Target), since: now}
+		t.adoption = &adoption{boot: t.bootOf(o.Order.Target), since: now, run: t.partnerRun()}
 	}
 	a := t.adoption
+	if a.Result == nil {
+		a.contact = t.contact
+	}
 	a.Ordered = *o
-	// Of three voters the next coordinator orders the fencing again, and records it.
-	a.spent = a.spent || Recorded(t.snap, o.Order.Target, o.Order.StartedMS) || len(t.voters) > 2 && t.term != o.Order.Term
+	stale := a.run != t.partnerRun() || a.run.fenced != "" || o.Order.Boot != "" && o.Order.Boot != a.run.boot || a.contact != t.contact
+	// Of three voters the next coordinator orders the fencing again, and records it. In a later term the order is only recorded.
+	a.spent = a.spent || Recorded(t.snap, o.Order.Target, o.Order.StartedMS) || t.nodeByID(t.partner) != o.Order.Target || stale && t.term == o.Order.Term
 }
 
 // adopting reports whether an order of the last coordinator stands in for the takeover's own fencing.
@@ -72,9 +93,7 @@ func (t *Takeover) adopt(now time.Time) {
 	}
 	switch {
 	case a.Result.OK && t.adopting():
-		t.takeOver(t.contact, ev)
-	case t.partner == "" && a.Order.Term == t.term:
-		return // not a pair
+		t.takeOver(a.contact, ev)
 	case a.Result.OK:
 		t.tooLate(ev, a.boot)
 	default:
