@@ -247,7 +247,7 @@ func TestANodeWithAFullDiskDoesNotProtect(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		var st api.Status
 		err := w.callAPI("GET", "/v1/status", nil, &st)
-		if why := strings.Join(st.Protected.Because, "; "); err != nil || !strings.Contains(why, "2 nodes can take over; 2 voters of 3") {
+		if why := strings.Join(st.Protected.Because, "; "); err != nil || st.Protected.Yes || !strings.Contains(why, "its state disk is full") {
 			w.violate("protected because %q: %v", why, err)
 		}
 	})
