@@ -69,9 +69,11 @@ func (r *run) injectSlow(ctx context.Context, f Fault, nodes []string) (mend fun
 	case LongStop:
 		return r.longStop(ctx, f)
 	case ColdStart:
+		r.writer.hold() // what the last node acknowledges alone is given up by the confirmation
 		for _, n := range nodes {
 			err = errors.Join(err, r.leave(ctx, n), r.c.Node(n).Kill())
 		}
+		r.writer.release()
 		err = errors.Join(err, r.booting(nodes[:len(nodes)/2+1])(ctx))
 		if len(nodes) > 2 { // the one that went last stays off, and it is the only voter
 			pause(ctx, 3*time.Second)
