@@ -82,6 +82,17 @@ func TestAReloadOfTheOnlyVoterIsNoColdStart(t *testing.T) {
 	})
 }
 
+// The other node's daemon is stopped for maintenance, and its machine is on.
+func TestARestartOfTheOnlyVoterIsNoColdStart(t *testing.T) {
+	tell(t, 2, 1, func(w *whole) {
+		w.nodes[1].leave()
+		time.Sleep(3 * time.Second)
+		w.nodes[0].leave()
+		w.nodes[0].on()
+		w.startsService(10 * time.Second)
+	})
+}
+
 func TestShutdownDuringAColdStart(t *testing.T) {
 	tell(t, 2, 1, func(w *whole) {
 		w.powerDown(w.nodes[1], time.Minute)

@@ -47,7 +47,7 @@ type memberWait struct {
 func (c *Core) beginColdStart(e Elected) {
 	c.cold = coldStart{forked: e.Forked, waits: map[string]*memberWait{}}
 	state := c.snap.CIB
-	if state == nil || !e.Forked && !c.comesUp || !settings.FencingEnabled(state) {
+	if state == nil || !e.Forked && !allRebooted(state, c.view) || !settings.FencingEnabled(state) {
 		return
 	}
 	distrustsStopped := settings.Of(&state.Configuration).OptionTrue("startup-fencing", true)
@@ -74,6 +74,15 @@ func (c *Core) beginColdStart(e Elected) {
 	}
 }
 
+// allRebooted reports a cold start: no reachable member is in the boot on record. A machine that stayed on, even if its daemon did not,
+// was neither fenced nor truthfully confirmed off, so no other node has continued without it.
+func allRebooted(c *cib.CIB, v membership.View) bool {
+	return !slices.ContainsFunc(v.Members, func(m membership.Member) bool {
+		st := c.NodeState(m.ID)
+		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot
+	})
+}
+
 // otherMembers returns the states of the configured cluster nodes but this one.
 func (c *Core) otherMembers() []*cib.NodeState {
 	var out []*cib.NodeState
@@ -92,7 +101,7 @@ func (c *Core) awaitMarked(now time.Time) bool {
 	}
 	before, holds := c.cold.waits, false
 	c.cold.waits = map[string]*memberWait{}
-	mistaken := !c.cold.forked && !comesUp(c.cold.found, c.view)
+	mistaken := !c.cold.forked && c.cold.found != nil && !allRebooted(c.cold.found, c.view)
 	for _, st := range c.otherMembers() {
 		mark := attribute(c.snap.CIB, st, awaitedAttribute)
 		if mark == "" {
