@@ -32,9 +32,9 @@ func (t *Takeover) HoldsLease() bool {
 	if t.maintenance() {
 		return true
 	}
-	// A node that was fenced by access lives on, and all it notices is that its own fencing fails. The peer may run its resources by now.
+	// A node that was fenced by access lives on, and does not notice it. The peer may run its resources by now.
 	byAccess := func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, t.self) }
-	if t.contest.tried && slices.ContainsFunc(settings.Devices(t.snap), byAccess) {
+	if slices.ContainsFunc(settings.Devices(t.snap), byAccess) {
 		return false
 	}
 	return t.reaches(peer)

@@ -31,7 +31,7 @@ func TestTheLeaseIsHeldOnlyWhereTimeCannotCount(t *testing.T) {
 		{"the device fails", fenced, (*pair).fencingFails, true},
 		{"a device beside the watchdog", withOption(t, fenced, "stonith-watchdog-timeout", "-1"), nil, true},
 		{"maintenance-mode", withOption(t, fenced, "maintenance-mode", "true"), nil, true},
-		{"fencing by access is under way", byAccess, nil, true},
+		{"fencing by access is under way", byAccess, nil, false},
 		{"fencing by access has failed", byAccess, (*pair).fencingFails, false},
 		{"watchdogs alone", withOption(t, &cib.CIB{}, "stonith-watchdog-timeout", "-1"), nil, false},
 		{"fencing is disabled", withOption(t, fenced, "stonith-enabled", "false"), nil, false},
