@@ -61,7 +61,7 @@ func (n *node) dialExecutor(ctx context.Context, address string) (*peer.Conn, er
 			}
 		}
 	}
-	return n.peer.Dial(ctx, address, peer.ALPNExec)
+	return n.peer.DialBy(ctx, n.dialOrRelay, address, peer.ALPNExec)
 }
 
 // lineageProblems reports each log that this node has set aside, until the operator removes it.

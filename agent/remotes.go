@@ -83,9 +83,9 @@ func (n *node) relayRemotes() {
 	n.wg.Go(func() { remote.Relay(n.ctx, l, n.mayRelay, n.callRemote, n.log) })
 }
 
-// mayRelay refuses the way to what is no remote node of this cluster.
+// mayRelay refuses the way to anything but a remote node of this cluster, or the peer port of a member.
 func (n *node) mayRelay(name, address string) error {
-	if n.remotes.Holds(name, address) {
+	if m, member := n.View().Member(name); member && peerPort(m) == address || n.remotes.Holds(name, address) {
 		return nil
 	}
 	if c := n.State(); c != nil && slices.ContainsFunc(settings.RemoteNodes(c), func(r settings.RemoteNode) bool { return r.Name == name && r.Address == address }) {

@@ -21,6 +21,8 @@ type Session struct {
 	w      *wire
 	lease  time.Duration
 	most   time.Duration    // without an answer, beside the patience
+
+	relayable func() bool // see Hello.Relayable
 	beside func() time.Time // Hello.Heard
 	out    chan any         // what is to be written; bounded by SessionQueueMax
 	events chan Event       // bounded; see Events
@@ -72,7 +74,7 @@ func Dial(ctx context.Context, conn net.Conn, hello Hello) (*Session, Welcome, e
 		return nil, Welcome{}, err
 	}
 	s := &Session{
-		w: w, beside: hello.Heard, lease: hello.NodeLease, most: cmp.Or(hello.Silence, hello.NodeLease),
+		w: w, beside: hello.Heard, relayable: hello.Relayable, lease: hello.NodeLease, most: cmp.Or(hello.Silence, hello.NodeLease),
 		out: make(chan any, SessionQueueMax), events: make(chan Event, SessionQueueMax),
 		gone: make(chan struct{}), done: make(chan struct{}),
 		sentAt: map[uint64]time.Time{}, policies: map[uint64]uint64{}, ackedAt: time.Now(),
@@ -209,9 +211,13 @@ func (s *Session) write() {
 			return
 		case m = <-s.out:
 		case <-renew.C:
+			most := s.most
+			if s.relayable != nil && s.relayable() {
+				most = s.lease * 3 / 5
+			}
 			s.mu.Lock()
 			since := time.Since(s.ackedAt)
-			most := min(s.most+s.patience, max(s.most, s.lease))
+			most = min(most+s.patience, max(most, s.lease))
 			renew.Reset(min(beat.Until(time.Duration(max(s.sparse, 1))*every), most-since)) // not after its end
 			if since >= most {
 				s.mu.Unlock()

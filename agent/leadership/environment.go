@@ -74,6 +74,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 	known := c.NodeByName(name)
 	var conn net.Conn
 	heard := time.Now
+	var relayable func() bool
 	if name == m.c.Name {
 		mine, its := net.Pipe()
 		m.wg.Go(func() { _ = m.c.Exec.Serve(m.ctx, its) }) // it says itself why it ended
@@ -88,6 +89,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 			return nil, coordinator.SessionUp{}, fmt.Errorf("%s answers at %s, not %s", got, addr, name)
 		}
 		conn, heard = p, func() time.Time { return m.c.Store.Heard(p.Peer().ID) }
+		relayable = func() bool { return !slices.Contains(m.Voters(), p.Peer().ID) }
 		if before := c.NodeByID(p.Peer().ID); before != nil {
 			known = before // it may have another name than it is known by
 		}
@@ -96,6 +98,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 	if known != nil {
 		hello.Voteless, hello.Policy = !slices.Contains(m.Voters(), known.ID), policyOf(c, known.Uname)
 	}
+	hello.Relayable = relayable
 	return e.open(ctx, conn, name, hello)
 }
 

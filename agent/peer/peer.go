@@ -158,6 +158,11 @@ func (p *Peer) Dial(ctx context.Context, address, alpn string) (*Conn, error) {
 	return p.DialBy(ctx, p.config.NetDial, address, alpn)
 }
 
+// NetDial opens the plain connection that Dial would use.
+func (p *Peer) NetDial(ctx context.Context, address string) (net.Conn, error) {
+	return p.config.NetDial(ctx, address)
+}
+
 // DialBy is Dial over a network that the caller gives.
 func (p *Peer) DialBy(ctx context.Context, dial func(ctx context.Context, address string) (net.Conn, error), address, alpn string) (*Conn, error) {
 	if slices.Contains(forStrangers, alpn) {
