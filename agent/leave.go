@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/membership"
 	"paceline/agent/nodeapi"
+	"paceline/agent/outcome"
 	"paceline/agent/store"
 )
 
@@ -228,6 +229,10 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if st := c.NodeState(known.ID); st != nil && st.Expected != "down" {
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "it is a member, or it may still run something").
 			WithHint("run paceline cluster leave on it, or, if it is dead, paceline node fence %s first", name)
+	} else if st != nil && len(outcome.StillActive(st)) > 0 { // its daemon was stopped while they were unmanaged
+		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "resources were left running on it, and another node would start them a second time: %s",
+			strings.Join(outcome.StillActive(st), ", ")).
+			WithHint("start pacelined there and run paceline cluster leave on it, or fence it first: paceline node fence %s", name)
 	}
 	for _, id := range n.leadership.Voters() {
 		if id == known.ID {

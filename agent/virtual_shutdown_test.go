@@ -135,3 +135,18 @@ func TestClusterLeaveRefusesToForgetAnUnmanagedResource(t *testing.T) {
 		}
 	})
 }
+
+// The same holds for a node whose daemon was stopped in maintenance, and that another node is asked to remove.
+func TestRemovalRefusesToForgetWhatWasLeftRunning(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		n := w.host("g2")
+		w.apply("maintenance", cib.Change{SetOption: &cib.SetOption{Name: "maintenance-mode", Value: new("true")}})
+		time.Sleep(time.Second)
+		n.leave()
+		time.Sleep(10 * time.Second)
+		d := w.coordinator()
+		if _, err := d.leave(d.ctx, api.LeaveRequest{Node: n.name}); err == nil || !strings.Contains(err.Error(), "g2") {
+			w.violate("the removal of %s does not name g2: %v", n.name, err)
+		}
+	})
+}

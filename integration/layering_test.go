@@ -89,7 +89,7 @@ var layers = []layer{
 	{"agent/invariants/journals", []string{"agent/invariants", "agent/cib", "agent/executor", "resources"}, "what a journal's lines tell is a function of the lines"},
 	{"agent/simulation", []string{"agent/...", "fencing/...", "resources/..."}, "a test bed for whole clusters"},
 	{"agent", []string{"agent/alerts", "agent/api", "agent/api/server", "agent/status", "agent/attributes", "agent/balancing", "agent/invariants", "agent/cib", "agent/cib/cibxml", "agent/config", "agent/contact", "agent/coordinator", "agent/diagnostics", "agent/durable", "agent/executor", "agent/jobs", "agent/timeline",
-		"agent/keyring", "agent/leadership", "agent/links", "agent/membership", "agent/metrics", "agent/nodeapi", "agent/ocftools", "agent/overview", "agent/peer", "agent/quorum", "agent/remote", "agent/resolver", "agent/scheduler", "agent/selffencing", "agent/settings", "agent/sites/...",
+		"agent/keyring", "agent/leadership", "agent/links", "agent/membership", "agent/metrics", "agent/nodeapi", "agent/ocftools", "agent/outcome", "agent/overview", "agent/peer", "agent/quorum", "agent/remote", "agent/resolver", "agent/scheduler", "agent/selffencing", "agent/settings", "agent/sites/...",
 		"agent/software", "agent/stonith", "agent/store", "agent/transition", "agent/units", "agent/website", "fencing/...", "resources/..."},
 		"the composition: it wires the rooms together, and only the simulation is none of its business"},
 	{"agent/pacelined", []string{"agent", "agent/beat", "agent/direct", "agent/cib", "agent/ocftools", "ctl", "fencing/...", "resources/..."}, "main reads flags; what the daemon is, package agent says. The page that it serves types commands, which are those of the command line"},

@@ -70,6 +70,18 @@ func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) []Mismatch {
 	})
 }
 
+// StillActive lists the resources that a node's history shows as active, without fencing devices.
+func StillActive(st *cib.NodeState) []string {
+	var out []string
+	for _, h := range st.Resources {
+		last := newestRecord(h)
+		if h.Agent.Class != "stonith" && last != nil && (last.Operation != resources.Monitor && !ended(last, resources.Stop, resources.OK) || reportedActive(last)) {
+			out = append(out, h.ID)
+		}
+	}
+	return out
+}
+
 // unknownActivity says what the status does not know of a resource that the node holds; empty if it knows, or is about to find out.
 func unknownActivity(c *cib.CIB, st *cib.NodeState, h Held, last *cib.OpRecord) string {
 	switch {
