@@ -18,16 +18,16 @@ import (
 
 // Session is the coordinator's end of a session with one node. Its methods may be called by any goroutine and do not block.
 type Session struct {
-	w      *wire
-	lease  time.Duration
-	most   time.Duration    // without an answer, beside the patience
+	w     *wire
+	lease time.Duration
+	most  time.Duration // without an answer, beside the patience
 
-	relayable func() bool // see Hello.Relayable
-	beside func() time.Time // Hello.Heard
-	out    chan any         // what is to be written; bounded by SessionQueueMax
-	events chan Event       // bounded; see Events
-	gone   chan struct{}
-	done   chan struct{} // closed when no goroutine of it is left
+	relayable func() bool      // see Hello.Relayable
+	beside    func() time.Time // Hello.Heard
+	out       chan any         // what is to be written; bounded by SessionQueueMax
+	events    chan Event       // bounded; see Events
+	gone      chan struct{}
+	done      chan struct{} // closed when no goroutine of it is left
 
 	once sync.Once
 	err  error // set before gone is closed
