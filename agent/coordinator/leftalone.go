@@ -79,7 +79,7 @@ func (c *Core) recordLeftAlone() {
 	c.inform()
 	for _, st := range c.snap.CIB.Status.Nodes {
 		s, key := c.sessions[st.Uname], "alone:"+st.ID
-		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) && !(s.remote && c.serves(st)) || c.busy[key] {
+		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) && (!s.remote || !c.serves(st)) || c.busy[key] {
 			continue
 		}
 		if ch := c.toldLeftAlone(st, s.told == c.policies.number); ch != nil {

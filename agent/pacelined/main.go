@@ -155,7 +155,7 @@ func serve(opt agent.Options, stderr io.Writer, run func(ctx context.Context, op
 				default: // one is pending
 				}
 			case !leaving.Swap(true):
-				daemon.SdNotify(false, daemon.SdNotifyStopping)
+				_, _ = daemon.SdNotify(false, daemon.SdNotifyStopping) // there may be no service manager
 				close(leave)
 			default:
 				opt.Logger.Warn("asked a second time: the daemon ends now and leaves its resources running", "signal", s)
