@@ -74,10 +74,10 @@ func TestRulesOfTheDocuments(t *testing.T) {
 		}
 	}
 	var want []string
-	for i := range 35 {
+	for i := range 39 {
 		want = append(want, fmt.Sprintf("S%d", i+1))
 	}
-	for i := range 9 {
+	for i := range 10 {
 		want = append(want, fmt.Sprintf("L%d", i+1))
 	}
 	if got := strings.Join(numbers, " "); got != strings.Join(want, " ") {

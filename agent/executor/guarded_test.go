@@ -151,7 +151,7 @@ func TestAStopThatHangsEndsTheFeeding(t *testing.T) {
 		web.StopTimeoutMS = (5 * time.Minute).Milliseconds()
 		c.do(web)
 		a.slow("web/stop", time.Hour)
-		_ = <-c.served // the session ends with the lease
+		t.Log("the session has ended:", <-c.served)
 		at := time.Now()
 		time.Sleep(6 * time.Minute)
 		g.mu.Lock()
