@@ -360,6 +360,7 @@ var fencePageWords = map[string]word{
 	"paceline explain RESOURCE":                                              {typed: "paceline explain web", says: "web"},
 	"paceline fence test node2":                                              {says: "node2: test confirmed"},
 	"paceline fence test node2 --for-real --wait":                            {typed: "paceline fence test node2 --for-real --wait --yes", says: "node2", settle: true},
+	"paceline fence test NODE":                                               {typed: "paceline fence test node2", says: "node2"},
 	"paceline fence test NODE --for-real":                                    {typed: "paceline fence test node3 --for-real --yes", says: "node3", settle: true},
 	"paceline fence sbd create /dev/disk/by-id/wwn-0x1 --watchdog-timeout 5": {on: "node4", typed: newDisk + "rm disk"},
 	"paceline cluster init --name shop --watchdog /dev/watchdog --watchdog-timeout 5 --sbd /dev/disk/by-id/wwn-0x1": {
@@ -377,6 +378,10 @@ var quorumWords = map[string]word{
 	"paceline cluster join --witness TOKEN": {on: "node4", typed: "ssh node1 paceline cluster token | xargs paceline cluster join --witness", after: leaves, says: "witness"},
 	"paceline node fence --confirmed NODE":  {typed: "paceline node fence --confirmed node2", status: 3, says: "node2"},
 	"paceline cluster force-quorum":         {status: 3, says: "there is quorum"},
+	"paceline node fence NODE":              {typed: "paceline node fence node2 --dry-run", says: "node2"},
+	"paceline cluster leave WITNESS": {
+		before: "paceline cluster token | ssh node4 xargs paceline cluster join --witness", typed: "paceline cluster leave node4", after: "ssh node4 " + leaves, status: 3, says: "node4",
+	},
 	"paceline cluster init --address 10.0.0.1 --link 10.1.0.1": {
 		on: "node4", before: "ssh node4 ip addr add 10.88.0.14/24 dev eth0", typed: "paceline cluster init --address 10.77.0.14 --link 10.88.0.14", after: leaves, says: "is made",
 	},
