@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -60,6 +61,18 @@ func (c *Core) reconcileInventories(now time.Time) {
 func (c *Core) serves(st *cib.NodeState) bool {
 	s := c.sessions[st.Uname]
 	return s != nil && s.up && s.id == st.ID && s.boot == st.Boot && s.incarnation == st.Incarnation && st.InCCM == "true"
+}
+
+// leavesUnprobed reports whether a member that asked to leave has no session, and a resource whose history was cleaned up since. A plan would
+// release the node without the probe that shows whether the resource still runs, so plans wait until the node has a session or is lost.
+func (c *Core) leavesUnprobed() bool {
+	state := c.snap.CIB
+	return slices.ContainsFunc(c.otherMembers(), func(st *cib.NodeState) bool {
+		if st.InCCM != "true" || st.Expected != "member" || c.isUp(st.Uname) || !shuttingDown(state, st) {
+			return false
+		}
+		return slices.ContainsFunc(state.Configuration.Primitives(), func(r *cib.Resource) bool { return outcome.Forgotten(st, r.ID) })
+	})
 }
 
 // recallUnprobed commits as running whatever may be active on a node and is not probed by a plan, whatever the reason: an instance beyond

@@ -39,7 +39,7 @@ func (c *Core) advance(now time.Time) {
 		c.wakeAt(c.recheck)
 		return
 	}
-	if len(c.commits) > 0 || !c.sessionsSettled() || c.awaitsResults(now) {
+	if len(c.commits) > 0 || !c.sessionsSettled() || c.awaitsResults(now) || c.leavesUnprobed() {
 		return // what is on its way will decide about the plan
 	}
 	if !c.knowAgents(now) {

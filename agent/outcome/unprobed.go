@@ -64,6 +64,11 @@ func RecallUnless(st *cib.NodeState, probed func(kept *cib.RecordOp) bool) []cib
 	return out
 }
 
+// Forgotten reports whether a node has reported on a resource, and that history was cleaned up and not replaced by a probe yet.
+func Forgotten(st *cib.NodeState, resource string) bool {
+	return history(st, resource) == nil && NewestCall(st, resource) > 0
+}
+
 func history(st *cib.NodeState, resource string) *cib.ResourceHistory {
 	if at := slices.IndexFunc(st.Resources, func(h *cib.ResourceHistory) bool { return h.ID == resource }); at >= 0 {
 		return st.Resources[at]
