@@ -87,7 +87,7 @@ func Main(name string, args []string) (exitCode int) {
 	if socket == "" {
 		socket = api.SocketDefault
 	}
-	client := connect(socket, os.Getenv)
+	client := connect(name, socket, os.Getenv)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), budget)
 	defer cancel()

@@ -9,8 +9,8 @@ import (
 
 // connect returns the tools' client. In a redirected environment every request fails, so that what needs no cluster (--version,
 // the check of a file) still works.
-func connect(socket string, env func(string) string) *api.Client {
-	if err := redirected(env); err != nil {
+func connect(tool, socket string, env func(string) string) *api.Client {
+	if err := redirected(tool, env); err != nil {
 		return api.NewFailingClient(err)
 	}
 	return api.NewClient(socket)
@@ -26,9 +26,11 @@ var redirections = []struct{ variable, instead string }{
 
 // redirected returns the refusal for a call that is not meant for the live local cluster, or not with the caller's own rights.
 // Answering such a call from the live cluster would apply a draft to production.
-func redirected(env func(string) string) error {
+func redirected(tool string, env func(string) string) error {
 	for _, r := range redirections {
-		if env(r.variable) != "" {
+		// Resource agents pipe the live CIB into crm_mon this way, to skip its validation. That is a query about the live cluster.
+		piped := tool == "crm_mon" && r.variable == "CIB_file" && env(r.variable) == "/dev/stdin"
+		if env(r.variable) != "" && !piped {
 			return fail(exitUnsupported, "%s is set, but this tool works only on the live local cluster, so nothing was done: %s", r.variable, r.instead)
 		}
 	}

@@ -26,11 +26,22 @@ func TestRedirectedToolsLeaveTheClusterAlone(t *testing.T) {
 		} {
 			var stdout, stderr bytes.Buffer
 			words := strings.Fields(line)
-			code := run(&call{ctx: t.Context(), name: words[0], args: words[1:], env: env, daemon: connect(socket, env), stdout: &stdout, stderr: &stderr})
+			code := run(&call{ctx: t.Context(), name: words[0], args: words[1:], env: env, daemon: connect(words[0], socket, env), stdout: &stdout, stderr: &stderr})
 			if code != k.code || code == exitUnsupported && !strings.Contains(stderr.String(), k.variable) {
 				t.Errorf("%s=%s %s: exit status %d, want %d: %s", k.variable, k.value, line, code, k.code, stderr.String())
 			}
 		}
+	}
+}
+
+// The agents of Redis and other databases find their primary this way.
+func TestAgentsMayPipeTheLiveCIBIntoCrmMon(t *testing.T) {
+	env := func(name string) string { return map[string]string{"CIB_file": "/dev/stdin"}[name] }
+	if err := redirected("crm_mon", env); err != nil {
+		t.Error(err)
+	}
+	if redirected("cibadmin", env) == nil {
+		t.Error("cibadmin takes the live cluster for its standard input")
 	}
 }
 
