@@ -116,6 +116,7 @@ type session struct {
 	// for until inFlightBy.
 	inFlight   map[string]int
 	inFlightBy time.Time
+	repeats    []string           // those of inFlight that have ended already, and come first
 	inventory  *outcome.Inventory // the newest, until it is compared with the status
 }
 

@@ -14,6 +14,7 @@ import (
 	"paceline/agent/settings"
 	"paceline/agent/transition"
 	"paceline/fencing"
+	"paceline/resources"
 )
 
 // reconcileNodes brings the committed states of the nodes in line with what gossip and the sessions say, and asks for
@@ -423,6 +424,7 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	for _, r := range slices.Concat(e.Running, e.Unacked) {
 		s.inFlight[r]++
 	}
+	s.repeats = slices.Clone(e.Unacked)
 	c.afresh()
 	c.dropStalePending(e)
 }
@@ -431,6 +433,11 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 func (s *session) landed(r transition.Result) {
 	if r.IntervalMS != 0 || s.inFlight[r.Resource] == 0 {
 		return
+	}
+	if at := slices.Index(s.repeats, r.Resource); at >= 0 {
+		s.repeats = slices.Delete(s.repeats, at, at+1)
+	} else if r.Unasked && r.Operation == resources.Monitor {
+		return // a restarted daemon's own check is not listed as in flight, and a stop may be waiting behind it
 	}
 	if s.inFlight[r.Resource]--; s.inFlight[r.Resource] == 0 {
 		delete(s.inFlight, r.Resource)

@@ -300,3 +300,15 @@ func TestEveryBrokenRuleIsFoundOut(t *testing.T) {
 		t.Logf("%-52s seed %4d after %4d runs, %v: %s", c.name, found.Seed, runs, time.Since(began).Round(10*time.Millisecond), found.Violation.Invariant)
 	}
 }
+
+// Rare orders of events that the default seeds do not reach.
+func TestRareSeeds(t *testing.T) {
+	for seed, what := range map[uint64]string{
+		3175: "a failed stop is cleaned up while the node that asked to leave has no session",
+		3873: "a stop waits behind a restarted daemon's own check when the coordinator changes",
+	} {
+		if out := Run(seed, Options{}); out.Violation != nil {
+			t.Errorf("seed %d, %s: %v", seed, what, out.Violation)
+		}
+	}
+}
