@@ -28,7 +28,10 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
 		return
 	}
-	n.guard.Release()
+	// A coordinator of a release that announces no log format would still count on the watchdog.
+	if !slices.ContainsFunc(n.View().Members, func(m membership.Member) bool { return m.Status == membership.Alive && m.LogFormat == 0 }) {
+		n.guard.Release()
+	}
 	n.goodbye(ctx)
 }
 

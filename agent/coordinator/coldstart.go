@@ -145,9 +145,11 @@ func (c *Core) releaseIdle(now time.Time) {
 	}
 }
 
-// hasDevice reports whether a configured device may be able to fence a node.
+// hasDevice reports whether a configured device may be able to fence a node that has left. Watchdogs and poison pills need its daemon.
 func hasDevice(c *cib.CIB, node string) bool {
-	return slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool { return d.ID != settings.WatchdogDevice && settings.MayReach(d, node) })
+	return slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool {
+		return d.ID != settings.WatchdogDevice && d.Agent != settings.PillAgent && settings.MayReach(d, node)
+	})
 }
 
 func (c *Core) alive(id string) (membership.Member, bool) {

@@ -64,10 +64,10 @@ func forgetArrival(target *cib.NodeState, resource string) []cib.Change {
 // ClusterChanges returns what an action of the coordinator's own does; known is false for one that nobody knows.
 func ClusterChanges(st *cib.NodeState, a *transition.Action, now time.Time) (changes []cib.Change, known bool) {
 	switch a.Operation {
-	case Shutdown:
+	case Shutdown: // a released node disarms its watchdog, also under unmanaged resources
 		return []cib.Change{{NodeStatus: &cib.NodeStatus{
 			ID: st.ID, Uname: st.Uname, Join: "down", Expected: "down", CRMD: "offline", Since: now.UnixMilli(), Cause: "left in good order",
-		}}}, true
+		}}, {SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.PresumedDeadAttribute}}}, true
 	case "clear_failcount":
 		return append(clearFailures(st, a.Resource), clearRecord(st, inHistory(st, a.Resource))...), true
 	case "lrm_delete":

@@ -101,3 +101,19 @@ func TestWhoIsNotPresumedDead(t *testing.T) {
 		})
 	}
 }
+
+// A node that left gracefully has disarmed its watchdog, and may still run what was unmanaged.
+func TestANodeThatLeftIsNotPresumedDead(t *testing.T) {
+	c := &cib.CIB{}
+	c.Status.Nodes = []*cib.NodeState{{ID: "1", Uname: "a", Incarnation: "i", Expected: "down"}}
+	c, err := cib.Apply(c, cib.Change{Batch: []cib.Change{
+		{SetOption: &cib.SetOption{Name: "fencing-watchdog-timeout", Value: new("-1")}},
+		{SetTransient: &cib.SetTransient{NodeID: "1", Name: cib.PresumedDeadAttribute, Value: new("27000")}},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, why := PresumedDead(c, c.NodeState("1"), 3); got != 0 || !strings.Contains(why, "disarmed") {
+		t.Errorf("presumed dead after %v (%q)", got, why)
+	}
+}

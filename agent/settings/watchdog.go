@@ -48,6 +48,8 @@ func PresumedDead(c *cib.CIB, st *cib.NodeState, voters int) (time.Duration, str
 	ms, err := strconv.ParseInt(text, 10, 64)
 	announced := time.Duration(ms) * time.Millisecond
 	switch {
+	case st.Expected == "down" && st.Fenced == "" && st.Incarnation != "":
+		return 0, "its watchdog was disarmed when it left"
 	case err != nil || announced <= 0:
 		return 0, "its watchdog was not armed when it was last a member"
 	case !watchdogFor(c, st.Uname):
