@@ -49,7 +49,7 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	var actions []api.Action
 	again := []cib.Change{setMeta(t.Resource.ID, "target-role", before)}
 	if alone := s.primariesAlone(ctx, snap, t.Top(), wait); alone != nil {
-		for _, step := range restartSteps(&snap.CIB.Configuration, alone) {
+		for _, step := range restartSteps(snap.CIB, alone) {
 			e := resourceEdit(q, r, step.apply)
 			e.message += ": " + step.name
 			e.wait = wait

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/settings"
 	"paceline/agent/status"
 )
 
@@ -20,10 +22,10 @@ const clientsInfix = "-before-"
 // restartSteps stops what is colocated with the promoted role, such as its virtual IP, and then the replicas. A primary that still takes
 // writes without replicas either acknowledges them unreplicated or blocks them, and a blocked commit makes its demotion time out.
 // replicas is the ban that stops the replicas; its last expression is its expiry.
-func restartSteps(c *cib.Configuration, replicas *cib.Location) []restartStep {
+func restartSteps(c *cib.CIB, replicas *cib.Location) []restartStep {
 	expressions := replicas.Rules[0].Expressions
 	var bans []*cib.Location
-	for _, resource := range withPromoted(c, replicas.Resource) {
+	for _, resource := range withPromoted(&c.Configuration, replicas.Resource) {
 		id := replicas.ID + clientsInfix + resource
 		expiry := *expressions[len(expressions)-1].Date
 		expiry.ID = id + "-end"
@@ -32,10 +34,29 @@ func restartSteps(c *cib.Configuration, replicas *cib.Location) []restartStep {
 		}})
 	}
 	var steps []restartStep
-	if len(bans) > 0 {
-		steps = append(steps, banStep("clients first", bans...))
+	unmanaged := settings.Unmanaged(c, "")
+	leftAlone := slices.ContainsFunc(status.Primitives(c.Configuration.Resource(replicas.Resource)), func(id string) bool { return slices.Contains(unmanaged, id) })
+	if len(bans) > 0 && !leftAlone {
+		steps = append(steps, banStep("clients first", append(bans, pinPromoted(replicas))...))
 	}
 	return append(steps, banStep("replicas first", replicas))
+}
+
+// pinPromoted keeps the promoted role away from the replicas. The scores of the stopped clients may be all that held it in place.
+func pinPromoted(replicas *cib.Location) *cib.Location {
+	id := replicas.ID + "-pin"
+	rule := &cib.Rule{ID: id + "-rule", Score: "-INFINITY", BooleanOp: "and", Role: "Promoted"}
+	for i, e := range replicas.Rules[0].Expressions {
+		if e.Attribute != nil {
+			e.Attribute = new(*e.Attribute)
+			e.Attribute.ID = fmt.Sprintf("%s-node%d", id, i+1)
+		} else {
+			e.Date = new(*e.Date)
+			e.Date.ID = id + "-end"
+		}
+		rule.Expressions = append(rule.Expressions, e)
+	}
+	return &cib.Location{ID: id, Resource: replicas.Resource, Rules: []*cib.Rule{rule}}
 }
 
 func banStep(name string, bans ...*cib.Location) restartStep {

@@ -90,11 +90,14 @@ func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	c.Do(func(c *apitest.Cluster) {
 		c.Refusal = func(cmd server.Command) error {
 			step := "the rest"
-			if b := cmd.Change.Batch; len(b) == 1 && b[0].PutConstraint != nil {
-				ban := b[0].PutConstraint.Constraint.Location
-				step = ban.Rules[0].Score + " for " + ban.Resource
-				if node := ban.Rules[0].Expressions[0].Attribute; node != nil {
-					step += " but on " + node.Value
+			if b := cmd.Change.Batch; len(b) > 0 && b[0].PutConstraint != nil {
+				step = "ban"
+				for _, ch := range b {
+					ban := ch.PutConstraint.Constraint.Location
+					step += " " + ban.Resource + ban.Rules[0].Role
+					if node := ban.Rules[0].Expressions[0].Attribute; node != nil {
+						step += " but on " + node.Value
+					}
 				}
 			} else if m := cmd.Change.SetMeta; m != nil {
 				step = m.Name + " " + *m.Value
@@ -106,7 +109,7 @@ func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	if _, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(steps, []string{"-INFINITY for ip", "-INFINITY for dbs but on node2", "target-role Stopped", "the rest"}) {
+	if !slices.Equal(steps, []string{"ban ip dbsPromoted but on node2", "ban dbs but on node2", "target-role Stopped", "the rest"}) {
 		t.Errorf("got %q", steps)
 	}
 	if n := len(c.Snap.CIB.Configuration.Constraints); n != 1 {
