@@ -179,12 +179,12 @@ func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
 	case c.cold.forked:
 	default:
 		w.until = c.started.Add(c.patience(c.cfg.Timing.Unseen) + w.extended)
-		c.askPower(now, w)
+		c.askPower(now, w, st.Expected == "down")
 	}
 	switch {
 	case now.Before(w.until):
 		c.wakeAt(w.until)
-	case !settings.FencingEnabled(c.snap.CIB), st.Expected == "down" && !hasDevice(c.snap.CIB, st.Uname): // the log is all there is to go by
+	case !settings.FencingEnabled(c.snap.CIB), st.Expected == "down" && w.extended == 0 && !hasDevice(c.snap.CIB, st.Uname): // the log is all there is to go by
 		c.commitOnce("unmark:"+st.ID, unmark(st))
 	default:
 		why := "it has not joined since the cluster started"
@@ -199,8 +199,9 @@ func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
 	}
 }
 
-// askPower asks the devices that switch a member's power for its state, so that they answer just before the wait ends.
-func (c *Core) askPower(now time.Time, w *memberWait) {
+// askPower asks the devices that switch a member's power for its state, so that they answer just before the wait ends. A member that
+// is on record as stopped also gets a test message on the shared disks: an answer shows that it has started again.
+func (c *Core) askPower(now time.Time, w *memberWait, stopped bool) {
 	if w.asked != nil || w.until.Sub(c.started) >= c.cfg.Timing.UnseenOn || !settings.FencingEnabled(c.snap.CIB) || !now.Before(w.until) {
 		return
 	}
@@ -211,7 +212,7 @@ func (c *Core) askPower(now time.Time, w *memberWait) {
 	live := c.live()
 	for _, d := range settings.Devices(c.snap.CIB) {
 		by := slices.IndexFunc(live, func(node string) bool { return !slices.Contains(d.Banned, node) })
-		if by < 0 || d.Unfencing != "" || counted(c.snap.CIB, d.ID) || !settings.MayReach(d, w.node) {
+		if by < 0 || d.Unfencing != "" || counted(c.snap.CIB, d.ID) && (!stopped || d.Agent != settings.PillAgent) || !settings.MayReach(d, w.node) {
 			continue
 		}
 		c.fenceNo++
