@@ -145,7 +145,7 @@ func TestAQuorumIsForcedOnANodeThatMissedElections(t *testing.T) {
 // Each of two is forced while the other is off. The later one wins, though its ID and the length of its log may say otherwise.
 func TestBothSidesForceAQuorum(t *testing.T) {
 	for first := range 2 {
-		tell(t, 2, 1, func(w *whole) {
+		tellAt(t, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), 2, 1, func(w *whole) { // clocks before 2025 do not order forks
 			w.expectFencing()
 			earlier, later := w.nodes[first], w.nodes[1-first]
 			for _, n := range []*wholeNode{earlier, later} {

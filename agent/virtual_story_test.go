@@ -20,8 +20,15 @@ import (
 // what load configures. Agents never fail, and a fencing is a violation, unless the story says otherwise.
 func tell(t *testing.T, nodes, networks int, story func(w *whole)) {
 	t.Helper()
+	tellAt(t, time.Time{}, nodes, networks, story)
+}
+
+// tellAt is tell with the wall clock set to a later date than the year 2000, in which virtual time begins.
+func tellAt(t *testing.T, date time.Time, nodes, networks int, story func(w *whole)) {
+	t.Helper()
 	var sum *whole
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(date))
 		w := newStory(t, nodes, networks)
 		sum = w
 		defer w.end()
