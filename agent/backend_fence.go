@@ -30,7 +30,7 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 	origin := "user " + req.User
 	began := time.Now()
 	if !here {
-		if req.Confirmed && n.leadership.Verdict().Takeover == "" && len(n.othersAlive()) > 0 {
+		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1 && c != nil) {
 			return n.continueWithout(ctx, req)
 		}
 		if req.Confirmed { // alone of two: the person's word is what it waits for

@@ -25,7 +25,7 @@ func (n *node) othersAlive() []membership.Member {
 	return slices.DeleteFunc(slices.Clone(n.View().Members), func(m membership.Member) bool { return m.ID == n.id.ID || m.Status != membership.Alive })
 }
 
-// continueWithout takes an operator's confirmation that a node is off, where several nodes are up and none coordinates: after a shutdown
+// continueWithout takes an operator's confirmation that a node is off, where no node that is up coordinates: after a shutdown
 // one by one, the node that went last is the only voter. If it is the only voter that is missing, and most nodes are reachable, the one
 // with the most recent log forces a quorum.
 func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.FenceReply, error) {

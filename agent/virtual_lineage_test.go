@@ -162,3 +162,19 @@ func TestBothSidesForceAQuorum(t *testing.T) {
 		})
 	}
 }
+
+// Two nodes are shut down one after the other, and only the first returns. Its log has the other as the only voter.
+func TestColdStartOfTwoWithoutTheLastNode(t *testing.T) {
+	tell(t, 2, 1, func(w *whole) {
+		w.expectFencing()
+		for _, n := range []*wholeNode{w.nodes[1], w.nodes[0]} {
+			n.leave()
+			w.kill(n)
+			time.Sleep(3 * time.Second)
+		}
+		w.nodes[1].on()
+		time.Sleep(5 * time.Second)
+		w.confirmOff(w.nodes[1], w.nodes[0])
+		w.startsService(30 * time.Second)
+	})
+}
