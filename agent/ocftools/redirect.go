@@ -28,9 +28,9 @@ var redirections = []struct{ variable, instead string }{
 // Answering such a call from the live cluster would apply a draft to production.
 func redirected(tool string, env func(string) string) error {
 	for _, r := range redirections {
-		// Resource agents pipe the live CIB into crm_mon this way, to skip its validation. That is a query about the live cluster.
-		piped := tool == "crm_mon" && r.variable == "CIB_file" && env(r.variable) == "/dev/stdin"
-		if env(r.variable) != "" && !piped {
+		// Database agents set CIB_file when they ask crm_mon where their primary is. That is a query about the live cluster.
+		agentQuery := tool == "crm_mon" && r.variable == "CIB_file" && env("OCF_RESOURCE_INSTANCE") != ""
+		if env(r.variable) != "" && !agentQuery {
 			return fail(exitUnsupported, "%s is set, but this tool works only on the live local cluster, so nothing was done: %s", r.variable, r.instead)
 		}
 	}

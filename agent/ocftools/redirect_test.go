@@ -35,13 +35,15 @@ func TestRedirectedToolsLeaveTheClusterAlone(t *testing.T) {
 }
 
 // The agents of Redis and other databases find their primary this way.
-func TestAgentsMayPipeTheLiveCIBIntoCrmMon(t *testing.T) {
-	env := func(name string) string { return map[string]string{"CIB_file": "/dev/stdin"}[name] }
+func TestCrmMonAnswersAgentsThatSetAFile(t *testing.T) {
+	env := func(name string) string {
+		return map[string]string{"CIB_file": "copy.xml", "OCF_RESOURCE_INSTANCE": "db"}[name]
+	}
 	if err := redirected("crm_mon", env); err != nil {
 		t.Error(err)
 	}
 	if redirected("cibadmin", env) == nil {
-		t.Error("cibadmin takes the live cluster for its standard input")
+		t.Error("cibadmin takes the live cluster for the file")
 	}
 }
 
