@@ -17,6 +17,7 @@ import (
 	"paceline/resources/nstest"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 func TestMain(m *testing.M) { os.Exit(nstest.Main(m)) }
@@ -28,6 +29,7 @@ type farm struct {
 	service pool.Service
 	kernels []*Kernel
 	held    Holder // by the last hold
+	gate    bool   // use the gate even if no firewall needs it
 }
 
 func newFarm(t *testing.T, members int, params map[string]string) *farm {
@@ -57,6 +59,7 @@ func serve(t *testing.T, h *nstest.Host, s pool.Service) {
 					return err
 				}
 				t.Cleanup(func() { c.Close() })
+				setOption(t, c.(*net.UDPConn), unix.SOL_UDP, unix.UDP_NO_CHECK6_RX, on)
 				go func() {
 					b := make([]byte, 1<<16)
 					for {
@@ -126,6 +129,7 @@ func (f *farm) hold(t *testing.T, i int, members []pool.Member) {
 		if h.Gate, err = NeedsGate(f.service.Address); err != nil {
 			return err
 		}
+		h.Gate = h.Gate || f.gate
 		f.held = h
 		if err := f.kernels[i].SetHolder(h); err != nil {
 			return err
@@ -149,7 +153,7 @@ func (f *farm) join(t *testing.T, i int, draining ...netip.Addr) {
 		if err != nil {
 			return err
 		}
-		return f.kernels[i].SetMember(Member{Balancer: "front", Service: f.service, Link: l.Attrs().Index, Self: f.address(i), Draining: draining, Gate: gate})
+		return f.kernels[i].SetMember(Member{Balancer: "front", Service: f.service, Link: l.Attrs().Index, Self: f.address(i), Draining: draining, Gate: gate || f.gate})
 	})
 }
 

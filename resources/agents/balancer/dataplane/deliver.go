@@ -71,60 +71,82 @@ const (
 	udpChecksum  = 6
 )
 
-// rewrites returns ways to write a packet's destination and, unless loadPort is nil, its port. Each is for a rule of its own; the first
-// that matches applies. They differ in how they keep checksums right.
-func rewrites(protocol uint8, to netip.Addr, loadPort expr.Any) []part {
-	write := func(load expr.Any, base expr.PayloadBase, offset, n, checksum, flags uint32) part {
-		return part{load, &expr.Payload{OperationType: expr.PayloadWrite, SourceRegister: r0, Base: base, Offset: offset, Len: n,
-			CsumType: expr.CsumTypeInet, CsumOffset: checksum, CsumFlags: flags}}
+// write stores a register in the packet. Unless checksum is 0, it also updates the checksum at that offset in the same header.
+func write(base expr.PayloadBase, offset, n, register, checksum, flags uint32) expr.Any {
+	w := &expr.Payload{OperationType: expr.PayloadWrite, SourceRegister: register, Base: base, Offset: offset, Len: n, CsumOffset: checksum, CsumFlags: flags}
+	if checksum != 0 {
+		w.CsumType = expr.CsumTypeInet
 	}
-	port := func(checksum uint32) part {
-		if loadPort == nil {
-			return nil
-		}
-		return write(loadPort, expr.PayloadBaseTransportHeader, 2, 2, checksum, 0)
-	}
-	// The library always names a checksum. Where there is none, that is the written field, which the write then replaces.
-	load := constant(to.AsSlice(), r0)
-	address := write(load, expr.PayloadBaseNetworkHeader, 16, 4, ipv4Checksum, pseudoHeader)
-	if to.Is6() {
-		address = write(load, expr.PayloadBaseNetworkHeader, 24, 16, 24, pseudoHeader)
-	}
-	if protocol == pool.TCP {
-		return []part{slices.Concat(address, port(tcpChecksum))}
-	}
-	var special part
-	switch {
-	case to.Is6(): // pseudoHeader would falsify the sum that the kernel has computed for the packet, and UDP relies on that
-		special = slices.Concat(part{network(6, 1, r0), is([]byte{pool.UDP})},
-			write(load, expr.PayloadBaseNetworkHeader, 24, 16, ipv6Header+udpChecksum, 0), port(udpChecksum))
-	case loadPort != nil: // a datagram without a checksum must not get one
-		special = slices.Concat(part{transport(udpChecksum, 2, r0), is([]byte{0, 0})}, address, port(2))
-	default:
-		return []part{address}
-	}
-	return []part{special, slices.Concat(address, port(udpChecksum))}
+	return w
 }
 
-// gate returns the chain in which a connection's first packet arrives once the host's input rules have accepted it.
+const (
+	networkHeader   = expr.PayloadBaseNetworkHeader
+	transportHeader = expr.PayloadBaseTransportHeader
+)
+
+// rewrites returns ways to write a packet's destination and, unless loadPort is nil, its port. Each is for a rule of its own; the first
+// that matches applies.
+//
+// A rewritten packet must keep the sum of its bytes: the interface or conntrack may have stored that sum (CHECKSUM_COMPLETE), and UDP
+// over IPv6 drops a datagram that disagrees with it.
+func rewrites(protocol uint8, to netip.Addr, loadPort expr.Any) []part {
+	checksum := uint32(udpChecksum)
+	if protocol == pool.TCP {
+		checksum = tcpChecksum
+	}
+	address := part{constant(to.AsSlice(), r0), write(networkHeader, 16, 4, r0, ipv4Checksum, pseudoHeader)}
+	if to.Is6() {
+		// pseudoHeader also changes the stored sum, which is right only for IPv4. So compute the new checksum with it, undo that, and
+		// store the address and the checksum directly. The library sends the flag only together with a header checksum, and IPv6 has
+		// none: name the address itself, which the write then replaces.
+		const old = r0 + 4
+		address = part{
+			constant(to.AsSlice(), r0), network(24, 16, old),
+			write(networkHeader, 24, 16, r0, 24, pseudoHeader), transport(checksum, 2, value),
+			write(networkHeader, 24, 16, old, 24, pseudoHeader),
+			write(networkHeader, 24, 16, r0, 0, 0), write(transportHeader, checksum, 2, value, 0, 0),
+		}
+	}
+	if loadPort == nil {
+		return []part{address}
+	}
+	both := slices.Concat(address, part{loadPort, write(transportHeader, 2, 2, r0, checksum, 0)})
+	if protocol == pool.TCP {
+		return []part{both}
+	}
+	// A datagram without a checksum must not get one.
+	return []part{slices.Concat(part{transport(checksum, 2, r0), is([]byte{0, 0})}, address, part{loadPort, write(transportHeader, 2, 2, r0, 0, 0)}), both}
+}
+
+// gate returns the chain in which a connection's first packet arrives once the host's input rules have accepted it, and admit, which
+// replaces the packet with a copy that is routed to a local address.
 //
 // Some firewalls accept every translated connection before they look at their own rules. Beside such a firewall, the first packet passes
 // the input rules untranslated. Then admit sends it again over the loopback interface, and only that copy is translated. Later packets
 // find the connection in conntrack as usual.
-func (s *script) gate() *nftables.Chain {
+func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 	// A copy is untracked. Assigning it to the default zone has conntrack look at it again.
 	again := s.chain("track", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw)
 	s.rule(again, part{tag(), is(native(tagAdmitted)), constant([]byte{0, 0}, r0), &expr.Ct{Key: expr.CtKeyZONE, SourceRegister: true, Register: r0}})
-	return s.chain("gate", nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-10)
+	if local.Is6() && s.rewrite {
+		// dup decrements the hop limit, which would change the packet's sum (see rewrites). Increment it first.
+		var next []nftables.SetElement
+		for n := range 256 {
+			next = append(next, nftables.SetElement{Key: []byte{byte(n)}, Val: []byte{byte(n + 1)}})
+		}
+		octet := nftables.TypeInteger
+		octet.Bytes = 1
+		increment := s.set(&nftables.Set{Name: "increment", IsMap: true, KeyType: octet, DataType: octet}, next)
+		admit = part{network(hopLimit, 1, r0), lookup(increment, r0, r0), write(networkHeader, hopLimit, 1, r0, 0, 0)}
+	}
+	return s.chain("gate", nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-10), append(admit,
+		constant(native(tagAdmitted), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0},
+		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0}, &expr.Verdict{Kind: expr.VerdictDrop})
 }
 
-// admit replaces a packet with a copy that is routed to a local address.
-func admit(local netip.Addr) part {
-	return part{
-		constant(native(tagAdmitted), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0},
-		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0}, &expr.Verdict{Kind: expr.VerdictDrop},
-	}
-}
+// hopLimit is its offset in the IPv6 header.
+const hopLimit = 7
 
 // translated is IPS_DST_NAT.
 const translated = 1 << 5

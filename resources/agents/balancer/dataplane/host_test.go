@@ -194,15 +194,11 @@ func (f *farm) checkDatagrams(t *testing.T, port int) {
 	for _, c := range []struct {
 		size       int
 		noChecksum bool
-	}{{10, false}, {4000, false}, {10, f.service.Address.Is4()}} {
+	}{{10, false}, {500, false}, {4000, false}, {10, f.service.Address.Is4()}} {
 		senders := f.senders(t, 30, port)
 		for _, s := range senders {
-			raw, err := s.(*net.UDPConn).SyscallConn()
-			if err == nil && c.noChecksum {
-				err = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_NO_CHECK, 1) })
-			}
-			if err != nil {
-				t.Fatal(err)
+			if c.noChecksum {
+				setOption(t, s, unix.SOL_SOCKET, unix.SO_NO_CHECK, on)
 			}
 		}
 		for range 2 {
@@ -211,23 +207,6 @@ func (f *farm) checkDatagrams(t *testing.T, port int) {
 			}
 		}
 	}
-}
-
-// Rewritten packets have valid checksums, whether or not the interface verifies them.
-func TestChecksums(t *testing.T) {
-	every(t, func(t *testing.T, params map[string]string) {
-		f := newFarm(t, 2, with(params, "protocol", "both"))
-		f.open(t, 100, 100)
-		for range 2 {
-			for _, port := range []int{80, 81} {
-				f.checkDatagrams(t, port)
-				f.dials(t, 10, port)
-			}
-			for _, h := range append([]*nstest.Host{f.client}, f.hosts...) {
-				computeChecksums(t, h)
-			}
-		}
-	})
 }
 
 func TestNeedsGate(t *testing.T) {

@@ -74,11 +74,11 @@ func (s *script) serve(m Member) {
 		s.complete(nftables.ChainHookPrerouting, m.Service.Address, m.Self)
 		return
 	}
-	gate := s.gate()
+	gate, admit := s.gate(m.Self)
 	for _, protocol := range []uint8{pool.TCP, pool.UDP} {
 		delivered := part{s.destination(r0), is(m.Self.AsSlice()), protocolOf(r0), is([]byte{protocol})}
 		for _, restore := range rewrites(protocol, m.Service.Address, original(expr.CtKeyPROTODST)) {
-			s.rule(gate, external, calling(m.Service.Address), untranslated, delivered, restore, admit(m.Self))
+			s.rule(gate, external, calling(m.Service.Address), untranslated, delivered, restore, admit)
 		}
 	}
 }

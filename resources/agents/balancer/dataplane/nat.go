@@ -26,8 +26,9 @@ func (s *script) translate(h Holder) {
 	address, _ := s.types()
 	entered, left := s.dynamic(&nftables.Set{Name: enteredName, KeyType: address}), s.dynamic(&nftables.Set{Name: leftName, KeyType: address})
 	var gate, active *nftables.Chain
+	var admit part
 	if h.Gate {
-		gate = s.gate()
+		gate, admit = s.gate(virtual)
 	}
 	if refresh != nil {
 		active = s.chain("active", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityMangle)
@@ -49,7 +50,7 @@ func (s *script) translate(h Holder) {
 		s.rule(to, part{&expr.Counter{}}, jump(shared[mapping]))
 		if h.Gate {
 			s.rule(pre, called, port(p), s.dnat(virtual, 0)) // changes nothing, but keeps other NAT rules away
-			s.rule(gate, external, called, port(p), admit(virtual))
+			s.rule(gate, external, called, port(p), admit)
 		} else {
 			s.rule(pre, called, port(p), jump(to))
 		}
