@@ -1,0 +1,113 @@
+package explorer
+
+import "strconv"
+
+func (s subject) operation(more ...string) string {
+	ops := append(more, "start", "start", "stop", "stop")
+	if s.top.kind == promotableTop {
+		ops = append(ops, "promote", "promote", "demote")
+	}
+	return s.of(ops...)
+}
+
+func (s subject) failure() {
+	op, outcome := s.operation(), s.of("1", "1", "1", outcomeTimeout)
+	if op == "start" && s.oneIn(4) {
+		outcome = s.of("5", "6")
+	}
+	s.do(words("fail", s.service, op, outcome, s.of("1", "2")))
+	s.provoke()
+}
+
+func (s subject) crash() { s.do(words(s.of("crash", "sick"), s.service, strconv.Itoa(s.IntN(3)))) }
+
+func (s subject) slowOperation() {
+	s.do(words("slow", s.service, s.operation("monitor", "notify"), s.of("2s", "8s")))
+	s.provoke()
+}
+
+// migration moves a service, and lets that fail or interrupts it.
+func (s subject) migration() {
+	switch s.IntN(4) {
+	case 0:
+		s.do(words("fail", s.service, "migrate_to", s.of("1", outcomeTimeout, outcomeStays, outcomeStays, outcomeArrives), "1"))
+	case 1:
+		s.do(words("fail", s.service, "migrate_from 1 1"))
+	}
+	if s.oneIn(3) {
+		s.do(words("move", s.top.id, s.drawer.node()))
+	} else {
+		s.do("standby on:" + s.service)
+	}
+	s.do(words("await", s.of("migrate_to", "migrate_to", "migrate_from"), s.service))
+	s.do(s.of("online same", "online same", "online same", "standby "+s.member(), "maintenance "+s.member(), "reset "+s.member(), "elect",
+		words("refresh", s.ids[s.service], s.member()), "settle"))
+}
+
+// flappingNeighbor recovers a service slowly while another one keeps failing.
+func (s subject) flappingNeighbor() {
+	neighbor := s.of(s.drawer.top().services...)
+	s.do(words("slow", s.service, "start 12s"), "crash "+s.service, "await start "+s.service, words("flap", neighbor, s.of("1", "2")), "settle")
+}
+
+// workByHand changes a service while the cluster does not watch it.
+func (s subject) workByHand() {
+	byHand := func(action, node string) string { return words("byhand", action, s.service, node) }
+	holder, other := "on:"+s.service, "off:"+s.service
+	if s.oneIn(3) {
+		s.do("leave "+s.of(other, holder), "settle", byHand("start", "same"), "join same")
+		return
+	}
+	on, off := s.maintenance()
+	s.do(on, "settle")
+	switch {
+	case s.top.kind == promotableTop && !s.oneIn(4):
+		replica := s.member()
+		s.do(byHand("demote", holder), byHand("promote", replica), words("slow", s.service, "monitor", "4s", replica))
+	case s.oneIn(2):
+		s.do(byHand("start", other), byHand("stop", holder))
+	default:
+		s.do(s.of(byHand("start", other), byHand("stop", holder)))
+	}
+	s.do(off)
+}
+
+// offlineNode cleans up while a service runs on a node whose daemon is gone.
+func (s subject) offlineNode() {
+	cleanup := words(s.of("cleanup", "cleanup", "refresh"), s.of("*", s.id), s.of("", "same"))
+	if s.oneIn(2) {
+		s.do(words("fail", s.service, "stop 1 1"), "break power", "leave on:"+s.service, "await stop "+s.service, "wait 3s", "kill same", "wait 3s", cleanup, "settle", "repair power")
+		return
+	}
+	if s.oneIn(2) {
+		s.do(words("fail", s.service, "start 1 1"))
+	}
+	s.do("crash "+s.service, "settle", "maintenance on:"+s.service, "settle", "leave same", "settle", cleanup, "settle", "join same")
+}
+
+func (s subject) power() { s.andBack(words(s.of("poweroff", "reset"), s.node), "poweron "+s.node) }
+
+func (s subject) daemon() {
+	switch s.IntN(5) {
+	case 0:
+		s.do("leave "+s.node, "settle", "join same")
+	case 1:
+		s.do("kill "+s.node, "wait "+s.of("100ms", "5s"), "join same")
+	default:
+		s.do(s.of("elect", "reload "+s.node, "reboot "+s.node))
+	}
+}
+
+func (s subject) network() {
+	s.do(words(s.of("stall", "partition"), s.node, s.of("500ms", "3s", "12s", "30s", "60s")))
+}
+
+func (s subject) device() {
+	if s.oneIn(3) {
+		s.do("fence " + s.member())
+		return
+	}
+	device := s.of("power", "power", "spare")
+	s.do("break "+device, s.of("poweroff "+s.node, "kill "+s.node, words("partition", s.node, "30s")), "wait 5s")
+	s.do(s.of("repair "+device, "repair "+device, "fence same"))
+}

@@ -1,0 +1,194 @@
+package explorer
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"paceline/agent/cib/cibxml"
+)
+
+const fixedSeeds = 200
+
+var (
+	seeds   = flag.Uint64("seeds", 0, "number of seeds for TestExplore; 0 runs the fixed ones")
+	first   = flag.Uint64("first", 0, "the first of these seeds; 0 picks a fresh one")
+	shrinks = flag.Int("shrink", 1, "how many scenarios to shrink for each violated rule")
+	saveTo  = flag.String("save", "", "directory for the scenario, trace and plan input of each reported violation")
+	play    = flag.String("play", "", "a scenario file or a seed for TestPlay")
+	full    = flag.Bool("monitors", false, "trace monitors and notifications too")
+	ignore  = flag.String("ignore", "", "rules that do not end a run, separated by commas")
+	known   = flag.Bool("known", false, "report known violations too")
+)
+
+func TestMain(m *testing.M) {
+	runtime.GOMAXPROCS(1) // a run has one active goroutine at a time, and handing it to another thread is slow
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(200 << 20)
+	os.Exit(m.Run())
+}
+
+func options(detail Detail) Options {
+	if *full && detail == Trace {
+		detail = FullTrace
+	}
+	o := Options{Detail: detail}
+	for rule := range strings.SplitSeq(*ignore, ",") {
+		o.Ignore = append(o.Ignore, Rule(rule))
+	}
+	return o
+}
+
+func cpuTime(t *testing.T) time.Duration {
+	var used syscall.Rusage
+	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestExplore(t *testing.T) {
+	from, count := cmp.Or(*first, 1), cmp.Or(*seeds, fixedSeeds)
+	if *seeds > 0 && *first == 0 {
+		from = 1_000_000 + rand.Uint64N(1<<40)
+	}
+	t.Logf("%d seeds from %d", count, from)
+	groups := map[string][]uint64{}
+	transitions, refused, cpu := 0, 0, time.Duration(0)
+	for seed := from; seed < from+count; seed++ {
+		s, began := Draw(seed), cpuTime(t)
+		out := Run(t, s, options(NoTrace))
+		transitions, cpu = transitions+out.Transitions, cpu+cpuTime(t)-began
+		if out.Refusal != nil {
+			refused++
+			t.Logf("seed %d: the configuration was refused: %.200v", seed, out.Refusal)
+		}
+		v := out.Violation
+		if v == nil {
+			continue
+		}
+		group := string(v.Rule)
+		if k := v.Known(); k != nil {
+			group = "known: " + k.Name + ": " + group
+		}
+		if groups[group] = append(groups[group], seed); v.Known() != nil && !*known {
+			continue
+		}
+		t.Errorf("seed %d: %.300s", seed, v)
+		if len(groups[group]) <= *shrinks {
+			report(t, fmt.Sprintf("%s-%d", v.Rule, seed), Shrink(t, s, v, options(NoTrace).Ignore))
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		list := groups[group]
+		t.Logf("%5d x %s, in the seeds %v", len(list), group, list[:min(len(list), 8)])
+	}
+	t.Logf("%d transitions in %v of CPU time: %.0f seeds per core-hour", transitions, cpu.Round(time.Second), float64(count)/cpu.Hours())
+	if count >= fixedSeeds && uint64(refused) > count/20 {
+		t.Errorf("%d of %d configurations were refused, so they tested nothing", refused, count)
+	}
+}
+
+// report prints a scenario that violates a rule. With -save it also writes the scenario, its trace and the input of the offending plan.
+func report(t *testing.T, name string, s Scenario) {
+	out := Run(t, s, options(Trace))
+	text := fmt.Sprintf("# %.300s\n%s", strings.ReplaceAll(fmt.Sprint(out.Violation), "\n", " "), s)
+	t.Logf("shrunk to:\n%s", text)
+	if *saveTo == "" || out.Violation == nil {
+		return
+	}
+	must(t, os.MkdirAll(*saveTo, 0o755))
+	path := filepath.Join(*saveTo, name)
+	must(t, os.WriteFile(path+".txt", []byte(text), 0o644))
+	must(t, os.WriteFile(path+".trace", []byte(strings.Join(out.Trace, "\n")+"\n"), 0o644))
+	if input := out.Violation.Input; input != nil {
+		c := *input
+		c.Header.ExecutionDate = strconv.FormatInt(out.Violation.At.Unix(), 10)
+		var xml strings.Builder
+		must(t, cibxml.Export(&xml, &c))
+		must(t, os.WriteFile(path+".xml", []byte(xml.String()), 0o644))
+	}
+}
+
+func readScenario(t *testing.T, path string) Scenario {
+	text, err := os.ReadFile(path)
+	must(t, err)
+	s, err := Parse(string(text))
+	must(t, err)
+	return s
+}
+
+// TestPlay prints the trace of one scenario. With -save it shrinks the scenario too.
+func TestPlay(t *testing.T) {
+	name := cmp.Or(*play, "1")
+	var s Scenario
+	if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
+		s = Draw(seed)
+	} else {
+		s = readScenario(t, name)
+	}
+	out := Run(t, s, options(Trace))
+	must(t, out.Refusal)
+	if len(out.Trace) == 0 {
+		t.Error("the run has no trace")
+	}
+	if *play == "" {
+		return
+	}
+	fmt.Printf("%s\n%s\n", s, strings.Join(out.Trace, "\n"))
+	if v := out.Violation; v != nil {
+		if t.Error(v); *saveTo != "" {
+			report(t, strings.TrimSuffix(filepath.Base(name), ".txt"), Shrink(t, s, v, options(NoTrace).Ignore))
+		}
+	}
+}
+
+// Each scenario in testdata once violated a rule.
+func TestRegressions(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*.txt")
+	must(t, err)
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+			out := Run(t, readScenario(t, path), Options{Detail: Trace})
+			must(t, out.Refusal)
+			if out.Violation != nil {
+				t.Errorf("%s\n%s", out.Violation, strings.Join(out.Trace, "\n"))
+			}
+		})
+	}
+}
+
+// An entry of the list must not outlive its fault.
+func TestKnownViolationsStillOccur(t *testing.T) {
+	for i, k := range KnownViolations {
+		if k.Name == "" {
+			continue
+		}
+		t.Run(k.Name, func(t *testing.T) {
+			out := Run(t, readScenario(t, "testdata/known/"+k.Name+".txt"), Options{})
+			must(t, out.Refusal)
+			if v := out.Violation; v == nil {
+				t.Errorf("no rule is violated: delete the entry from KnownViolations, and move its scenario to testdata")
+			} else if v.Known() != &KnownViolations[i] {
+				t.Errorf("the entry does not explain the violation: %s %q", v, v.Circumstances)
+			}
+		})
+	}
+}

@@ -1,0 +1,208 @@
+package explorer
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+)
+
+// layout is what the oracles read in a configuration. It shares no code with the scheduler.
+type layout struct {
+	*settings.Settings
+	list        []*leaf            // in the order of the configuration
+	leaves      map[string]*leaf   // by ID
+	under       map[string][]*leaf // by the ID of any resource, tag or template
+	orders      []ordering         // the mandatory ones
+	colocations []colocation
+	needs       map[*service][]*leaf // through any constraint or group
+
+	fencesOnFailure bool // some operation has on-fail=fence
+	notifies        bool
+	limited         bool // by utilization
+	freezes         bool // a ticket has loss-policy=freeze
+	pathDependent   bool // what can run may depend on what ran before
+}
+
+// leaf is a primitive that manages a service.
+type leaf struct {
+	*cib.Resource
+	service        *service
+	ancestors      []*cib.Resource
+	clone, bundle  *cib.Resource
+	previous, next *leaf // in its group
+}
+
+func (l *leaf) single() bool { return l.clone == nil && l.bundle == nil }
+
+type ordering struct {
+	id, first, then             string
+	firstPromoted, thenPromoted bool
+	symmetrical                 bool
+}
+
+type colocation struct {
+	id, score, attribute string
+	resource, role       string
+	with, withRole       string
+}
+
+func (w *world) layout(c *cib.CIB) *layout {
+	if l := w.layouts[c.Header.Epoch]; l != nil {
+		return l
+	}
+	l := &layout{Settings: settings.Of(&c.Configuration), leaves: map[string]*leaf{}, under: map[string][]*leaf{}, needs: map[*service][]*leaf{}}
+	w.layouts[c.Header.Epoch] = l
+	l.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		l.fencesOnFailure = l.fencesOnFailure || slices.ContainsFunc(r.Operations.Ops, func(op *cib.Op) bool { return op.OnFail == "fence" })
+		if name := l.Params(r)["svc"]; name != "" {
+			l.addLeaf(&leaf{Resource: r, service: w.service(name), ancestors: slices.Clone(ancestors)})
+		}
+	})
+	for _, tag := range c.Configuration.Tags {
+		for _, id := range tag.Refs {
+			l.under[tag.ID] = append(l.under[tag.ID], l.under[id]...)
+		}
+	}
+	strategy, _ := l.Option("placement-strategy")
+	l.limited, l.pathDependent = strategy != "", strategy != ""
+	seen := map[ordering]bool{}
+	for _, k := range c.Configuration.Constraints {
+		switch {
+		case k.Order != nil:
+			l.addOrder(k.Order, seen)
+		case k.Colocation != nil:
+			l.addColocation(k.Colocation)
+		case k.Ticket != nil:
+			l.freezes = l.freezes || k.Ticket.LossPolicy == "freeze"
+		}
+	}
+	return l
+}
+
+func (l *layout) addLeaf(x *leaf) {
+	for _, a := range x.ancestors {
+		siblings := l.under[a.ID]
+		l.under[a.ID] = append(siblings, x)
+		switch {
+		case a.Kind == cib.KindClone:
+			x.clone, l.notifies = a, l.notifies || l.MetaTrue(a, nil, "notify", false)
+		case a.Kind == cib.KindBundle:
+			x.bundle = a
+		case len(siblings) > 0:
+			x.previous = siblings[len(siblings)-1]
+			x.previous.next = x
+			l.needs[x.service] = append(l.needs[x.service], x.previous)
+		}
+	}
+	l.list, l.leaves[x.ID], l.under[x.ID] = append(l.list, x), x, []*leaf{x}
+}
+
+// tie records that one resource may be affected by what happens to another.
+func (l *layout) tie(dependent, needed string) {
+	for _, x := range l.under[dependent] {
+		l.needs[x.service] = append(l.needs[x.service], l.under[needed]...)
+	}
+}
+
+func (l *layout) tieSets(sets []cib.ResourceSet) {
+	var earlier []string
+	for _, set := range sets {
+		for _, id := range set.Resources {
+			for _, first := range earlier {
+				l.tie(id, first)
+			}
+			earlier = append(earlier, id)
+		}
+	}
+}
+
+// addOrder splits an order constraint into pairs. Of two orderings between the same actions, the first holds; seen has the earlier ones.
+func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
+	l.tie(o.Then, o.First)
+	l.tieSets(o.Sets)
+	add := func(first, firstAction, then, thenAction string) {
+		pair := ordering{first: first, then: then, firstPromoted: firstAction == "promote", thenPromoted: thenAction == "promote"}
+		rising := []string{"", "start", "promote"}
+		mandatory := (o.Kind == "" || o.Kind == "Mandatory") && o.Score != "0"
+		if repeated := seen[pair]; !repeated && slices.Contains(rising, firstAction) && slices.Contains(rising, thenAction) {
+			seen[pair] = true
+			if pair.id, pair.symmetrical = o.ID, o.Symmetrical != "false"; mandatory {
+				l.orders = append(l.orders, pair)
+			}
+		}
+	}
+	if o.First != "" {
+		add(o.First, o.FirstAction, o.Then, cmp.Or(o.ThenAction, o.FirstAction))
+	}
+	for i, set := range o.Sets {
+		for j, id := range set.Resources {
+			if j > 0 && set.Sequential != "false" {
+				add(set.Resources[j-1], set.Action, id, set.Action)
+			}
+			if i > 0 && o.Sets[i-1].RequireAll != "false" {
+				for _, first := range o.Sets[i-1].Resources {
+					add(first, o.Sets[i-1].Action, id, set.Action)
+				}
+			}
+		}
+	}
+}
+
+func (l *layout) addColocation(k *cib.Colocation) {
+	l.tie(k.Resource, k.With)
+	l.tieSets(k.Sets)
+	l.pathDependent = l.pathDependent || strings.HasPrefix(k.Score, "-")
+	if k.Resource != "" {
+		l.colocations = append(l.colocations, colocation{k.ID, k.Score, k.NodeAttribute, k.Resource, k.Role, k.With, k.WithRole})
+	}
+	for _, set := range k.Sets {
+		for i := 1; i < len(set.Resources) && set.Sequential != "false"; i++ {
+			l.colocations = append(l.colocations, colocation{k.ID, k.Score, k.NodeAttribute, set.Resources[i], set.Role, set.Resources[i-1], set.Role})
+		}
+	}
+}
+
+// number returns a numeric meta attribute.
+func (l *layout) number(r *cib.Resource, name string, otherwise int) int {
+	value, _ := l.Meta(r, nil, name)
+	if n, err := strconv.Atoi(value); err == nil {
+		return n
+	}
+	return otherwise
+}
+
+// cpu returns the capacity of a node, or the need of a resource.
+func (l *layout) cpu(utilization []cib.NVSet) int {
+	n, _ := strconv.Atoi(l.Values(utilization)["cpu"]) // 0 if it is not set
+	return n
+}
+
+// leafOf returns the primitive that manages a service, or nil.
+func (l *layout) leafOf(s *service) *leaf {
+	if i := slices.IndexFunc(l.list, func(x *leaf) bool { return x.service == s }); i >= 0 {
+		return l.list[i]
+	}
+	return nil
+}
+
+// simple reports whether a primitive's instances need no number, container or guest, so that an operator can start one.
+func (l *layout) simple(x *leaf) bool {
+	_, guest := l.Meta(x.Resource, nil, "remote-node")
+	return x.bundle == nil && !guest && (x.clone == nil || !l.MetaTrue(x.clone, nil, "globally-unique", false))
+}
+
+func (l *layout) migrates(x *leaf) bool {
+	return l.MetaTrue(x.Resource, x.ancestors, "allow-migrate", false)
+}
+
+func unmanagedOn(c *cib.CIB, id, node string) bool {
+	return slices.Contains(settings.Unmanaged(c, node), id)
+}
+
+func unmanagedAnywhere(c *cib.CIB, id string) bool {
+	return slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool { return unmanagedOn(c, id, n.Uname) })
+}

@@ -1,0 +1,100 @@
+package explorer
+
+import (
+	"slices"
+
+	"paceline/agent/cib"
+	"paceline/resources"
+)
+
+// bystander is the service that a neutral step may add and remove.
+const bystander = "zz"
+
+// change is an operation that changed what runs.
+type change struct {
+	operation string
+	service   *service
+	on        *machine
+	healthy   bool     // the instance was, when the operation began
+	input     *cib.CIB // what the operation was planned from
+}
+
+// stopRecord describes the last stop of a service.
+type stopRecord struct {
+	of      *instance // nil unless it was healthy
+	planned *cib.CIB
+}
+
+// noteCause records a command or a fault, which may justify a restart.
+func (w *world) noteCause() { w.lastCause = w.revision() }
+
+// recordChange adds an operation to the episode.
+func (c *check) recordChange() {
+	w, s := c.w, c.service
+	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
+	if w.neutral && s.name != bystander {
+		c.violate(RuleNeedless, "nothing had changed")
+	}
+	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
+		if s.disturbed {
+			s.note(RestartedAfterRecovery)
+		}
+		w.violate(RuleRestarted, s.name, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
+	}
+	if s.lastStop = (stopRecord{}); c.Operation == resources.Stop && c.x.healthy() && c.x.started {
+		s.lastStop = stopRecord{c.x, c.then}
+	}
+}
+
+// isolatedCase reports whether nothing but commands and its own faults can restart the service.
+func (c *check) isolatedCase() bool {
+	return c.leaf != nil && c.leaf.single() && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == ""
+}
+
+// checkEpisode judges all that one step has caused between two rests.
+func (w *world) checkEpisode(step Step) {
+	l := w.layout(w.state())
+	restarted := l.under[step.arg(0)]
+	if step.Verb != "restart" && step.Verb != "param" {
+		restarted = nil
+	}
+	for _, x := range l.list {
+		named := slices.ContainsFunc(restarted, func(k *leaf) bool { return k == x || k.clone != nil && k.clone == x.clone })
+		if !x.service.disturbed && !named && x.bundle == nil {
+			w.checkBounce(l, x, step)
+			w.checkMoves(x, step)
+		}
+	}
+}
+
+// checkBounce demands that a healthy service is not restarted in place, unless something happened to what it depends on.
+func (w *world) checkBounce(l *layout, x *leaf, step Step) {
+	if slices.ContainsFunc(w.episode, func(c change) bool {
+		return slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
+	}) {
+		return
+	}
+	opposite := map[string]string{resources.Start: resources.Stop, resources.Promote: resources.Demote}
+	for i, up := range w.episode {
+		for _, down := range w.episode[:i] {
+			same := up.service == x.service && down.service == x.service && up.on == down.on && down.operation == opposite[up.operation]
+			if same && down.healthy && up.on.member && (step.Verb != "reboot" || up.on.name != w.lastNode) {
+				w.violate(RuleBounce, x.service.name, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
+			}
+		}
+	}
+}
+
+func (w *world) checkMoves(x *leaf, step Step) {
+	if !x.single() || w.faulted || step.Verb == "reboot" || step.Verb == "restart" {
+		return
+	}
+	starts := 0
+	for _, c := range w.episode {
+		if c.service == x.service && c.operation == resources.Start {
+			if starts++; starts > 1 {
+				w.violate(RuleMovesTwice, x.service.name, c.input, "%s causes a second start of %s, on %s", step.Verb, x.ID, c.on.name)
+			}
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package explorer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator"
+	"paceline/resources"
+)
+
+// observed is what the oracles remember of a run.
+type observed struct {
+	faulted      bool // a fault has been injected
+	unwatched    bool // something was changed by hand, and the monitors may not have run since
+	wasImpaired  bool // the last settle ended with work left to do
+	migrated     bool // a migration has begun
+	transitions  int
+	lastInput    *cib.CIB // of the newest transition
+	requests     int      // to the API
+	openRequests int
+	inFlight     int // operations, without recurring monitors
+	lastActivity time.Time
+	reactionBy   time.Time // see expectReaction
+	lastCause    uint64    // the revision at the last command or fault
+	episode      []change  // since the cluster was last at rest
+	stepBegins   int       // the index in episode of the current step's first change
+	neutral      bool      // the current step must change nothing
+}
+
+// check is the judgment of one operation as it begins.
+type check struct {
+	*operation
+	w         *world
+	x         *instance // what runs in its place; may be nil
+	then, now *cib.CIB  // when it was planned, and now
+	old, cur  *layout   // of then and now
+	leaf      *leaf     // in old
+}
+
+func (c *check) violate(rule Rule, format string, args ...any) {
+	c.w.violate(rule, c.service.name, c.then, "%s of %s on %s: %s", c.Operation, c.Resource, c.m.name, fmt.Sprintf(format, args...))
+}
+
+// starts reports whether the operation creates an instance.
+func (c *check) starts() bool { return c.Operation == resources.Start && !c.x.running() }
+
+// others lists the service's other instances that the cluster could know of.
+func (c *check) others() []*instance {
+	return slices.DeleteFunc(c.w.running(c.service), func(y *instance) bool {
+		watched := settings.Online(c.then.NodeState(y.on.name)) && !unmanagedOn(c.then, c.leaf.ID, y.on.name)
+		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
+		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
+		return y == c.x || y.byHand && (!watched || y.ordered > c.Revision) || assumed
+	})
+}
+
+// checkOperation is called when an operation begins. x is what runs in its place.
+func (w *world) checkOperation(op *operation, x *instance) {
+	if !op.changes() || op.Agent.Class == "stonith" {
+		return
+	}
+	id := cib.BaseID(op.Resource)
+	c := &check{operation: op, w: w, x: x, then: w.states[op.Revision], now: w.state()}
+	c.old, c.cur = w.layout(c.then), w.layout(c.now)
+	c.leaf = c.old.leaves[id]
+	w.migrated = w.migrated || op.Operation == resources.MigrateTo
+	if op.Revision == 0 {
+		if !op.m.fenceable && w.term != nil && w.term.sessions[op.m.name] != nil && !op.m.blocked {
+			c.violate(RuleSelfStop, "there was no order")
+		}
+		if op.service.disturbed = true; x != nil {
+			x.tainted = true
+		}
+		return
+	}
+	c.recordChange()
+	if unmanagedOn(c.then, id, op.m.name) && unmanagedOn(c.now, id, op.m.name) {
+		c.violate(RuleHandsOff, "it is unmanaged")
+	}
+	c.checkRemovedOrder()
+	if c.leaf == nil || c.leaf.service != op.service {
+		return
+	}
+	if op.Operation == resources.Demote && op.place != c.old.Params(c.leaf.Resource)["place"] {
+		op.service.note(DemotedWithOldParameters)
+	}
+	c.checkCount()
+	if c.starts() {
+		c.checkCapacity()
+		if requires, _ := c.old.Meta(c.leaf.Resource, c.leaf.ancestors, "requires"); requires == "unfencing" && op.m.member && !op.m.unfenced && settings.FencingEnabled(c.then) {
+			c.violate(RuleUnfenced, "the node was not unfenced")
+		}
+	}
+	if c.leaf.bundle == nil && c.cur.leaves[id] != nil {
+		c.checkOrder()
+	}
+}
+
+func (c *check) checkCount() {
+	switch {
+	case c.starts():
+		for _, y := range c.others() {
+			if c.leaf.single() || y.number == c.number && (c.number != "" || y.on == c.m) {
+				c.violate(RuleTwice, "it runs on %s as %s", y.on.name, y.resource)
+			}
+		}
+	case c.Operation == resources.Promote && c.x.running():
+		most := 1
+		if c.leaf.clone != nil {
+			most = c.old.number(c.leaf.clone, "promoted-max", 1)
+		}
+		if primaries := slices.DeleteFunc(c.others(), func(y *instance) bool { return !y.promoting }); len(primaries) >= max(most, 1) {
+			c.violate(RulePromotedMax, "it is promoted on %s", primaries[0].on.name)
+		}
+	}
+}
+
+func (c *check) checkCapacity() {
+	node, need := c.then.NodeByName(c.m.name), c.old.cpu(c.leaf.Utilization)
+	if node == nil || len(node.Utilization) == 0 || need == 0 || !c.old.limited || c.old != c.cur {
+		return
+	}
+	free := c.old.cpu(node.Utilization)
+	for _, y := range c.m.instances {
+		if l := c.old.leafOf(y.service); l != nil && !y.tainted && !unmanagedAnywhere(c.now, l.ID) {
+			free -= c.old.cpu(l.Utilization)
+		}
+	}
+	if need > free {
+		c.violate(RuleCapacity, "it needs %d, and %d are free", need, free)
+	}
+}
+
+// excuseFailure notes that an operation has failed here, for which the configuration may demand fencing.
+func (m *machine) excuseFailure(ofStop bool) {
+	m.fenceable = m.fenceable || ofStop || m.w.layout(m.w.state()).fencesOnFailure
+}
+
+// checkFencing is called before a device cuts the power of a machine.
+func (w *world) checkFencing(m *machine) {
+	c, justBooted := w.state(), time.Second
+	w.noteCause()
+	if !m.member {
+		justBooted = 10 * time.Second
+		canConnect := func(k *machine) bool {
+			inMode := func(mode string) bool { return w.layout(c).NodeTrue(c.NodeByName(k.name), c.NodeState(k.name), mode) }
+			return k.reachable() && !k.leaving && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance")
+		}
+		if !slices.ContainsFunc(w.members, canConnect) { // see docs/how-to/remote-nodes.md
+			return
+		}
+	}
+	justLost := slices.ContainsFunc(w.ghosts, func(g ghost) bool { return g.on == m && time.Since(g.at) < 10*time.Second })
+	if m.powered && !m.fenceable && !justLost && time.Since(m.bootedAt) > justBooted {
+		w.violate(RuleFenced, "", w.lastInput, "%s is healthy", m.name)
+	}
+}
+
+// checkFailure is called when the coordinator records a failure.
+func (w *world) checkFailure(e coordinator.Happened) {
+	w.logf("  failure: %s", e.Text)
+	name := cib.BaseID(e.Resource)
+	if l := w.layout(w.state()).leaves[name]; l != nil {
+		name = l.service.name
+	}
+	s := w.services[strings.TrimRight(name, "x")] // a rename appends x
+	// A fault spreads to other services through a remote node, a guest, or an interrupted migration.
+	spreads := len(w.machines) > len(w.members) || w.migrated
+	if !w.faulted || s != nil && !s.disturbed && !spreads {
+		w.violate(RuleFalseFailure, name, w.lastInput, "%s", e.Text)
+	}
+}

@@ -1,0 +1,121 @@
+package explorer
+
+import (
+	"slices"
+	"time"
+
+	"paceline/resources"
+)
+
+const vmAgent = "VirtualDomain"
+
+// checkOrder checks the groups and mandatory orderings that were configured when the operation was planned, and still are.
+func (c *check) checkOrder() {
+	l, current := c.leaf, c.cur.leaves[c.leaf.ID]
+	if k := l.previous; c.starts() && k != nil && current.previous != nil && !c.exempt(k) && !c.w.plausible(k.service, c.m, false) {
+		c.violate(RuleStartOrder, "%s, which precedes it in its group, does not run there", k.ID)
+	}
+	if k := l.next; c.ends() && c.Operation == resources.Stop && k != nil && current.next != nil && !c.exempt(k) && c.runsBeside(k.service) {
+		c.violate(RuleStopOrder, "%s, which follows it in its group, still runs there", k.ID)
+	}
+	for _, o := range c.old.orders {
+		if slices.Contains(c.cur.orders, o) {
+			c.checkStartOrder(o)
+			c.checkStopOrder(o)
+			c.checkStorage(o)
+		}
+	}
+}
+
+// exempt reports whether the cluster cannot, or need not, order its operations with those of a primitive.
+func (c *check) exempt(l *leaf) bool {
+	return l.bundle != nil || c.cur.leaves[l.ID] == nil || unmanagedAnywhere(c.then, l.ID) || unmanagedAnywhere(c.now, l.ID)
+}
+
+// ends reports whether the operation ends a healthy instance or its promoted role.
+func (c *check) ends() bool {
+	return c.x.healthy() && (c.Operation == resources.Stop || c.Operation == resources.Demote && c.x.promoted)
+}
+
+func (c *check) runsBeside(s *service) bool {
+	return slices.ContainsFunc(c.m.instances, func(y *instance) bool { return y.service == s && y.number == c.number && y.healthy() })
+}
+
+func (c *check) checkStartOrder(o ordering) {
+	rises := c.starts() && !o.thenPromoted || c.Operation == resources.Promote && o.thenPromoted
+	if !rises || !slices.Contains(c.old.under[o.then], c.leaf) || slices.ContainsFunc(c.old.under[o.first], c.exempt) {
+		return
+	}
+	for _, k := range c.old.under[o.first] {
+		if !c.w.plausible(k.service, nil, o.firstPromoted) {
+			c.violate(RuleStartOrder, "%s: %s is not up", o.id, k.ID)
+		}
+	}
+}
+
+func (c *check) checkStopOrder(o ordering) {
+	if !o.symmetrical || !c.ends() || o.firstPromoted != (c.Operation == resources.Demote) || !slices.Contains(c.old.under[o.first], c.leaf) {
+		return
+	}
+	remains := func(y *instance) bool { return y != c.x && (y.promoting || !o.firstPromoted) }
+	if slices.ContainsFunc(c.w.running(c.service), remains) || slices.ContainsFunc(c.old.under[o.then], c.exempt) {
+		return
+	}
+	for _, k := range c.old.under[o.then] {
+		for _, y := range c.w.running(k.service) {
+			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
+			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
+			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
+				c.violate(RuleStopOrder, "%s: %s still runs on %s", o.id, k.ID, y.on.name)
+			}
+		}
+	}
+}
+
+// checkStorage treats what a virtual machine is ordered after and colocated with as its storage, unless that migrates itself.
+func (c *check) checkStorage(o ordering) {
+	together := func(k colocation) bool {
+		return k.resource == o.then && k.with == o.first && k.score == "INFINITY" && k.role+k.withRole+k.attribute == ""
+	}
+	if !o.symmetrical || o.firstPromoted || c.old != c.cur || !slices.ContainsFunc(c.old.colocations, together) {
+		return
+	}
+	for _, storage := range c.old.under[o.first] {
+		for _, vm := range c.old.under[o.then] {
+			switch {
+			case vm.Agent.Type != vmAgent || c.old.migrates(storage) || c.exempt(storage) || c.exempt(vm):
+			case c.leaf == storage && c.ends() && c.Operation == resources.Stop && c.m.runningOn(vm.service) != nil && !vm.service.changedByHand():
+				c.violate(RuleStorage, "%s still runs there", vm.ID)
+			case c.leaf == vm && c.Operation == resources.MigrateTo && !c.w.plausible(storage.service, c.w.machine(c.Meta["migrate_target"]), false):
+				c.violate(RuleStorage, "%s does not run on %s", storage.ID, c.Meta["migrate_target"])
+			}
+		}
+	}
+}
+
+// checkRemovedOrder checks that the members of a group stop in the order in which they were started, although they were deleted or renamed.
+func (c *check) checkRemovedOrder() {
+	if !c.ends() || c.Operation != resources.Stop {
+		return
+	}
+	for _, y := range c.m.instances {
+		if y.uses != c.service || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
+			continue
+		}
+		renamed := c.old.leafOf(c.service)
+		if c.old.leaves[baseID(y)] == nil || c.leaf == nil && renamed != nil && renamed.next != nil && renamed.next.service == y.service {
+			c.violate(RuleRemovedOrder, "%s, which followed it in its group, still runs there", y.resource)
+		}
+	}
+}
+
+// plausible reports whether the cluster can have a reason to consider a service started or promoted: on a machine, or anywhere if on is nil.
+func (w *world) plausible(s *service, on *machine, promoted bool) bool {
+	fits := func(x *instance) bool { return x.service == s && (x.tainted || x.started && (!promoted || x.promoted)) }
+	for _, m := range w.machines {
+		if (on == nil || on == m) && slices.ContainsFunc(m.instances, fits) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(w.ghosts, func(g ghost) bool { return fits(g.instance) && time.Since(g.at) < w.lossNoticedWithin() })
+}

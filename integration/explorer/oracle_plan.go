@@ -1,0 +1,73 @@
+package explorer
+
+import (
+	"strings"
+
+	"paceline/agent/cib"
+	"paceline/agent/coordinator"
+	"paceline/agent/scheduler"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+// checkPlan judges each graph as a whole, so that a missing edge is found without luck in timing.
+func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
+	layout, actions := w.layout(c), plan.Graph.Actions
+	for _, a := range actions {
+		l := layout.leaves[cib.BaseID(a.Resource)]
+		if a.Kind != transition.KindResource || l == nil || a.Operation != resources.Promote && (a.Operation != resources.Start || !l.single()) {
+			continue
+		}
+		before := predecessors(plan.Graph, a)
+		for _, b := range actions {
+			if b.Kind == transition.KindResource && b != a && !before[b.ID] && cib.BaseID(b.Resource) == l.ID && w.mustPrecede(b, a, l) {
+				w.violate(RuleUnordered, l.service.name, c, "%s does not wait for %s", a.Label(), b.Label())
+			}
+		}
+	}
+	for _, problem := range plan.Problems {
+		if strings.Contains(problem, "form a loop") || strings.Contains(problem, "keep requiring") {
+			w.violate(RuleLoop, "", c, "%s", problem)
+		}
+	}
+}
+
+// mustPrecede reports whether b must end before a, which starts or promotes the same primitive.
+func (w *world) mustPrecede(b, a *transition.Action, l *leaf) bool {
+	switch b.Operation {
+	case resources.Monitor:
+		return b.IntervalMS == 0 && w.machine(b.Node).member
+	case resources.Stop:
+		return l.single()
+	case resources.Start:
+		return b.Resource == a.Resource
+	}
+	return b.Operation == resources.Demote
+}
+
+// predecessors returns the IDs of all actions that a waits for, directly or not.
+func predecessors(g *transition.Graph, a *transition.Action) map[int]bool {
+	found := map[int]bool{}
+	for todo := append([]int(nil), a.After...); len(todo) > 0; todo = todo[1:] {
+		if id := todo[0]; !found[id] {
+			found[id], todo = true, append(todo, g.Actions[id-1].After...)
+		}
+	}
+	return found
+}
+
+// notePlan traces a transition that begins.
+func (w *world) notePlan(p coordinator.Planned) {
+	w.transitions++
+	w.lastInput = p.CIB
+	if w.options.Detail == NoTrace {
+		return
+	}
+	var labels []string
+	for _, a := range p.Runs.Actions {
+		if a.Kind != transition.KindPseudo && (w.options.Detail == FullTrace || a.Operation != resources.Monitor && a.Operation != resources.Notify) {
+			labels = append(labels, a.Label())
+		}
+	}
+	w.logf("  plan @%d (%s): %s", p.Revision, p.Cause, strings.Join(labels, "; "))
+}

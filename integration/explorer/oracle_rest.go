@@ -1,0 +1,166 @@
+package explorer
+
+import (
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/executor"
+	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/whatif"
+)
+
+// The intervals of the monitors that every scenario configures.
+const (
+	monitorInterval         = 10 * time.Second
+	promotedMonitorInterval = 9 * time.Second
+)
+
+func baseID(x *instance) string { return cib.BaseID(x.resource) }
+
+// checkRest judges a cluster at rest in which nothing is unmanaged, failed or unreachable.
+func (w *world) checkRest() {
+	c := w.state()
+	l := w.layout(c)
+	w.checkStatus(c, l)
+	w.checkMonitors(c, l)
+	for _, x := range l.list {
+		w.checkInstances(c, l, x)
+	}
+	w.checkConstraints(c, l)
+	if w.violation == nil && !l.pathDependent {
+		w.compareWithNewCluster(c, l)
+	}
+	for _, s := range w.services {
+		s.circumstances = nil
+	}
+}
+
+func (w *world) checkStatus(c *cib.CIB, l *layout) {
+	plan := scheduler.Plan(c, time.Now())
+	shown := map[*service][]string{}
+	for _, p := range slices.Concat(plan.Initial, plan.InitialInside) {
+		x := l.leaves[cib.BaseID(p.Resource)]
+		if x == nil {
+			continue
+		}
+		shown[x.service] = append(shown[x.service], p.Node)
+		matches := func(y *instance) bool { return y.on.name == p.Node && y.promoted == (p.Role == "Promoted") }
+		if x.bundle == nil && !slices.ContainsFunc(w.running(x.service), matches) {
+			w.violate(RulePhantom, x.service.name, c, "the status shows %s as %s on %s", p.Resource, p.Role, p.Node)
+		}
+	}
+	for _, m := range w.machines {
+		for _, x := range m.instances {
+			if x.configured && x.running() && !slices.Contains(shown[x.service], m.name) {
+				w.violate(RuleLeak, x.service.name, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
+			}
+		}
+	}
+}
+
+func (w *world) checkMonitors(c *cib.CIB, l *layout) {
+	for _, m := range w.machines {
+		if m.executor == nil {
+			continue
+		}
+		for _, item := range m.executor.Inventory() {
+			x := l.leaves[cib.BaseID(item.Resource)]
+			if x == nil || x.Agent.Type == promotableAgent && x.bundle == nil && (x.clone == nil || !x.clone.Promotable()) {
+				continue
+			}
+			has := func(interval time.Duration) bool {
+				return slices.ContainsFunc(item.Recurring, func(r executor.RecurringItem) bool { return r.IntervalMS == interval.Milliseconds() })
+			}
+			// The monitor of the promoted role may remain after a demotion, because the executor suspends it.
+			if promoted := item.Role == executor.RolePromoted; has(monitorInterval) == promoted || promoted && !has(promotedMonitorInterval) {
+				if promoted && has(monitorInterval) {
+					x.service.note(ReplicaMonitorOnPrimary)
+				}
+				w.violate(RuleMonitors, x.service.name, c, "%s is %s on %s, and has the monitors %+v", item.Resource, item.Role, m.name, item.Recurring)
+			}
+		}
+	}
+}
+
+func (w *world) checkInstances(c *cib.CIB, l *layout, x *leaf) {
+	list, name := w.running(x.service), x.service.name
+	if x.single() && len(list) > 1 || x.clone != nil && len(list) > l.number(x.clone, "clone-max", len(list)) {
+		w.violate(RulePlacement, name, c, "%s runs %d times", x.ID, len(list))
+	}
+	for _, y := range list {
+		if y.place != l.Params(x.Resource)["place"] && !l.freezes {
+			w.violate(RuleParameters, name, c, "%s runs on %s with place=%s", x.ID, y.on.name, y.place)
+		}
+		if l.Stopped(x.Resource, x.ancestors) {
+			w.violate(RulePlacement, name, c, "%s is to be stopped, and runs on %s", x.ID, y.on.name)
+		}
+	}
+}
+
+// nodesOf lists where the first primitive of a resource runs in a role. It returns no service for a bundle, whose nodes are not its hosts.
+func (w *world) nodesOf(l *layout, id, role string) (service string, nodes []string) {
+	list := l.under[id]
+	if len(list) == 0 || list[0].bundle != nil {
+		return "", nil
+	}
+	for _, y := range w.running(list[0].service) {
+		if role == "" || role == "Started" || y.promoted == (role == "Promoted") {
+			nodes = append(nodes, y.on.name)
+		}
+	}
+	return list[0].service.name, nodes
+}
+
+func (w *world) checkConstraints(c *cib.CIB, l *layout) {
+	for _, k := range l.colocations {
+		dependent, mine := w.nodesOf(l, k.resource, k.role)
+		primary, its := w.nodesOf(l, k.with, k.withRole)
+		for _, node := range mine {
+			together := slices.Contains(its, node)
+			if primary != "" && k.attribute == "" && (k.score == "INFINITY" && !together || k.score == "-INFINITY" && together) {
+				w.violate(RulePlacement, dependent, c, "colocation %s: %s runs on %v, and %s on %v", k.id, k.resource, mine, k.with, its)
+			}
+		}
+	}
+	for _, k := range c.Configuration.Constraints {
+		if ban := k.Location; ban != nil && ban.Score == "-INFINITY" {
+			if name, nodes := w.nodesOf(l, ban.Resource, ban.Role); slices.Contains(nodes, ban.Node) {
+				w.violate(RulePlacement, name, c, "ban %s: %s runs on %s", ban.ID, ban.Resource, ban.Node)
+			}
+		}
+	}
+	role := map[bool]string{true: "Promoted"}
+	for _, o := range l.orders {
+		needed, first := w.nodesOf(l, o.first, role[o.firstPromoted])
+		dependent, then := w.nodesOf(l, o.then, role[o.thenPromoted])
+		if needed != "" && o.symmetrical && len(first) == 0 && len(then) > 0 {
+			w.violate(RulePlacement, dependent, c, "order %s: %s runs without %s", o.id, o.then, o.first)
+		}
+	}
+}
+
+// compareWithNewCluster demands that every service runs that would run in a new cluster with the same configuration.
+func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
+	fresh := *c
+	fresh.Status.Nodes = nil
+	for _, st := range c.Status.Nodes {
+		if m := w.findMachine(st.Uname); m != nil && m.member {
+			blank := *st
+			blank.Resources = nil
+			fresh.Status.Nodes = append(fresh.Status.Nodes, &blank)
+		}
+	}
+	if !slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 }) {
+		return
+	}
+	run, err := whatif.Play(&fresh, time.Now(), nil)
+	if err != nil || !run.Settled {
+		return
+	}
+	for _, p := range run.Rest.Initial {
+		if x := l.leaves[cib.BaseID(p.Resource)]; x != nil && len(w.running(x.service)) == 0 {
+			w.violate(RuleStaysDown, x.service.name, c, "%s runs nowhere, and would run in a new cluster", x.ID)
+		}
+	}
+}

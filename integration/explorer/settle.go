@@ -1,0 +1,179 @@
+package explorer
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+const (
+	repeatMax = 8                       // how often one operation may repeat without a new cause
+	quietTime = 1500 * time.Millisecond // without activity, before the cluster counts as at rest
+	settleMax = 5 * time.Minute
+)
+
+// expectReaction keeps settle from returning before the cluster has had time to notice something.
+func (w *world) expectReaction(within time.Duration) {
+	if by := time.Now().Add(within); by.After(w.reactionBy) {
+		w.reactionBy = by
+	}
+}
+
+// settle waits until the cluster is at rest, and demands that it gets there.
+func (w *world) settle() {
+	began := time.Now()
+	for pause := 300 * time.Millisecond; w.violation == nil; pause = min(pause*3/2, 3*time.Second) {
+		w.sleep(pause)
+		w.checkRepetition()
+		if w.atRest() {
+			return
+		}
+		if time.Since(began) > settleMax {
+			p := w.progress()
+			var labels []string
+			for _, a := range slices.Concat(p.InFlight, p.Waiting) {
+				labels = append(labels, a.Label())
+			}
+			w.violate(RuleStuck, "", w.state(), "not idle after %v: actions %q, fencing %+v", settleMax, labels, p.Fences)
+			return
+		}
+	}
+}
+
+func (w *world) atRest() bool {
+	quiet := time.Since(w.lastActivity)
+	booting := slices.ContainsFunc(w.members, func(m *machine) bool { return !m.powered && !m.unplugged })
+	if time.Now().Before(w.reactionBy) || booting || quiet < quietTime {
+		return false
+	}
+	if w.impaired() && quiet > 20*time.Second && w.inFlight == 0 { // it may be waiting for fencing or for a node
+		return true
+	}
+	return w.inFlight+w.openRequests == 0 && w.progress().Idle
+}
+
+// impaired reports whether a machine or a fence device is out of service.
+func (w *world) impaired() bool {
+	for _, d := range w.devices {
+		if d.broken {
+			return true
+		}
+	}
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.host == nil && (m.unplugged || m.powered && !m.wanted) })
+}
+
+func (w *world) checkRepetition() {
+	recent := w.episode[w.stepBegins:]
+	if len(recent) <= 2*repeatMax {
+		return
+	}
+	counts := map[change]int{}
+	for _, c := range recent {
+		counts[change{operation: c.operation, service: c.service, on: c.on}]++
+	}
+	var worst *change
+	for _, c := range recent {
+		// Of the services in a cycle, one with a noted circumstance is the likely cause.
+		if n := counts[change{operation: c.operation, service: c.service, on: c.on}]; n > repeatMax && worst == nil || n >= repeatMax && worst != nil && len(c.service.circumstances) > 0 {
+			worst = &c
+		}
+	}
+	if worst != nil {
+		w.violate(RuleEndless, worst.service.name, w.lastInput, "%s of %s on %s repeats without a new cause", worst.operation, worst.service.name, worst.on.name)
+	}
+}
+
+// heal ends all faults and modes, cleans up, and judges the rest that follows.
+func (w *world) heal() {
+	w.logf("== all faults end")
+	w.endFaults()
+	w.settle()
+	w.endFaults() // a daemon that was leaving may have stopped meanwhile
+	w.endModes()
+	for range 4 {
+		if w.unwatched { // monitors find what was changed by hand
+			w.expectReaction(monitorInterval + 2*time.Second)
+			w.unwatched = false
+		}
+		if w.stepBegins = len(w.episode); !w.atRest() {
+			w.settle()
+		}
+		if w.violation != nil {
+			return
+		}
+		if slices.ContainsFunc(w.members, func(m *machine) bool { return !m.wanted }) {
+			w.endFaults()
+		} else if slices.ContainsFunc(w.state().Status.Nodes, hasFailure) {
+			w.perform(Step{Verb: "cleanup"})
+			w.expectReaction(monitorInterval + 2*time.Second)
+		} else {
+			w.checkRest()
+			return
+		}
+	}
+	if !w.layout(w.state()).freezes {
+		w.violate(RuleFailuresRecur, "", w.state(), "three cleanups did not help")
+	}
+}
+
+func (w *world) endFaults() {
+	clear(w.devices)
+	for _, s := range w.services {
+		clear(s.faults)
+		clear(s.delays)
+		s.flaps, s.busy = 0, false
+	}
+	for _, m := range w.machines {
+		if m.host == nil && (m.unplugged || m.powered && !m.wanted) {
+			w.noteCause()
+			w.after(bootTime, m.resume)
+			w.expectReaction(bootTime + 2*time.Second)
+		}
+	}
+}
+
+// endModes ends maintenance at every level, and manages every resource again.
+func (w *world) endModes() {
+	c := w.state()
+	l := w.layout(c)
+	end := func(verb string, args ...string) {
+		w.perform(Step{verb, args})
+		w.expectReaction(quietTime)
+	}
+	if l.Maintenance() {
+		end("edit", "property", "maintenance-mode=false")
+	}
+	for _, n := range c.Configuration.Nodes {
+		if l.NodeTrue(n, c.NodeState(n.ID), "maintenance") {
+			end("ready", n.Uname)
+		}
+	}
+	for r := range c.Configuration.Walk() {
+		meta := l.Values(r.Meta)
+		if meta["is-managed"] != "" {
+			end("manage", r.ID)
+		}
+		if meta["maintenance"] != "" {
+			end("unmaintain", r.ID)
+		}
+	}
+}
+
+func hasFailure(st *cib.NodeState) bool {
+	for _, set := range st.Attributes {
+		if slices.ContainsFunc(set.Pairs, func(p cib.NVPair) bool { return strings.HasPrefix(p.Name, "fail-count-") }) {
+			return true
+		}
+	}
+	for _, h := range st.Resources {
+		for _, op := range h.Ops {
+			foundRunning := op.IntervalMS == "0" && op.Operation == "monitor" && (op.RC == "0" || op.RC == "8")
+			if strings.HasSuffix(op.ID, "_last_failure_0") && !foundRunning {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,129 @@
+package explorer
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/ctl/crm"
+	"paceline/ctl/crm/draft"
+)
+
+// This file has the steps that go through the API.
+
+func resourceCommand(action, usage string) verb {
+	return verb{usage, "/v1/resources/{resource}/" + action, func(w *world, s Step) error {
+		body := api.ResourceRequest{Node: w.node(s.arg(1)), Until: api.Duration(s.duration(2)), Off: s.Verb == "unmaintain", Yes: s.Verb != "move"}
+		r := begin(w, http.MethodPost, "/v1/resources/"+s.arg(0)+"/"+action, body)
+		if s.Verb == "move" || s.Verb == "restart" { // they wait for the cluster, and the scenario goes on meanwhile
+			w.sleep(5 * time.Millisecond)
+			return r.err
+		}
+		return w.finish(r)
+	}}
+}
+
+func nodeCommand(action string) verb {
+	return verb{"NODE", "/v1/nodes/{node}/" + action, func(w *world, s Step) error {
+		return post(w, "/v1/nodes/"+w.node(s.arg(0))+"/"+action, api.NodeRequest{Yes: true})
+	}}
+}
+
+// cleanup also serves refresh. The resource * stands for all.
+func (w *world) cleanup(s Step) error {
+	for _, m := range w.members {
+		for _, x := range m.instances {
+			if m.executor == nil {
+				x.service.note(CleanedUpOffline)
+			}
+		}
+	}
+	return post(w, "/v1/"+s.Verb, api.CleanupRequest{Resource: strings.Trim(s.arg(0), "*"), Node: w.node(s.arg(1))})
+}
+
+func (w *world) setValue(s Step) error {
+	return post(w, "/v1/resources/"+s.arg(0)+"/value", api.ValueRequest{Section: s.Verb, Name: s.arg(1), Value: new(s.arg(2)), Yes: true})
+}
+
+func (w *world) setFailCount(s Step) error {
+	body := api.FailcountRequest{Node: w.node(s.arg(1)), Yes: true}
+	if s.arg(2) != "" {
+		body.Operation, body.Interval, body.Value = "monitor", monitorInterval.String(), new(s.arg(2))
+	}
+	return post(w, "/v1/resources/"+s.arg(0)+"/failcount", body)
+}
+
+func (w *world) setAttribute(s Step) error {
+	return post(w, "/v1/nodes/"+w.node(s.arg(0))+"/value", api.ValueRequest{Name: s.arg(1), Value: new(s.arg(2)), Yes: true})
+}
+
+// askFence has a node fenced, or confirms that it is off if it is.
+func (w *world) askFence(s Step) error {
+	m := w.findMachine(w.node(s.arg(0)))
+	if m == nil || !m.member || m.powered && !w.othersCanCoordinate(m) {
+		return errNotNow
+	}
+	m.fenceable, w.faulted = true, true
+	m.disturbAll()
+	w.expectReaction(3 * time.Second)
+	return post(w, "/v1/nodes/"+m.name+"/fence", api.FenceRequest{Node: m.name, Confirmed: !m.powered && m.unplugged && !m.timerOn, Yes: true})
+}
+
+func (w *world) changeTicket(s Step) error {
+	return post(w, "/v1/tickets/t", api.TicketRequest{Action: s.arg(0), Yes: true})
+}
+
+// explain reads what the cluster says about a resource, or about all. It must not panic.
+func (w *world) explain(s Step) error {
+	return w.finish(begin(w, http.MethodGet, "/v1/explain?resource="+s.arg(0), struct{}{}))
+}
+
+// edit applies statements and commands of the crm language, separated by " ; ".
+func (w *world) edit(text string) error {
+	base := w.state().Configuration
+	next, _, err := crm.Update(&base, strings.ReplaceAll(text, " ; ", "\n"))
+	if err != nil {
+		return err
+	}
+	return w.configure(next)
+}
+
+// reapply loads the printed configuration again.
+func (w *world) reapply(Step) error {
+	base := w.state().Configuration
+	file, err := crm.Replace(&base, crm.Print(&base))
+	if err != nil {
+		return err
+	}
+	next, _ := draft.Load(&base, file, true)
+	return w.configure(next)
+}
+
+// undo restores the configuration from before the last edit.
+func (w *world) undo(Step) error {
+	if len(w.configurations) < 2 { // the first edit created the scenario's configuration
+		return errors.New("nothing to undo")
+	}
+	base := w.state().Configuration
+	next, _ := draft.Load(&base, &w.configurations[len(w.configurations)-1], true)
+	return w.configure(next)
+}
+
+func (w *world) configure(next *cib.Configuration) error {
+	before := w.state()
+	if err := post(w, "/v1/configuration", api.ChangeRequest{Configuration: next, Yes: true}); err != nil {
+		return err
+	}
+	w.configurations = append(w.configurations, before.Configuration)
+	for _, l := range w.layout(w.state()).list {
+		renamed := func(x *instance) bool { return baseID(x) != l.ID && unmanagedOn(w.state(), l.ID, x.on.name) }
+		if slices.ContainsFunc(w.running(l.service), renamed) {
+			l.service.note(RenamedInMaintenance)
+		}
+	}
+	return nil
+}

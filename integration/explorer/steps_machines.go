@@ -1,0 +1,174 @@
+package explorer
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator"
+	"paceline/agent/network/membership"
+)
+
+// This file has the steps that happen to machines and their daemons.
+
+// machineFault makes a step that takes a reachable member or remote node away. It always leaves a member that can coordinate.
+func machineFault(usage string, run func(*machine, Step) error) verb {
+	return verb{usage, "", func(w *world, s Step) error {
+		m := w.findMachine(w.node(s.arg(0)))
+		if m == nil || m.host != nil || !m.reachable() || !w.othersCanCoordinate(m) {
+			return errNotNow
+		}
+		w.logf("   on %s", m.name)
+		w.noteCause()
+		return run(m, s)
+	}}
+}
+
+func (w *world) othersCanCoordinate(m *machine) bool {
+	return slices.ContainsFunc(w.members, func(k *machine) bool { return k != m && k.reachable() && !k.leaving })
+}
+
+// lossNoticedWithin is how long the cluster may count on a node that is gone.
+func (w *world) lossNoticedWithin() time.Duration {
+	return 2*nodeLease + settings.NodeTimeout(w.state()) + 5*time.Second
+}
+
+// expectLoss makes settle wait until the cluster has dealt with a machine that is gone.
+func (m *machine) expectLoss() {
+	w := m.w
+	w.faulted = true
+	if w.expectReaction(3 * time.Second); !settings.FencingEnabled(w.state()) || !m.member {
+		w.expectReaction(w.lossNoticedWithin())
+	} else {
+		w.expectReaction(settings.NodeTimeout(w.state()) + 3*time.Second)
+	}
+}
+
+// disturbAll excuses failures of all that runs on a machine.
+func (m *machine) disturbAll() {
+	for _, x := range m.instances {
+		x.service.disturbed = true
+	}
+}
+
+// cutPower leaves a machine off, or for reset boots it again.
+func (m *machine) cutPower(s Step) error {
+	m.powerOff("a power cut")
+	m.unplugged = true
+	m.expectLoss()
+	if s.Verb == "reset" {
+		m.bootAfter(15 * time.Second)
+	}
+	return nil
+}
+
+func (m *machine) bootAfter(d time.Duration) {
+	m.timerOn = true
+	m.w.after(d, func() {
+		m.timerOn = false
+		m.powerOn()
+	})
+}
+
+// bringBack powers a machine on, or starts its daemon.
+func (w *world) bringBack(s Step) error {
+	m := w.findMachine(w.node(s.arg(0)))
+	if m == nil || m.host != nil || m.wanted {
+		return errNotNow
+	}
+	w.noteCause()
+	m.resume()
+	return nil
+}
+
+func (m *machine) resume() {
+	if m.powerOn(); m.powered && !m.wanted {
+		m.startDaemon()
+	}
+}
+
+// reload restarts a daemon after it has announced that.
+func (m *machine) reload(Step) error {
+	if !m.member || m.leaving || m.operations > 0 {
+		return errNotNow
+	}
+	change, err := coordinator.Announce(m.w.state(), m.name, m.bootID(), m.incarnation())
+	if err == nil {
+		err = m.w.commitNow(change, "an announced restart")
+	}
+	if err == nil && m.executor != nil {
+		m.stopDaemon(time.Minute, membership.Failed)
+		m.startDaemon()
+	}
+	return err
+}
+
+func (w *world) commitNow(change cib.Change, why string) (err error) {
+	done := false
+	w.commit(change, 0, why, func(_ coordinator.Snapshot, refusal error) { done, err = true, refusal })
+	w.await(time.Second, func() bool { return done })
+	return err
+}
+
+// leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot.
+func (m *machine) leave(s Step) error {
+	w, daemon := m.w, m.daemons
+	if !m.member || m.leaving || !settings.Online(w.state().NodeState(m.name)) {
+		return errNotNow
+	}
+	now := strconv.FormatInt(time.Now().Unix(), 10)
+	if err := w.commitNow(cib.Change{SetTransient: &cib.SetTransient{NodeID: m.name, Name: "shutdown", Value: &now}}, "a node leaves"); err != nil {
+		return err
+	}
+	var poll func()
+	poll = func() {
+		switch {
+		case m.executor == nil || m.daemons != daemon:
+		case w.state().NodeState(m.name).Expected != "down" || m.blocked:
+			w.after(200*time.Millisecond, poll)
+		default:
+			w.logf("%s was released", m.name)
+			w.noteCause()
+			m.stopDaemon(time.Minute, membership.Left)
+			if s.Verb == "reboot" {
+				w.faulted = w.faulted || len(m.instances) > 0
+				m.powerOff("it reboots")
+				m.bootAfter(4 * time.Second)
+			}
+		}
+	}
+	m.leaving = m.executor != nil
+	poll()
+	return nil
+}
+
+// kill ends a daemon at once, with the operations in flight.
+func (m *machine) kill(Step) error {
+	if !settings.FencingEnabled(m.w.state()) { // nothing would stop its services
+		return errNotNow
+	}
+	m.fenceable = true
+	m.disturbAll()
+	m.stopDaemon(0, membership.Failed)
+	m.expectLoss()
+	return nil
+}
+
+// interrupt blocks a machine's peer port for a time. A partition also blocks its gossip.
+func (m *machine) interrupt(s Step) error {
+	w, length := m.w, s.duration(1)
+	if !m.member {
+		return errNotNow
+	}
+	m.block(s.Verb == "partition")
+	if patience := settings.NodeTimeout(w.state()); length+5*time.Second > patience {
+		m.fenceable = true
+		m.disturbAll()
+		w.faulted = true
+	}
+	w.expectReaction(length + 2*time.Second)
+	w.after(length, m.unblock)
+	return nil
+}

@@ -1,0 +1,81 @@
+package explorer
+
+import (
+	"errors"
+	"slices"
+
+	"paceline/agent/cib/settings"
+)
+
+// This file has the steps that happen to services and fence devices.
+
+var errNotNow = errors.New("it is not possible now")
+
+func (w *world) injectFault(s Step) error {
+	w.service(s.arg(0)).faults[s.arg(1)] = &fault{outcome: s.arg(2), count: s.count(3)}
+	return nil
+}
+
+func (w *world) slowDown(s Step) error {
+	w.service(s.arg(0)).delays[delayKey{s.arg(1), w.node(s.arg(3))}] = s.duration(2)
+	return nil
+}
+
+// hurtService crashes an instance or makes it fail its monitor. The count selects the instance.
+func (w *world) hurtService(s Step) error {
+	list := w.running(w.service(s.arg(0)))
+	if len(list) == 0 {
+		return errNotNow
+	}
+	x := list[s.count(1)%len(list)]
+	w.logf("   on %s", x.on.name)
+	w.hurt(x, s.Verb != "sick")
+	return nil
+}
+
+// flap crashes a service now, and after each of its next starts.
+func (w *world) flap(s Step) error {
+	w.service(s.arg(0)).flaps = s.count(1)
+	return w.hurtService(s)
+}
+
+func (w *world) setDevice(s Step) error {
+	w.device(s.arg(0)).broken = s.Verb == "break"
+	return nil
+}
+
+// changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, or in maintenance.
+func (w *world) changeByHand(s Step) error {
+	c, service, m := w.state(), w.service(s.arg(1)), w.findMachine(w.node(s.arg(2)))
+	layout := w.layout(c)
+	l := layout.leafOf(service)
+	if m == nil || !m.member || !m.powered || l == nil || !layout.simple(l) || w.inFlight > 0 || !w.progress().Idle {
+		return errNotNow
+	}
+	st, circumstance := c.NodeState(m.name), ChangedInMaintenance
+	if m.executor == nil && st != nil && st.Expected == "down" {
+		circumstance = ChangedWhileNodeLeft
+	} else if !settings.Online(st) || !layout.Maintenance() && !layout.NodeTrue(c.NodeByName(m.name), st, "maintenance") && !layout.MetaTrue(l.Resource, l.ancestors, "maintenance", false) {
+		return errNotNow
+	}
+	x := m.runningOn(service)
+	switch action := s.arg(0); {
+	case action == "start" && x == nil:
+		x = &instance{identity: identity{service: service, place: layout.Params(l.Resource)["place"]}, resource: l.ID, configured: true, started: true}
+		m.add(x)
+	case action == "stop" && x != nil:
+		x.crashed = true
+	case action == "demote" && x != nil && x.promoted:
+		x.promoted, x.promoting = false, false
+	case action == "promote" && x != nil && l.Agent.Type == promotableAgent && !slices.ContainsFunc(w.running(service), func(y *instance) bool { return y.promoting }):
+		x.promoted, x.promoting = true, true
+	default:
+		return errNotNow
+	}
+	w.logf("   on %s", m.name)
+	x.byHand, x.tainted, x.ordered = true, true, w.revision()+1
+	service.disturbed, w.faulted, w.unwatched = true, true, true
+	service.note(circumstance)
+	w.noteCause()
+	return nil
+}

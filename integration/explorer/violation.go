@@ -1,0 +1,80 @@
+package explorer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+// Rule names what an oracle demands.
+type Rule string
+
+// The rules, by the file that checks them.
+const (
+	RulePanic Rule = "panic" // nothing panics
+
+	// oracle_plan.go
+	RuleUnordered Rule = "unordered" // a start or promotion follows all probes, stops and demotions of its resource
+	RuleLoop      Rule = "loop"      // constraints without a cycle yield no ordering loop
+
+	// oracle_operation.go
+	RuleTwice        Rule = "twice"         // a service never runs twice
+	RulePromotedMax  Rule = "promoted-max"  // no more instances are promoted than allowed
+	RuleCapacity     Rule = "capacity"      // a start fits into the capacity of its node
+	RuleHandsOff     Rule = "hands-off"     // nothing acts on what is unmanaged
+	RuleSelfStop     Rule = "self-stop"     // a node that reaches the coordinator acts only on orders
+	RuleUnfenced     Rule = "unfenced"      // what requires unfencing starts only after it
+	RuleFenced       Rule = "fenced"        // no healthy node is fenced
+	RuleFalseFailure Rule = "false-failure" // a recorded failure was injected
+
+	// oracle_order.go
+	RuleStartOrder   Rule = "start-order"   // a start or promotion follows what it is ordered after
+	RuleStopOrder    Rule = "stop-order"    // a stop or demotion follows those of its dependents
+	RuleRemovedOrder Rule = "removed-order" // so does the stop of a removed or renamed group member
+	RuleStorage      Rule = "storage"       // a virtual machine never runs on a node without what it is colocated with and ordered after
+
+	// oracle_rest.go
+	RulePhantom    Rule = "phantom"    // what the status shows runs
+	RuleLeak       Rule = "leak"       // what runs is in the status
+	RuleMonitors   Rule = "monitors"   // each instance has the monitor of its role
+	RuleParameters Rule = "parameters" // each instance has its configured parameters
+	RulePlacement  Rule = "placement"  // instance counts, target roles, bans, colocations and orderings hold
+	RuleStaysDown  Rule = "stays-down" // what would run in a new cluster runs
+
+	// oracle_episode.go
+	RuleNeedless   Rule = "needless"    // a neutral step starts and stops nothing
+	RuleBounce     Rule = "bounce"      // one step restarts nothing in place without a cause
+	RuleMovesTwice Rule = "moves-twice" // one step moves nothing twice
+	RuleRestarted  Rule = "restarted"   // a successful start is not followed by a restart without a new cause
+
+	// settle.go
+	RuleEndless       Rule = "endless"        // no operation repeats more than repeatMax times without a new cause
+	RuleStuck         Rule = "stuck"          // the coordinator becomes idle
+	RuleFailuresRecur Rule = "failures-recur" // without faults, a cleanup ends all failures
+)
+
+// Violation is the first breach of a rule in a run.
+type Violation struct {
+	Rule          Rule
+	Detail        string
+	Circumstances []Circumstance // of the service concerned
+	Input         *cib.CIB       // what the offending plan was made from
+	At            time.Time
+}
+
+func (v *Violation) String() string { return fmt.Sprintf("%s: %s", v.Rule, v.Detail) }
+
+// violate ends the run. service is empty if the violation concerns none.
+func (w *world) violate(rule Rule, service string, input *cib.CIB, format string, args ...any) {
+	if w.violation != nil || w.ctx.Err() != nil || slices.Contains(w.options.Ignore, rule) {
+		return
+	}
+	v := &Violation{Rule: rule, Detail: fmt.Sprintf(format, args...), Input: input, At: time.Now()}
+	if s := w.services[service]; s != nil {
+		v.Circumstances = slices.Clone(s.circumstances)
+	}
+	w.logf("VIOLATION %s %q", v, v.Circumstances)
+	w.violation = v
+}
