@@ -28,6 +28,9 @@ type action struct {
 	blocked  string // why it is not runnable
 	minimum  int    // runnable when so many of its anyOf inputs are; 0 means that they do not matter
 
+	futile         bool // see lessons
+	restartsOthers bool // start or promotion of an instance: what is ordered after its clone restarts for it
+
 	targetRC int
 	in, out  []*edge
 	marked   bool
@@ -112,6 +115,7 @@ func (w *world) actionVariant(r *rsc, task string, n *node, interval int64, vari
 		runnable: true}
 	if r != nil {
 		a.key = r.id + "_" + task + "_" + strconv.FormatInt(interval, 10)
+		a.futile = w.futile[a.key]
 		r.acts = append(r.acts, a)
 		if !r.primitive() {
 			a.kind, a.pseudo = transition.KindPseudo, true

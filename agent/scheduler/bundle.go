@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -252,6 +253,7 @@ func (w *world) placeBundle(r *rsc) {
 		}
 	}
 	w.placeInstances(&stand, len(r.bundle.replicas), r.bundle.perHost)
+	r.turns = r.instances()
 	for _, p := range r.bundle.replicas {
 		if p.ip != nil {
 			w.place(p.ip, nil)
@@ -310,26 +312,12 @@ func hostOf(n *node) *node {
 	return n
 }
 
-// applyBundlePrimary changes the scores of a dependent by where the containers of a bundle are.
-func (w *world) applyBundlePrimary(r, pri *rsc, c *colocation) {
-	if !pri.placed || c.depRole != roleUnknown && c.depRole != roleStarted && r.next != c.depRole {
-		return
+// hostFor is hostOf for a task: a stop or demotion happens where the container is now.
+func hostFor(n *node, task string) *node {
+	if n != nil && n.bundle && n.conn != nil && (task == taskStop || task == taskDemote) {
+		return cmp.Or(n.conn.container.current(), n)
 	}
-	var at []*node
-	for _, p := range pri.bundle.replicas {
-		if p.container == nil || p.container.assigned == nil {
-			continue
-		}
-		if c.priRole != roleUnknown && (p.inst == nil || p.inst.next != c.priRole) {
-			continue
-		}
-		at = append(at, p.container.assigned)
-	}
-	if c.score >= infinity {
-		w.keepOnly(r, at, c)
-		return
-	}
-	w.applyEach(r, at, c)
+	return hostOf(n)
 }
 
 // actBundle makes the actions of everything in a bundle, and the pseudo actions around them.

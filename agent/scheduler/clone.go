@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 
@@ -298,7 +299,7 @@ func anyFailed(k *rsc) bool {
 	return failed
 }
 
-// applyClonePrimary changes the scores of a dependent by where the instances of a clone are.
+// applyClonePrimary changes the scores of a dependent by where the instances of a clone or bundle are.
 func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 	if !pri.placed {
 		return
@@ -314,7 +315,7 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 		return
 	}
 	w.applyEach(r, instanceNodes(pri, c), c)
-	for _, k := range pri.kids {
+	for _, k := range pri.instances() {
 		if nodeOf(k) == nil && !k.filler && c.priRole == roleUnknown && r.inClone() == nil {
 			w.applyColocation(r, k, c) // an instance that runs nowhere is missed everywhere, as a primitive is
 		}
@@ -502,7 +503,7 @@ func endsOfInstance(k *rsc, task string) []*action {
 
 // interleave orders two clones instance by instance: each waits for the one that it shares its node with.
 func (w *world) interleave(o *ordering) bool {
-	for _, t := range o.then.kids {
+	for _, t := range o.then.instances() {
 		for _, b := range t.acting(o.thenTask) {
 			w.interleaveOne(o, t, b)
 		}
@@ -516,21 +517,18 @@ func (w *world) interleave(o *ordering) bool {
 }
 
 func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
-	n := b.node
-	if n == nil {
-		n = taskNode(t, o.thenTask)
-	}
+	n := hostFor(cmp.Or(b.node, taskNode(t, o.thenTask)), o.thenTask)
 	if n == nil {
 		return
 	}
 	found := false
-	for _, f := range o.first.kids {
+	for _, f := range o.first.instances() {
 		if !taskOn(f, o.firstTask, n) {
 			continue
 		}
 		found = true
 		for _, a := range endsOfInstance(f, o.firstTask) {
-			if a.node == nil || a.node == n {
+			if a.node == nil || a.place() == n {
 				w.order(a, b, o.flags)
 			}
 		}
@@ -567,22 +565,35 @@ func taskNode(k *rsc, task string) *node {
 func taskOn(k *rsc, task string, n *node) bool {
 	if task == taskStop || task == taskDemote {
 		on := false
-		k.leaves(func(l *rsc) { on = on || l.isRunningOn(n) })
+		k.leaves(func(l *rsc) {
+			on = on || slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
+		})
 		return on
 	}
-	if nodeOf(k) != n {
+	if hostOf(nodeOf(k)) != n {
 		return false
 	}
 	return task != taskPromote || k.next == rolePromoted
 }
 
+// cloneMin returns how many instances must run before what is ordered after r starts; 0 if it waits for all of them.
+func (r *rsc) cloneMin() int {
+	if r.bundle != nil {
+		r = r.bundle.inner
+	}
+	if r == nil || r.clone == nil {
+		return 0
+	}
+	return r.clone.min
+}
+
 // minimumGate is the mark that enough instances of a clone are up for what waits for some of them.
 func (w *world) minimumGate(o *ordering) *action {
 	c := o.first
-	if c.kind != cib.KindClone || o.inverse {
+	if o.inverse {
 		return nil
 	}
-	least := c.clone.min
+	least := c.cloneMin()
 	if o.clonMin {
 		least = 1
 	}
@@ -591,7 +602,7 @@ func (w *world) minimumGate(o *ordering) *action {
 	}
 	g := w.actionVariant(nil, "clone-one-or-more:"+o.id, nil, 0, o.firstTask+o.then.id)
 	g.pseudo, g.kind, g.key, g.minimum = true, "pseudo", "clone-one-or-more:"+o.id, least
-	for _, k := range c.kids {
+	for _, k := range c.instances() {
 		for _, a := range endsOfInstance(k, o.firstTask) {
 			w.order(a, g, anyOf)
 		}

@@ -151,11 +151,8 @@ func (w *world) applyColocation(r, pri *rsc, c *colocation) {
 	case cib.KindGroup:
 		w.applyGroupPrimary(r, pri, c)
 		return
-	case cib.KindClone:
+	case cib.KindClone, cib.KindBundle:
 		w.applyClonePrimary(r, pri, c)
-		return
-	case cib.KindBundle:
-		w.applyBundlePrimary(r, pri, c)
 		return
 	}
 	if !pri.placed {

@@ -190,7 +190,7 @@ func (w *world) explainStay(r *rsc, n *node) {
 	case r.next == roleUnpromoted && w.failedPromotions(r) > 0:
 		w.say(r.id, n, "%s stays unpromoted on %s: its promotion failed there; other nodes are preferred until the failure is cleaned up", r.id, n.name)
 	default:
-		w.say(r.id, n, "%s stays on %s: %s", r.id, n.name, w.whyThere(r, n))
+		w.say(r.id, n, "%s stays on %s: %s", r.id, n.name, cmp.Or(w.pinned[r.id], w.whyThere(r, n)))
 	}
 }
 

@@ -3,14 +3,13 @@ package scheduler
 import (
 	"slices"
 
-	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 )
 
-// handoverNode returns the node to which a VM has migrated, while its migrate_from or its stop on the source is still due; else nil.
+// handoverNode returns the node to which a resource has migrated, while its migrate_from or its stop on the source is still due; else nil.
 func (r *rsc) handoverNode() *node {
 	switch {
-	case !r.isVM():
+	case !r.migratable:
 		return nil
 	case r.partialTo != nil && len(r.running) == 2:
 		return r.partialTo
@@ -22,20 +21,17 @@ func (r *rsc) handoverNode() *node {
 	return nil
 }
 
-// completesMigration reports whether a VM whose migrate_to has succeeded is assigned to the target, even if it now belongs on another node.
-// The guest is already running there: abandoning the migration would reboot it, whereas the next plan can migrate it again.
+// completesMigration reports whether a resource whose migrate_to has succeeded is assigned to the target, even if it now belongs on another node.
+// It is already running there: abandoning the migration would restart it, whereas the next plan can migrate it again.
 func (w *world) completesMigration(r *rsc) bool {
 	to := r.handoverNode()
 	if to == nil || r.inClone() != nil || r.failed || r.restart ||
 		r.next == roleStopped || r.target == roleStopped || !to.online || to.unclean || to.shutdown || to.pending {
 		return false
 	}
-	if to.maintenance { // nothing may be stopped there
-		return true
-	}
 	for _, c := range r.withList() {
-		// VMs that belong together migrate one by one, so they are apart for a while in any case.
-		if c.mandatory() && (c.score > 0) != places(c.pri, to, c.attr) && (c.score < 0 || !onlyVMs(c.pri)) {
+		// Resources that belong together migrate one by one, so they are apart for a while in any case.
+		if c.mandatory() && (c.score > 0) != places(c.pri, to, c.attr) && (c.score < 0 || !allMigrate(c.pri)) {
 			return false
 		}
 	}
@@ -46,11 +42,11 @@ func (w *world) completesMigration(r *rsc) bool {
 	return len(list) > 0 && r.at(list[0]) >= 0 && w.available(r, list[0]) // else it has to stop anyway
 }
 
-// waitsForHandover reports whether a VM that cannot follow the VMs with which it is colocated stays where it is, because one of them has to
+// waitsForHandover reports whether a resource that cannot follow those with which it is colocated stays where it is, because one of them has to
 // complete a migration first. The next plan can bring them back.
 func (w *world) waitsForHandover(r *rsc) bool {
 	n := r.current()
-	if !r.isVM() || r.refused == nil || len(r.running) != 1 || r.inClone() != nil || r.failed || r.restart ||
+	if r.refused == nil || len(r.running) != 1 || r.inClone() != nil || r.failed || r.restart ||
 		r.next == roleStopped || r.target == roleStopped || !n.online || n.unclean || n.shutdown || n.pending || n.stopsServices() {
 		return false
 	}
@@ -59,7 +55,7 @@ func (w *world) waitsForHandover(r *rsc) bool {
 		if !c.mandatory() || (c.score > 0) == places(c.pri, n, c.attr) {
 			continue
 		}
-		if c.score < 0 || !onlyVMs(c.pri) || len(spread(c.pri)) == 0 || !followsHandover(c.pri, map[*rsc]bool{}) {
+		if c.score < 0 || !allMigrate(c.pri) || len(spread(c.pri)) == 0 || !followsHandover(c.pri, map[*rsc]bool{}) {
 			return false
 		}
 		waits = true
@@ -68,7 +64,7 @@ func (w *world) waitsForHandover(r *rsc) bool {
 	return waits && (len(list) == 0 || r.at(list[0]) < 0)
 }
 
-// holdApart blocks the boot of a VM that was assigned away from its mandatory colocations for a handover, if an ordering restarts it after all.
+// holdApart blocks the start of a resource that was assigned away from its mandatory colocations for a handover, if an ordering restarts it after all.
 // The next plan starts it where it belongs.
 func (w *world) holdApart() (held bool) {
 	for _, r := range w.all {
@@ -77,14 +73,14 @@ func (w *world) holdApart() (held bool) {
 		}
 		apart := slices.ContainsFunc(r.withList(), func(c *colocation) bool { return c.score >= infinity && !places(c.pri, r.assigned, c.attr) })
 		if start := w.existing(r, taskStart, r.assigned); apart && start != nil && start.done() {
-			start.block("the VMs with which it is colocated are on another node")
+			start.block("the resources with which it is colocated are on another node")
 			held = true
 		}
 	}
 	return held
 }
 
-// followsHandover reports whether a VM in r completes a migration in this plan, or must run with one that does.
+// followsHandover reports whether a primitive in r completes a migration in this plan, or must run with one that does.
 func followsHandover(r *rsc, seen map[*rsc]bool) (found bool) {
 	r.leaves(func(l *rsc) {
 		if found || seen[l] {
@@ -98,34 +94,28 @@ func followsHandover(r *rsc, seen map[*rsc]bool) (found bool) {
 	return found
 }
 
-// onlyVMs reports whether r is a VM or a group of VMs.
-func onlyVMs(r *rsc) bool {
-	only := true
-	r.leaves(func(l *rsc) { only = only && l.isVM() })
-	return only
+// allMigrate reports whether everything in r can migrate.
+func allMigrate(r *rsc) bool {
+	all := true
+	r.leaves(func(l *rsc) { all = all && l.migratable })
+	return all
 }
 
-// stopsServices reports whether a node is about to stop resources that its VMs may need.
+// stopsServices reports whether a node is about to stop something that a migrated resource may need, such as its storage.
 func (n *node) stopsServices() bool {
-	return !n.usable() && slices.ContainsFunc(n.running, mayServeVMs)
+	return !n.usable() && slices.ContainsFunc(n.running, func(r *rsc) bool {
+		isVM := r.agent == settings.VMAgent || r.agent.Type == "VirtualDomain"
+		return !r.migratable && !isVM && r.agent.Class != "stonith" && !isRemoteAgent(r.agent)
+	})
 }
 
-// mayServeVMs reports whether a resource may provide something that a VM needs, such as its storage.
-func mayServeVMs(r *rsc) bool {
-	return !r.isVM() && r.agent.Class != "stonith" && !isRemoteAgent(r.agent)
-}
-
-// startsOnTargetOf reports whether c is a clone that starts on the target of a VM, but not on its source, as storage does on a host that returns.
-// The migration can wait for that start, unless the clone also stops an instance: that comes after the migration, and before the start.
-func startsOnTargetOf(c, vm *rsc) bool {
-	return vm.agent == settings.VMAgent && c != nil && c.kind == cib.KindClone &&
-		needsAny(c, taskStart, vm.assigned) && !needsAny(c, taskStart, vm.current())
+// startsOnTargetOf reports whether c has instances and starts one on the target of r, but none on its source, as storage does on a host that returns.
+// The migration can wait for that start, unless c also stops an instance: that comes after the migration, and before the start.
+func startsOnTargetOf(c, r *rsc) bool {
+	return c.hasInstances() && needsAny(c, taskStart, r.assigned) && !needsAny(c, taskStart, r.current())
 }
 
 // needsAny reports whether a primitive in r needs the task on n, or on any node if n is nil.
-func needsAny(r *rsc, task string, n *node) (found bool) {
-	r.leaves(func(l *rsc) {
-		found = found || slices.ContainsFunc(l.acting(task), func(a *action) bool { return a.need && (n == nil || a.node == n) })
-	})
-	return found
+func needsAny(r *rsc, task string, n *node) bool {
+	return slices.ContainsFunc(leafActions(r, task), func(a *action) bool { return a.need && (n == nil || a.place() == n) })
 }

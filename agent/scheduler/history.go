@@ -36,8 +36,26 @@ func (h *record) changed() int64 {
 	return t
 }
 
-// unpackHistory reads what every node has done. Cluster nodes come first: they decide whether remote nodes are up.
+// follows reports whether h happened after k, which may be on another node. Transitions decide where they can: clocks differ, and count only seconds.
+func (h *record) follows(k *record) bool {
+	mine, its := h.transition(), k.transition()
+	if mine[0] > 0 && its[0] > 0 && mine != its && h.interval == 0 {
+		return slices.Compare(mine[:], its[:]) > 0
+	}
+	return k.changed() > 0 && h.changed() > k.changed()
+}
+
+// transition returns the term and the number of the transition that ordered the operation. The term is 0 if no coordinator did.
+func (h *record) transition() [2]int {
+	who, graph := transitionOf(h.op.TransitionKey)
+	term, _ := strconv.Atoi(strings.TrimPrefix(who, "paceline-"))
+	return [2]int{term, graph}
+}
+
+// unpackHistory reads what every node has done. Members decide whether remote and guest nodes are up, and all of them whether a bundle's
+// containers are. A migration from or to a remote node comes last, because its meaning depends on that.
 func (w *world) unpackHistory() {
+	var last []func()
 	for round := 0; round < 3; round++ {
 		for _, s := range w.cib.Status.Nodes {
 			n := w.find(s)
@@ -45,12 +63,21 @@ func (w *world) unpackHistory() {
 				continue
 			}
 			if n.remote() {
-				if round == 0 || !w.unpackRemote(n, s, round == 2) {
+				if round == 0 || round == 1 && n.bundle || !w.unpackRemote(n, s, round == 2) {
 					continue
 				}
 			}
 			n.unpacked = true
-			w.unpackNodeHistory(n, s)
+			compact := w.newCompactReader(n, s)
+			for _, h := range s.Resources {
+				switch {
+				case compact.unpack(h):
+				case slices.ContainsFunc(h.Ops, w.hasRemotePeer):
+					last = append(last, func() { w.unpackResourceHistory(n, h) })
+				default:
+					w.unpackResourceHistory(n, h)
+				}
+			}
 		}
 	}
 	for _, n := range w.nodes {
@@ -58,16 +85,16 @@ func (w *world) unpackHistory() {
 			w.unpackRemote(n, nil, true)
 		}
 	}
+	for _, unpack := range last {
+		unpack()
+	}
 	w.settleHistory()
 }
 
-func (w *world) unpackNodeHistory(n *node, s *cib.NodeState) {
-	compact := w.newCompactReader(n, s)
-	for _, h := range s.Resources {
-		if !compact.unpack(h) {
-			w.unpackResourceHistory(n, h)
-		}
-	}
+// hasRemotePeer reports whether an operation is half of a migration from or to a remote node.
+func (w *world) hasRemotePeer(op *cib.OpRecord) bool {
+	from, to := w.nodeNamed(op.MigrateSource), w.nodeNamed(op.MigrateTarget)
+	return from != nil && from.remote() || to != nil && to.remote()
 }
 
 func (w *world) unpackResourceHistory(n *node, h *cib.ResourceHistory) {

@@ -42,7 +42,6 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 	if n == nil || n.stat == nil {
 		return false
 	}
-	since := k.changed()
 	for _, h := range n.stat.Resources {
 		if h.ID != r.id && h.ID != r.base {
 			continue
@@ -54,7 +53,7 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 			if o.probe() && o.rc != rcNotRunning && o.rc != rcOK {
 				continue
 			}
-			newer := since > 0 && o.changed() > since
+			newer := o.follows(k)
 			if n == k.node && k.call > 0 && o.call > 0 {
 				newer = o.call > k.call // clocks may be set; a node counts what it does
 			}
@@ -76,6 +75,11 @@ func stoppedAfter(after []*record) bool {
 	return false
 }
 
+// mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection.
+func (w *world) mayKeep(n *node) bool {
+	return n != nil && (n.online || n.kind == kindRemote && !n.fencedOnce && !w.silent(n))
+}
+
 // migrateToPending decides where a resource is that was on its way when its source was last heard. Where the source is
 // lost, nobody says how far it came: it may be active on the target as well, and has to be stopped there before it is
 // started on a third node.
@@ -83,8 +87,12 @@ func (w *world) migrateToPending(s *replayed, k *record) {
 	if s.role < roleStarted {
 		s.role = roleStarted
 	}
-	if target := w.nodeNamed(k.op.MigrateTarget); target != nil && target.online && !w.newerOn(s.r, target, k) &&
+	if target := w.nodeNamed(k.op.MigrateTarget); w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
 		(s.n.unclean || !s.n.online && heardOf(s.r, target)) {
+		if target.maintenance || !target.online {
+			s.also = target
+			return
+		}
 		s.r.dangling = append(s.r.dangling, target)
 	}
 }
@@ -104,7 +112,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 	if from != nil && from.op.MigrateSource != "" && from.op.MigrateSource != s.n.name {
 		from = nil
 	}
-	if from != nil && stoppedAfter(after) && from.changed() < k.changed() { // the failure of an earlier migration
+	if from != nil && stoppedAfter(after) && k.follows(from) { // the failure of an earlier migration
 		from = nil
 	}
 	if from == nil && target != nil && w.newerOn(r, target, k) {
@@ -125,30 +133,21 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 		s.dangling = true
 	case from != nil && from.status != cib.OpPending:
 		s.fail, s.failure = max(s.fail, failRestart), k
-		if target != nil && target.online && !stoppedAfter(after) {
+		if w.mayKeep(target) && !stoppedAfter(after) {
 			s.also = target
 		}
 	default:
 		if target == nil || !target.online {
 			s.fail, s.failure = max(s.fail, failRestart), k
 			r.failedTask = taskMigrateTo
+			w.migrateToFailed(s, k)
 			return
 		}
 		if !heardOf(r, target) {
 			return // a probe will tell
 		}
-		w.alsoOn(r, target)
+		w.activate(r, target, roleStarted)
 		r.partialTo, r.partialFrom = target, s.n
-	}
-}
-
-// alsoOn notes a second node where a resource is, or may be.
-func (w *world) alsoOn(r *rsc, n *node) {
-	if !r.isRunningOn(n) {
-		r.runOn(n)
-	}
-	if r.role < roleStarted {
-		r.role = roleStarted
 	}
 }
 
@@ -159,7 +158,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	if target == nil {
 		return
 	}
-	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && from.changed() >= k.changed() {
+	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && !k.follows(from) {
 		if stoppedAfter(after) {
 			return
 		}
@@ -167,7 +166,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	if w.newerOn(s.r, target, k) {
 		return
 	}
-	if target.online && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
+	if w.mayKeep(target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
 		s.also = target
 	}
 }
@@ -226,7 +225,7 @@ func (w *world) migrateFromFailed(s *replayed, k *record) {
 	if to == nil || stoppedAfter(after) || stoppedOn(s.r, source) {
 		return
 	}
-	if source.online {
+	if w.mayKeep(source) {
 		s.also = source
 	}
 }
@@ -372,11 +371,11 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 		if f.rsc == r && f.task != taskMonitor || e.flags&(upward|hidden) != 0 {
 			continue
 		}
-		if e.flags == sameNode && r.isVM() && f.rsc != nil && beginning(f.task) == taskStop {
+		if e.flags == sameNode && f.rsc != nil && beginning(f.task) == taskStop {
 			w.awaitVacatedTarget(r, f.rsc, first)
 			continue
 		}
-		if r.isVM() && f.task == taskRunning && f.isOfMigratingGroup() {
+		if f.task == taskRunning && f.isOfMigratingGroup() {
 			f.rsc.leaves(func(l *rsc) {
 				if l.migrating {
 					w.pendingFollow(l, first)
@@ -399,7 +398,7 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 		if f.rsc == nil || f.rsc == r || f.rsc.migrating && f.task != taskMonitor || e.flags&(upward|hidden) != 0 {
 			continue
 		}
-		if r.isVM() && f.task == taskStopped && f.isOfMigratingGroup() {
+		if f.task == taskStopped && f.isOfMigratingGroup() {
 			continue // its members migrate too, and wait for this one
 		}
 		w.order(f, first, 0)
@@ -407,9 +406,9 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 }
 
 // groupStartInputs returns the edges by which r's group waits for other resources, such as its storage. A migration cannot wait for the group's start
-// itself, which follows the stops of all members. Only VMs wait; other groups migrate ahead of their file system, as in Pacemaker.
+// itself, which follows the stops of all members.
 func (w *world) groupStartInputs(r *rsc) []*edge {
-	if !r.isVM() || r.parent == nil || r.parent.kind != cib.KindGroup || r.inClone() != nil {
+	if r.parent == nil || r.parent.kind != cib.KindGroup || r.inClone() != nil {
 		return nil
 	}
 	var out []*edge
@@ -442,10 +441,6 @@ func (w *world) actPartial(r *rsc) {
 func (r *rsc) endPartial() {
 	from, to := r.partialFrom, r.partialTo
 	if to == nil || from.online && !from.unclean && r.isRunningOn(from) && !r.failedOn[to] {
-		return
-	}
-	if to.maintenance && r.isVM() { // the guest has probably arrived, and nothing may be stopped there
-		r.managed = false
 		return
 	}
 	r.partialTo, r.partialFrom = nil, nil

@@ -6,13 +6,13 @@ import (
 	"paceline/agent/cib"
 )
 
-// A live migration needs its target before it releases its source, whereas a clone stops instances before it starts any. A VM that is ordered
+// A live migration needs its target before it releases its source, whereas a clone stops instances before it starts any. A resource that is ordered
 // after cloned storage therefore waits for itself if the storage stops on one node and starts on another in the same transition.
 
 // awaitsOtherNodes reports whether an edge makes a migration wait for a clone that starts nothing on the migration's target.
 func (e *edge) awaitsOtherNodes() bool {
 	f, t := e.first, e.then
-	if f.rsc == nil || f.rsc.kind != cib.KindClone || f.task != taskRunning || t.rsc == nil || t.rsc.assigned == nil {
+	if !f.rsc.hasInstances() || f.task != taskRunning || t.rsc == nil || t.rsc.assigned == nil {
 		return false
 	}
 	return (t.task == taskMigrateTo || t.task == taskMigrateFrom || t.task == taskStart) && movesAlong(t) && !needsAny(f.rsc, taskStart, t.rsc.assigned)

@@ -19,7 +19,7 @@ const (
 	clonedStorage = "primitive fs ocf:test:fs\nclone all fs meta interleave=true\n"
 )
 
-var vmAgents = []string{"ocf:paceline:vm", "ocf:heartbeat:VirtualDomain"}
+var vmAgents = []string{"ocf:paceline:vm", "ocf:heartbeat:VirtualDomain", "ocf:test:container"}
 
 func defineVM(id, agent string, migrates bool) string {
 	return fmt.Sprintf("primitive %s %s params disk=/%[1]s meta allow-migrate=%[3]t\n", id, agent, migrates)

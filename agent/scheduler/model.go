@@ -50,7 +50,7 @@ type world struct {
 
 	timeless bool // there is no time to evaluate date expressions against
 
-	circular map[string]bool // resources whose live migration would close a loop of orderings
+	lessons
 }
 
 // problem notes something wrong with the input, once.
@@ -275,6 +275,23 @@ func (r *rsc) inClone() *rsc {
 		}
 	}
 	return nil
+}
+
+// hasInstances reports whether r is a clone or a bundle. r may be nil.
+func (r *rsc) hasInstances() bool { return r != nil && (r.clone != nil || r.bundle != nil) }
+
+// instances returns those of a clone. Those of a bundle are what runs in its containers, or else the containers.
+func (r *rsc) instances() (out []*rsc) {
+	switch {
+	case r.bundle == nil:
+		return r.kids
+	case r.bundle.inner != nil:
+		return r.bundle.inner.kids
+	}
+	for _, p := range r.bundle.replicas {
+		out = append(out, p.container)
+	}
+	return out
 }
 
 // exchangeable tells whether r is an instance of a clone whose instances cannot be told apart.

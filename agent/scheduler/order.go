@@ -92,7 +92,7 @@ func (w *world) orderPair(s orderSpec, first, then *rsc, requireAll string) {
 	o := &ordering{id: s.id, first: first, then: then, firstTask: s.firstTask, thenTask: s.thenTask,
 		flags: s.flags(false), mandatory: s.kind == orderMandatory}
 	if requireAll != "" {
-		if b, err := cib.ParseBool(requireAll); err == nil && !b && first.kind == cib.KindClone && first.clone.min == 0 {
+		if b, err := cib.ParseBool(requireAll); err == nil && !b && first.hasInstances() && first.cloneMin() == 0 {
 			o.clonMin = true
 		}
 	}
@@ -103,7 +103,7 @@ func (w *world) orderPair(s orderSpec, first, then *rsc, requireAll string) {
 	back := &ordering{id: s.id, first: then, then: first, firstTask: inverse(s.thenTask), thenTask: inverse(s.firstTask),
 		flags: s.flags(true), inverse: true, mandatory: s.kind == orderMandatory}
 	switch {
-	case o.clonMin || first.kind == cib.KindClone && first.clone.min > 0:
+	case o.clonMin || first.cloneMin() > 0:
 		back.flags, back.loose = 0, true
 	case !held:
 		back.flags = 0 // nothing is started for the other, so nothing has to stop for it

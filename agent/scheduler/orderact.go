@@ -297,12 +297,5 @@ func (w *world) interleaved(o *ordering) bool {
 			inter = o.then
 		}
 	}
-	if o.first.kind != cib.KindClone && o.first.kind != cib.KindBundle ||
-		o.then.kind != cib.KindClone && o.then.kind != cib.KindBundle {
-		return false
-	}
-	if inter.clone == nil || !inter.clone.interleave {
-		return false
-	}
-	return w.interleave(o)
+	return o.first.hasInstances() && o.then.hasInstances() && inter.clone != nil && inter.clone.interleave && w.interleave(o)
 }

@@ -13,12 +13,15 @@ func (w *world) placeAll() {
 	if w.opts.placement != "default" {
 		w.sortForPlacement(order)
 	}
+	if len(w.starved) > 0 {
+		order = w.prerequisitesFirst(order)
+	}
 	for _, r := range order {
 		if r.isRemote || r.guest != nil {
 			w.place(r, r.partialTo)
 		}
 	}
-	followers := w.findVMFollowers(order)
+	followers := w.findFollowers(order)
 	for _, r := range order {
 		if !r.isRemote && r.guest == nil {
 			w.placeFollowers(followers, r.priority)

@@ -77,23 +77,23 @@ type NodeStatus struct {
 
 // Plan decides what the cluster does next. It is pure: the same input gives the same result.
 func Plan(c *cib.CIB, now time.Time) *Result {
-	circular := map[string]bool{}
+	l := newLessons()
 	for {
-		known := len(circular)
-		if res := planWithout(circular, c, now); len(circular) == known {
+		known := l.count()
+		if res := planWith(l, c, now); l.count() == known {
 			return res
 		}
 	}
 }
 
-// planWithout plans without the live migration of the resources in circular. It adds those whose migration would close a loop of orderings; the
-// result must then be discarded.
-func planWithout(circular map[string]bool, c *cib.CIB, now time.Time) *Result {
+// planWith plans with the lessons, and adds to them. If it does, the result must be discarded.
+func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w := unpack(c, now)
-	w.circular = circular
+	w.lessons = l
 	initial, inside := w.active(false), w.inside(false)
 	w.applyConstraints()
 	w.placeAll()
+	w.learnFromChases()
 	w.checkParameters()
 	w.actAll()
 	w.actFences()
@@ -111,6 +111,8 @@ func planWithout(circular map[string]bool, c *cib.CIB, now time.Time) *Result {
 	for w.holdReboots() || w.holdApart() || w.holdStorage() {
 		w.propagate()
 	}
+	w.learnFromBlocks()
+	w.keepMonitors()
 	w.actMigrations()
 	w.actNotifications()
 	w.orderRestartsAfterProbes()

@@ -16,7 +16,7 @@ func (w *world) applyStickiness() {
 			continue
 		}
 		sticky := r.sticky
-		if !r.managed {
+		if !r.managed || w.pinned[r.id] != "" {
 			sticky = infinity
 		}
 		r.addAt(r.current(), sticky)

@@ -110,12 +110,15 @@ func (w *world) update(e *edge, push func(*action)) {
 				w.blockAction(t, f.blockedText(), push)
 			}
 		} else if (!t.need || t.again || t.rsc != nil && collective(t.rsc) && !t.imposed) && e.flags&restarts == 0 {
+			if b := f.arrivalFor(t); b != nil && b.runnable {
+				b.restartsOthers = true
+			}
 			w.requireAction(t, "", f, push)
 		}
 	}
 }
 
-// forces tells whether that an action is needed means something to what other is about. That a clone starts or promotes an
+// forces tells whether that an action is needed means something to what other is about. That a clone or bundle starts or promotes an
 // instance does, if the other is on the same node or is itself spread over nodes; that it stops or demotes one does not,
 // as long as others stay.
 func (a *action) forces(other *action) bool {
@@ -128,26 +131,15 @@ func (a *action) forces(other *action) bool {
 	if a.rsc.guest != nil && a.rsc.container.migrating && !a.rsc.migrating {
 		return other.interval > 0 // what runs in the guest goes along; only its monitors went by the old connection
 	}
-	if a.rsc.kind != cib.KindClone {
+	if !a.rsc.hasInstances() {
 		// What only moves or is told again to start, without ever being down, disturbs nobody.
 		return !a.again && (!movesAlong(a) || beginning(a.task) != taskStart && beginning(a.task) != taskStop)
 	}
 	task := beginning(a.task)
 	if task == taskStart || task == taskPromote {
-		n := other.place()
-		for _, k := range a.rsc.kids {
-			for _, b := range k.acting(task) {
-				if b.need && b.runnable && !b.again && (n == nil || b.place() == n) {
-					return true
-				}
-				if b.alone && task == taskStart && b.place() == n && slices.ContainsFunc(k.acting(taskStop), (*action).done) {
-					return true // the order that stops this instance reaches what comes after it on its node
-				}
-			}
-		}
-		return false
+		return a.arrivalFor(other) != nil
 	}
-	for _, k := range a.rsc.kids {
+	for _, k := range a.rsc.instances() {
 		if k.active(false) {
 			for _, b := range k.acting(task) {
 				if !b.need {
@@ -159,12 +151,33 @@ func (a *action) forces(other *action) bool {
 	return true
 }
 
-// place is the node that an action is about: its own, or that of the group that it marks.
+// arrivalFor returns the start or promotion of an instance by which the mark of a clone or bundle concerns another action; nil if there is none.
+func (a *action) arrivalFor(other *action) *action {
+	n, task := other.place(), beginning(a.task)
+	if !a.rsc.hasInstances() || task != taskStart && task != taskPromote {
+		return nil
+	}
+	for _, k := range a.rsc.instances() {
+		for _, b := range leafActions(k, task) {
+			if b.done() && !b.again && !b.futile && (n == nil || b.place() == n) {
+				return b
+			}
+		}
+		for _, b := range k.acting(taskStart) {
+			if b.alone && task == taskStart && b.place() == n && slices.ContainsFunc(k.acting(taskStop), (*action).done) {
+				return b // the order that stops this instance reaches what comes after it on its node
+			}
+		}
+	}
+	return nil
+}
+
+// place is the node that an action is about: its own, the host of its bundle's container, or that of the group that it marks.
 func (a *action) place() *node {
 	if a.node == nil && a.rsc != nil && a.rsc.kind == cib.KindGroup {
 		return a.rsc.assigned
 	}
-	return a.node
+	return hostFor(a.node, a.task)
 }
 
 // satisfiedAlready tells whether what an action wants is the case now.

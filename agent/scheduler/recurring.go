@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"paceline/agent/cib"
@@ -19,13 +20,10 @@ func (w *world) actRecurring(r *rsc) {
 		return
 	}
 	for _, op := range r.ops {
+		if !w.recurs(r, op) {
+			continue
+		}
 		ms := opInterval(op)
-		if ms == 0 || op.Name == taskStart || op.Name == taskStop || op.Name == taskPromote || op.Name == taskDemote {
-			continue
-		}
-		if w.repeated(r, op) {
-			continue
-		}
 		if parseRole(op.Role) == roleStopped {
 			w.actStoppedMonitor(r, op, ms)
 			continue
@@ -35,6 +33,44 @@ func (w *world) actRecurring(r *rsc) {
 		}
 	}
 	w.cancelGone(r)
+}
+
+// recurs reports whether an operation is a valid recurring one.
+func (w *world) recurs(r *rsc, op *cib.Op) bool {
+	return opInterval(op) > 0 && ending(op.Name) == "" && !w.repeated(r, op)
+}
+
+// keepMonitors lets an instance keep the monitors of its present role, or get them, if its move or its change of role turns out to be blocked.
+func (w *world) keepMonitors() {
+	for _, r := range w.all {
+		n := r.current()
+		if len(r.running) != 1 || n == r.assigned && r.role == r.next || !r.managed || r.failed || r.pendingT != "" ||
+			!n.reached() || n.pending || n.unclean || n.conn != nil && needsAny(n.conn, taskStop, nil) ||
+			slices.ContainsFunc(r.acts, func(a *action) bool { return ending(a.task) != "" && a.done() }) {
+			continue
+		}
+		for _, op := range r.ops {
+			if !w.recurs(r, op) || !opEnabled(op) || !roleFits(op, r, r.role) {
+				continue
+			}
+			ms := opInterval(op)
+			if cancel := w.byKey[actionKey{r, taskCancel, n, ms, op.Name}]; cancel != nil {
+				cancel.need = false
+			}
+			if old := inHistory(r, n, op.Name, ms); old == nil || old.expired {
+				w.monitor(r, op, n, r.role).require("it is not monitored yet")
+			}
+		}
+	}
+}
+
+// monitor returns the action of a recurring operation for an instance in a role.
+func (w *world) monitor(r *rsc, op *cib.Op, n *node, as role) *action {
+	a := w.action(r, op.Name, n, opInterval(op))
+	if as == rolePromoted {
+		a.targetRC = rcPromoted
+	}
+	return a
 }
 
 // repeated reports an operation that is configured twice: as it cannot be told which one is meant, none is.
@@ -49,17 +85,17 @@ func (w *world) repeated(r *rsc, op *cib.Op) bool {
 	return false
 }
 
-// roleFits tells whether a monitor is one for the role that the instance shall have. Where there is promotion, nothing is
+// roleFits tells whether a monitor is one for an instance in a role. Where there is promotion, nothing is
 // merely started: a monitor without a role is for what is not promoted, one of the role Started for nothing.
-func roleFits(op *cib.Op, r *rsc) bool {
+func roleFits(op *cib.Op, r *rsc, as role) bool {
 	want := parseRole(op.Role)
 	switch {
 	case !r.promotable():
-		return want == roleUnknown || want == r.next
+		return want == roleUnknown || want == as
 	case op.Role == "":
-		return r.next != rolePromoted
+		return as != rolePromoted
 	}
-	return want == r.next
+	return want == as
 }
 
 // inHistory returns the history of a recurring operation on a node; nil where a stop or a change of role has ended it, and a failure that
@@ -110,13 +146,10 @@ func sinceStart(r *rsc, n *node) []*record {
 
 func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 	old := inHistory(r, n, op.Name, ms)
-	if !opEnabled(op) || !roleFits(op, r) {
+	if !opEnabled(op) || !roleFits(op, r, r.next) {
 		return
 	}
-	a := w.action(r, op.Name, n, ms)
-	if r.next == rolePromoted {
-		a.targetRC = rcPromoted
-	}
+	a := w.monitor(r, op, n, r.next)
 	start := w.existing(r, taskStart, n)
 	switch {
 	case old == nil || old.expired || !r.isRunningOn(n):
@@ -223,9 +256,6 @@ func (w *world) cancelGone(r *rsc) {
 		if !n.reached() || n.unclean && !n.remote() || r.blocked {
 			continue
 		}
-		if p := w.existing(r, taskPromote, n); p != nil && !p.runnable && r.role < rolePromoted && w.mayStay(r, n) {
-			continue // it keeps its role
-		}
 		for _, k := range r.hist.on(n) {
 			if k.interval == 0 || k.status == cib.OpPending || inHistory(r, n, k.task, k.interval) != k {
 				continue
@@ -244,7 +274,7 @@ func (w *world) cancelGone(r *rsc) {
 				continue
 			case op != nil && parseRole(op.Role) == roleStopped && opEnabled(op):
 				continue
-			case op != nil && opEnabled(op) && (r.next < roleStarted || roleFits(op, r) || w.repeated(r, op)):
+			case op != nil && opEnabled(op) && (r.next < roleStarted || roleFits(op, r, r.next) || w.repeated(r, op)):
 				continue
 			}
 			a := w.cancel(r, n, k.task, k.interval, "it is no longer needed", true)
@@ -257,12 +287,6 @@ func (w *world) cancelGone(r *rsc) {
 			}
 		}
 	}
-}
-
-// mayStay tells whether an instance can go on where it is: what could not be started there without quorum is stopped.
-func (w *world) mayStay(r *rsc, n *node) bool {
-	start := w.existing(r, taskStart, n)
-	return start == nil || start.runnable
 }
 
 // anyOp returns a configured operation, enabled or not.

@@ -32,7 +32,7 @@ func (w *world) probeMigrationTarget(r *rsc) {
 			continue
 		}
 		for _, k := range interpret(n, h) {
-			if k.tells() && k.changed() >= r.refused.changed() {
+			if k.tells() && !r.refused.follows(k) {
 				return
 			}
 		}

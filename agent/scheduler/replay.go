@@ -377,7 +377,7 @@ func (s *replayed) finish() {
 		}
 	}
 	if s.role < roleStarted {
-		if s.dangling && (n.online || n.unclean) {
+		if s.dangling && (n.online && !n.maintenance || n.unclean) {
 			r.dangling = append(r.dangling, n)
 		}
 		s.stoppedHere()
@@ -387,9 +387,9 @@ func (s *replayed) finish() {
 		s.role = roleUnpromoted
 	}
 	if s.also != nil {
-		w.alsoOn(r, s.also)
+		w.activate(r, s.also, roleStarted)
 	}
-	w.activate(r, n, s)
+	w.activate(r, n, s.role)
 	r.refused = s.refused
 	if s.pending != "" {
 		r.pendingT = s.pending
@@ -449,13 +449,11 @@ func (r *rsc) runOn(n *node) {
 }
 
 // activate notes that r runs on n.
-func (w *world) activate(r *rsc, n *node, s *replayed) {
+func (w *world) activate(r *rsc, n *node, as role) {
 	if !r.isRunningOn(n) {
 		r.runOn(n)
 	}
-	if s.role > r.role {
-		r.role = s.role
-	}
+	r.role = max(r.role, as)
 	if n.remote() && !n.online && !n.maintenance && r.managed && w.opts.fencing {
 		w.lostWith(n, r)
 	}

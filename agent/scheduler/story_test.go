@@ -165,6 +165,9 @@ func (s *story) command(line string) error {
 		if r, a, ok := strings.Cut(f[1], ":"); ok {
 			o.First, o.FirstAction, o.ThenAction = r, a, "start"
 		}
+		if r, a, ok := strings.Cut(f[2], ":"); ok {
+			o.Then, o.ThenAction = r, a
+		}
 		if len(f) > 3 {
 			o.Kind, o.ID = f[3], o.ID+"-"+strings.ToLower(f[3])
 		}
@@ -416,7 +419,7 @@ func (s *story) history(id, node, op, rc string) *cib.OpRecord {
 	}
 	h := s.historyOf(id, node)
 	o := &cib.OpRecord{ID: id + "_" + name + "_" + interval, Operation: name, IntervalMS: interval, RC: rc, OpStatus: "0",
-		CallID: strconv.Itoa(last + 1), TransitionKey: "1:1:0:test", LastRCChange: "1"}
+		CallID: strconv.Itoa(last + 1), TransitionKey: "1:1:0:paceline-1", LastRCChange: "1"}
 	if interval == "0" {
 		o.OpDigest = cib.ParametersDigest(nil)
 		if name == taskMonitor {
@@ -443,7 +446,7 @@ func recorded(o *cib.OpRecord, pairs []string) {
 		case "call":
 			o.CallID = v
 		case "transition":
-			o.TransitionKey = "1:" + v + ":0:test"
+			o.TransitionKey = "1:" + v + ":0:paceline-1"
 		case "digest":
 			o.OpDigest = v
 		case "unstarted":

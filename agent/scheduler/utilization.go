@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"maps"
 	"sort"
 
@@ -120,29 +121,22 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 func (w *world) sortForPlacement(list []*rsc) {
 	nodes := append([]*node(nil), w.nodes...)
 	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
-	tables := map[*rsc][]int{}
+	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {
-		tables[r] = w.combinedScores(r)
+		scores, hold := w.combinedScores(r), banned
+		r.leaves(func(l *rsc) {
+			if n := l.current(); n != nil {
+				hold = max(hold, scores[n.idx]) // the best of its nodes, so that it never gains rank by losing an instance
+			}
+		})
+		tables[r], holds[r] = scores, hold
 	}
 	sort.SliceStable(list, func(i, j int) bool {
 		a, b := list[i], list[j]
-		if a.priority != b.priority {
-			return a.priority > b.priority
+		if c := cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(holds[a], holds[b])); c != 0 {
+			return c > 0
 		}
 		x, y := tables[a], tables[b]
-		ca, cb := currentOf(a), currentOf(b)
-		sa, sb := banned, banned
-		if ca != nil {
-			sa = max(banned, x[ca.idx])
-		}
-		if cb != nil {
-			sb = max(banned, y[cb.idx])
-		}
-		if ca != nil && cb != nil || ca != nil || cb != nil {
-			if sa != sb {
-				return sa > sb
-			}
-		}
 		for _, n := range nodes {
 			if p, q := max(banned, x[n.idx]), max(banned, y[n.idx]); p != q {
 				return p > q
@@ -150,6 +144,37 @@ func (w *world) sortForPlacement(list []*rsc) {
 		}
 		return false
 	})
+}
+
+// prerequisitesFirst moves what the starved resources are ordered after ahead of them.
+func (w *world) prerequisitesFirst(list []*rsc) (out []*rsc) {
+	needs, gated := map[*rsc][]*rsc{}, map[*action][]*rsc{}
+	for _, o := range w.orderings {
+		switch {
+		case o.gateThen != nil:
+			gated[o.gateThen] = append(gated[o.gateThen], o.first.uber())
+		case o.flags&needsFirst == 0:
+		case o.gate != nil:
+			needs[o.then.uber()] = append(needs[o.then.uber()], gated[o.gate]...)
+		default:
+			needs[o.then.uber()] = append(needs[o.then.uber()], o.first.uber())
+		}
+	}
+	seen := map[*rsc]bool{}
+	var visit func(list []*rsc, needed bool)
+	visit = func(list []*rsc, needed bool) {
+		for _, r := range list {
+			if !seen[r] {
+				seen[r] = true
+				if needed || w.starved[r.id] {
+					visit(needs[r], true)
+				}
+				out = append(out, r)
+			}
+		}
+	}
+	visit(list, false)
+	return out
 }
 
 // combinedScores are the scores of r with those of all that is placed in relation to it.

@@ -21,10 +21,10 @@ func (o *overlap) waive(e *edge) {
 
 // advisory tells whether an ordering is an optional one after the start of a clone that is serving already.
 func (k *ordering) advisory() bool {
-	if k.flags != 0 || k.inverse || k.first == nil || k.then == nil || k.first.kind != cib.KindClone || k.firstTask != taskStart {
+	if k.flags != 0 || k.inverse || k.then == nil || !k.first.hasInstances() || k.firstTask != taskStart {
 		return false
 	}
-	return slices.ContainsFunc(k.first.kids, func(instance *rsc) bool {
+	return slices.ContainsFunc(k.first.instances(), func(instance *rsc) bool {
 		serves := instance.active(true)
 		instance.leaves(func(l *rsc) {
 			serves = serves && !l.startPending && !slices.ContainsFunc(l.acting(taskStop), func(a *action) bool { return a.need })
@@ -35,8 +35,8 @@ func (k *ordering) advisory() bool {
 
 // waiveOptional lets what is optionally ordered after a clone go on while one of its instances is busy, if another one is serving.
 func (o *overlap) waiveOptional(busy *rsc) {
-	c := busy.inClone()
-	if c == nil {
+	c := busy.uber()
+	if !c.hasInstances() {
 		return
 	}
 	for _, k := range o.w.orderings {

@@ -1,0 +1,59 @@
+package scheduler
+
+import "slices"
+
+// lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
+// consecutive plans would undo each other.
+type lessons struct {
+	circular map[string]bool    // resources whose live migration would close a loop of orderings
+	pinned   map[string]string  // resources that cannot leave their node, and why
+	futile   map[string]bool    // the keys of blocked starts and promotions, which are no reason to restart anything
+	starved  map[string]bool    // top-level resources that may have taken the capacity of what they are ordered after
+	chased   map[[2]string]bool // optional colocations, by ID and dependent, that must not influence their primary
+}
+
+func newLessons() lessons {
+	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}}
+}
+
+func (l lessons) count() int {
+	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.chased)
+}
+
+// learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
+func (w *world) learnFromBlocks() {
+	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
+		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
+	})
+	for _, a := range w.actions {
+		switch r := a.rsc; {
+		case !a.isBlocked() || a.node == nil || r == nil:
+		case a.restartsOthers:
+			w.futile[a.key] = true
+		case a.task == taskStart && crowded && len(r.util) > 0:
+			w.starved[r.uber().id] = true
+		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node):
+			w.pinned[r.id] = "its move is blocked: " + a.blocked
+		}
+	}
+}
+
+// learnFromChases finds the optional colocations whose primary moves, or is promoted elsewhere, in vain: the dependent leaves the node that they were
+// to share, or follows to the node that they were not to share.
+func (w *world) learnFromChases() {
+	for _, c := range w.colocations {
+		if c.mandatory() || !c.influence {
+			continue
+		}
+		c.pri.leaves(func(p *rsc) {
+			if !p.current().usable() || p.assigned == nil || p.isRunningOn(p.assigned) && (p.next != rolePromoted || p.role == rolePromoted) {
+				return
+			}
+			n, before, after := hostOf(p.assigned), false, false
+			c.dep.leaves(func(d *rsc) { before, after = before || d.isRunningOn(n), after || d.assigned == n })
+			if before != after && before == (c.score > 0) && c.dep.active(false) {
+				w.chased[[2]string{c.id, c.dep.id}] = true
+			}
+		})
+	}
+}
