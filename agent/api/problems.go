@@ -95,6 +95,7 @@ var ProblemKinds = []ProblemKind{
 	{"reverse-path", "A backend drops client packets that arrive through its load balancer, because its replies would leave through another interface (reverse path filtering).", false},
 	{"running-alone", "One of two nodes has no coordinator, and runs the resources that are safe-to-duplicate on its own.", false},
 	{"scheduler-broken", "The scheduler failed on the current cluster state, which is a bug in paceline.", false},
+	{"scheduling-loop", "Plans kept undoing each other, so a resource is left as it is until the next command or failure.", false},
 	{"site-clock", "The clock of another site or an arbitrator differs from this site's by more than a second.", false},
 	{"site-removed", "The other sites have removed this site, so it cannot hold tickets.", false},
 	{"site-silent", "Another site or an arbitrator is unreachable from this site.", false},

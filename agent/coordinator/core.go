@@ -72,6 +72,8 @@ type Core struct {
 	dirtySince time.Time // when it was first looked at, while more events are waited for
 	plans      int       // plans since something new came from outside
 	calmTill   time.Time
+	failures   []string // operations that have failed in those plans
+	cycle      cycle
 	recheck    time.Time
 	planned    uint64 // revision of the newest plan
 
@@ -236,8 +238,10 @@ func (c *Core) take(now time.Time, ev Event) {
 	case Committed:
 		c.committed(now, e)
 	case Changed:
+		if !c.isOwnEffect(e) {
+			c.afresh()
+		}
 		c.adopt(e.Snapshot)
-		c.afresh()
 		c.replan(e.Why)
 	case FenceRehearsed:
 		c.rehearse(now, e)
@@ -340,9 +344,6 @@ func (c *Core) replan(why string) {
 		c.machine.Abort(why)
 	}
 }
-
-// afresh takes in that something new came from outside: what is planned for it does not wait for the calm.
-func (c *Core) afresh() { c.plans, c.calmTill = 0, time.Time{} }
 
 func (c *Core) say(level, text string, attrs ...any) {
 	c.effects = append(c.effects, Say{Level: level, Text: text, Attrs: attrs})

@@ -129,6 +129,7 @@ type Committed struct {
 type Changed struct {
 	Snapshot Snapshot
 	Why      string
+	Node     string // where the agent or script runs that made the change; empty if none did
 }
 
 // FenceRehearsed is a person's wish to know whether a node could be fenced.

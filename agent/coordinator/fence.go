@@ -323,7 +323,7 @@ func (c *Core) fenceDone(now time.Time, f *fence, ev cib.FenceEvent) {
 			}
 		}
 		if !served || f.unfences() { // now things may be placed there
-			c.plans = 0
+			c.afresh()
 			c.replan(ev.Target + then)
 		}
 	})

@@ -78,8 +78,11 @@ const (
 	agentPause = 20 * time.Millisecond
 	// orderGrace is how long an order may be on its way, beyond its own time.
 	orderGrace = 5 * time.Second
-	// calmAfter is how many plans in a row may follow one another without anything new from outside, before the next
-	// waits for calmPause: a cluster that plans in circles must not do so at full speed.
+	// cycleAfter is how often a resource may be interrupted in the same way without a new cause; see cycles.go.
+	cycleAfter = 5
+	// After calmAfter plans without a new cause, transitions begin calmPace apart: retries must not run at full speed.
 	calmAfter = 30
+	calmPace  = 200 * time.Millisecond
+	// calmPause is the wait after the scheduler has failed.
 	calmPause = 5 * time.Second
 )

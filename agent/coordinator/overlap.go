@@ -122,7 +122,7 @@ func (f flight) endReason() string {
 	return fmt.Sprintf("an earlier operation of %s on %s has finished", f.Resource, f.Node)
 }
 
-// resume requests a plan that continues earlier work. It skips transition-delay, and does not count towards loop detection.
+// resume requests a plan that continues earlier work. It skips transition-delay, and does not count towards calmAfter.
 func (c *Core) resume(why string) {
 	if c.dirty == "" {
 		c.plans = max(c.plans-1, 1)
@@ -161,6 +161,8 @@ func (c *Core) lookAhead(now time.Time) {
 	due := !c.recheck.IsZero() && !now.Before(c.recheck)
 	if !due {
 		c.wakeAt(c.recheck)
+	} else {
+		c.cycle = cycle{}
 	}
 	if due && c.onlyFencing() {
 		c.replan("a timer expired")

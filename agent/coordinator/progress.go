@@ -36,6 +36,8 @@ type Progress struct {
 	Plan       *scheduler.Result // the newest plan; may be nil
 	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
 	Unchecked map[string][]string
+	// Kept are the resources that are left as they are, because plans kept interrupting them.
+	Kept []string
 }
 
 // Unseen is a member that was not heard since the cluster came up, and when it counts as lost if that stays so.
@@ -66,7 +68,7 @@ func (f *fence) report() Fencing {
 // Progress reports what is being done.
 func (c *Core) Progress() Progress {
 	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
-	p.Restarting = c.awaited()
+	p.Restarting, p.Kept = c.awaited(), c.cycle.keptIDs()
 	for name, s := range c.sessions {
 		p.Sessions[name] = s.up
 		if !s.up && s.why != "" {

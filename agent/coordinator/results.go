@@ -173,9 +173,10 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			m.Confirm(action.ID)
 		case action != nil:
 			m.Fail(action.ID)
+			c.noteFailure(action)
 			c.replan(text)
 		default:
-			c.plans = 0
+			c.afresh()
 			c.replan(text)
 		}
 		switch {

@@ -78,6 +78,7 @@ func (c *Core) schedule(now time.Time) {
 	why := c.dirty
 	if why == "" {
 		why = "a timer expired"
+		c.afresh()
 	}
 	c.dirty, c.dirtySince = "", time.Time{}
 	flights := c.flights()
@@ -110,18 +111,20 @@ func (c *Core) schedule(now time.Time) {
 		return
 	}
 	if m == nil {
-		c.plans = 0
+		c.plans, c.failures = 0, nil
+		if len(c.cycle.kept) == 0 {
+			c.cycle = cycle{}
+		}
 		c.say("debug", "nothing to do", "revision", c.snap.Revision, "cause", why)
 		return
 	}
 	c.graphs++
 	c.plans++
 	if c.plans > calmAfter {
-		c.calmTill, c.plans = now.Add(calmPause), 0
-		c.say("warn", "scheduling loop detected; pausing before the next transition", "pause", calmPause, "cause", why)
+		c.calmTill = now.Add(calmPace)
 	}
 	c.effects = append(c.effects, Planned{
-		Term: c.term, Graph: c.graphs, Revision: c.snap.Revision, Now: now, Cause: why, CIB: c.snap.CIB, Plan: plan.Graph, Runs: overlap.Graph,
+		Term: c.term, Graph: c.graphs, Revision: c.snap.Revision, Now: now, Cause: why, CIB: c.planInput(), Plan: plan.Graph, Runs: overlap.Graph,
 	})
 	c.say("info", "transition started", "graph", c.graphs, "rev", c.snap.Revision, "actions", overlap.Graph.Real(), "cause", why)
 	m.HoldMigrations(c.needsEnforcedTicket)
@@ -150,7 +153,7 @@ func (c *Core) makePlan(now time.Time, flights []flight) (plan *scheduler.Result
 			broken = fmt.Sprintf("%v\n%s", r, debug.Stack())
 		}
 	}()
-	plan = c.cfg.Plan(c.snap.CIB, now)
+	plan = c.planOutsideCycle(now)
 	return plan, plan.Beside(operationsOf(flights)), ""
 }
 
@@ -243,6 +246,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 }
 
 func (c *Core) send(o transition.Order) {
+	c.cycle.count(o.Action)
 	o.Action = c.forExecutor(o.Action)
 	c.effects = append(c.effects, Send{Node: o.Action.Node, Order: o})
 }

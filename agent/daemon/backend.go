@@ -133,7 +133,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		if l.Quorum.Changing = p.Regrouping; p.Regrouping {
 			l.Quorum.Reason += ", and the voter set is changing"
 		}
-		l.Planned, l.Unchecked = p.Planned, p.Unchecked
+		l.Planned, l.Unchecked, l.Kept = p.Planned, p.Unchecked, p.Kept
 		if p.Idle { // later revisions, such as the record of a device check, needed no new plan
 			l.Planned = p.Seen
 		}

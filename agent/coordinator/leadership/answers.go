@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
+	"paceline/agent/api"
 	"paceline/agent/coordinator"
 	"paceline/agent/store"
 )
@@ -119,6 +121,7 @@ func (m *Monitor) Commit(ctx context.Context, cmd store.Command) (store.Applied,
 		return a, err
 	}
 	why := cmp.Or(cmd.Message, "a change by "+cmd.User)
-	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why})
+	_, node, _ := strings.Cut(cmd.User, api.ProgramOn("", ""))
+	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why, Node: node})
 	return a, nil
 }

@@ -40,6 +40,8 @@ type Live struct {
 	Stale    string             // if set, why this node's view may be out of date
 	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
 	Unchecked map[string][]string
+	// Kept are the resources that the coordinator leaves as they are, because plans kept interrupting them.
+	Kept []string
 	// Unheard is set until the daemon first reaches a coordinator. Until then, its copy of the resource state is obsolete.
 	Unheard bool
 	// StillActive lists what is active on this node after it has applied no-quorum-policy, which no coordinator has recorded yet. It is

@@ -22,6 +22,11 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		add("scheduler-broken", api.SeverityError, "", "the scheduler failed on the current cluster state: "+p.Broken,
 			"this is a bug in paceline: please report it, with the file from `paceline report`; `paceline configure commit-history` lists earlier configurations to roll back to")
 	}
+	for _, id := range live.Kept {
+		add("scheduling-loop", api.SeverityWarning, id, "the cluster does not settle: "+id+" was stopped, demoted or migrated repeatedly without a new cause, "+
+			"and is left as it is until the next command or failure",
+			"`paceline history` shows why: check the scores and attributes that agents set, and the constraints on them; if they are stable, report a bug with the file from `paceline report`")
+	}
 	pair := pairOf(c, st)
 	out = append(out, pairProblems(pair, live)...)
 	if !st.Fencing.Enabled && !pair.Active() {

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -171,6 +172,13 @@ func TestMissingMembersAreProblems(t *testing.T) {
 		}
 	}
 	t.Errorf("nobody is told of node3: %+v", st.Problems)
+}
+
+func TestKeptResourceIsAProblem(t *testing.T) {
+	st := Summarize(Snapshot{CIB: &cib.CIB{}}, Live{Kept: []string{"db"}}, Plan{}, time.Unix(1900000000, 0))
+	if !slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "scheduling-loop" && p.Object == "db" }) {
+		t.Errorf("the loop is not reported: %+v", st.Problems)
+	}
 }
 
 // That an agent lacks something on one node is no failure of a clone that runs on others; the status says it all the same, and a
