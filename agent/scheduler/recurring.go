@@ -40,12 +40,17 @@ func (w *world) recurs(r *rsc, op *cib.Op) bool {
 	return opInterval(op) > 0 && ending(op.Name) == "" && !w.repeated(r, op)
 }
 
-// keepMonitors lets an instance keep the monitors of its present role, or get them, if its move or its change of role turns out to be blocked.
+// keepMonitors lets an instance keep the monitors of its present role, or get them, if all that would change it turns out to be blocked.
 func (w *world) keepMonitors() {
 	for _, r := range w.all {
+		if len(r.running) != 1 || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
+			continue
+		}
 		n := r.current()
-		if len(r.running) != 1 || n == r.assigned && r.role == r.next || !r.managed || r.failed || r.pendingT != "" ||
-			!n.reached() || n.pending || n.unclean || n.conn != nil && needsAny(n.conn, taskStop, nil) ||
+		if start := w.existing(r, taskStart, n); start != nil && start.runnable && r.role == r.next {
+			continue // actRecurring has seen to it
+		}
+		if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && needsAny(n.conn, taskStop, nil) ||
 			slices.ContainsFunc(r.acts, func(a *action) bool { return ending(a.task) != "" && a.done() }) {
 			continue
 		}
@@ -58,7 +63,9 @@ func (w *world) keepMonitors() {
 				cancel.need = false
 			}
 			if old := inHistory(r, n, op.Name, ms); old == nil || old.expired {
-				w.monitor(r, op, n, r.role).require("it is not monitored yet")
+				a := w.monitor(r, op, n, r.role)
+				a.runnable = true
+				a.require("it is not monitored yet")
 			}
 		}
 	}
