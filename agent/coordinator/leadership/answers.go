@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/coordinator"
 	"paceline/agent/store"
 )
@@ -121,7 +120,7 @@ func (m *Monitor) Commit(ctx context.Context, cmd store.Command) (store.Applied,
 		return a, err
 	}
 	why := cmp.Or(cmd.Message, "a change by "+cmd.User)
-	_, node, _ := strings.Cut(cmd.User, api.ProgramOn("", ""))
+	_, node, _ := strings.Cut(cmd.User, " on ") // see api.ProgramOn
 	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why, Node: node})
 	return a, nil
 }
