@@ -146,6 +146,10 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if ids := preview.Demoted(); e.drainedNode != "" && len(ids) > 0 {
 		reply.Notes = append(reply.Notes, "no other instance of "+status.List(ids)+" can be promoted yet")
 	}
+	commit := status.Commit{Old: snap.CIB, Next: next, Before: preview.Before, After: preview.After}
+	if ids := commit.NotOptedIn(); len(ids) > 0 {
+		reply.Notes = append(reply.Notes, status.List(ids)+" will not start without a location constraint, because symmetric-cluster is false")
+	}
 	cmd := Command{Change: change, BaseRevision: e.base, User: q.who.user, Message: e.message}
 	if e.change.Configure != nil || !q.may.Unlimited() {
 		// A whole configuration was judged against this one: another commit in between must not be overwritten.
@@ -157,7 +161,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 		return nil, err
 	}
 	reply.Revision, reply.ConfigRevision = applied.Revision, applied.ConfigRevision
-	return s.conclude(ctx, q, reply, e, status.Commit{Old: snap.CIB, Next: next, Before: preview.Before, After: preview.After})
+	return s.conclude(ctx, q, reply, e, commit)
 }
 
 // followUp commits a change that completes or withdraws an earlier one of the same request, without a preview. It needs permission like

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler"
 )
 
 // How long an idle cluster may take to start a resource that has not failed.
@@ -31,6 +32,9 @@ type Commit struct {
 // that the configuration keeps stopped, that the commit takes down as previewed, or that was down before for another reason.
 func (c Commit) Expectations(plan func(*cib.CIB) Plan) []api.Expectation {
 	old, next := newIntent(c.Old, c.Before), newIntent(c.Next, c.After)
+	for _, id := range c.NotOptedIn() {
+		next.holds[id] = heldOff
+	}
 	starts, promotes := c.newActions("start"), c.newActions("promote")
 	first, unled := c.firstPromotions(old, next, plan), c.unled(plan)
 	patience := startPatience
@@ -64,6 +68,29 @@ func (c Commit) Expectations(plan func(*cib.CIB) Plan) []api.Expectation {
 		out = append(out, e)
 	}
 	return out
+}
+
+// NotOptedIn lists the primitives that the commit adds to an opt-in cluster without a location constraint, which a later commit may add.
+func (c Commit) NotOptedIn() (ids []string) {
+	if c.After.Why == nil || settings.Of(&c.Next.Configuration).OptionTrue("symmetric-cluster", true) {
+		return nil
+	}
+	known := c.Old.Configuration.ResourcesByID()
+	for _, r := range c.Next.Configuration.Primitives() {
+		if known[r.ID] != nil {
+			continue
+		}
+		excluded := map[string]bool{}
+		for _, why := range c.After.Why(r.ID) {
+			if why.Kind == scheduler.WhyAsymmetric {
+				excluded[why.Node] = true
+			}
+		}
+		if len(excluded) == len(c.After.Nodes) {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
 }
 
 // newActions returns the primitives for which the commit adds an operation to the plan.

@@ -16,6 +16,7 @@ func TestExpectations(t *testing.T) {
 		standby       = `<nvpair id="sb" name="standby" value="on"/>`
 		nowhere       = `<nvpair id="y" name="symmetric-cluster" value="false"/>`
 		onlyN1        = `<rsc_location id="l" rsc="web" node="n1" score="1"/>`
+		banned        = `<rsc_location id="b1" rsc="web" node="n1" score="-INFINITY"/><rsc_location id="b2" rsc="web" node="n2" score="-INFINITY"/>`
 		withPrimary   = `<rsc_colocation id="c" rsc="shop" with-rsc="db" with-rsc-role="Promoted" score="INFINITY"/>`
 		primaryOnN1   = `<rsc_location id="l" rsc="db"><rule id="r" role="Promoted" score="-INFINITY"><expression id="e" attribute="#uname" operation="ne" value="n1"/></rule></rsc_location>`
 		chain         = `<rsc_order id="o" first="web" then="shop"/><rsc_order id="o2" first="shop" then="mail"/>`
@@ -37,11 +38,16 @@ func TestExpectations(t *testing.T) {
 		commit    Commit
 		want      string
 	}{
-		"added":                    {old: empty, want: "web"},
-		"added, with no place":     {old: empty, next: explained{options: nowhere}, want: "web"},
-		"added as stopped":         {old: empty, next: explained{resources: dummy("web", stopped)}},
-		"added in maintenance":     {old: empty, next: explained{options: maintenance}},
-		"added without its ticket": {old: empty, next: explained{constraints: `<rsc_ticket id="t" rsc="web" ticket="main"/>`}},
+		"added":                      {old: empty, want: "web"},
+		"added, with no place":       {old: empty, next: explained{constraints: banned}, want: "web"},
+		"added to an opt-in cluster": {old: empty, next: explained{options: nowhere}},
+		"added after one that is not opted in": {old: empty, next: explained{
+			resources: plainWeb + shop, options: nowhere, constraints: onlyN1 + `<rsc_order id="o" first="shop" then="web"/>`}},
+		"opted in":                             {old: explained{options: nowhere}, next: explained{options: nowhere, constraints: onlyN1}, want: "web"},
+		"added and opted in on a standby node": {old: empty, next: explained{options: nowhere, constraints: onlyN1, nodes: standby}, want: "web"},
+		"added as stopped":                     {old: empty, next: explained{resources: dummy("web", stopped)}},
+		"added in maintenance":                 {old: empty, next: explained{options: maintenance}},
+		"added without its ticket":             {old: empty, next: explained{constraints: `<rsc_ticket id="t" rsc="web" ticket="main"/>`}},
 		"added after a stopped one": {old: empty, next: explained{
 			resources: dummy("web", stopped) + shop, constraints: `<rsc_order id="o" first="web" then="shop"/>`}},
 		"added outside its hours": {old: empty, next: explained{constraints: `<rsc_location id="l" rsc="web"><rule id="r" score="-INFINITY">
@@ -77,7 +83,7 @@ func TestExpectations(t *testing.T) {
 <date_expression id="d" operation="gt" start="2099-01-01"/></rule></rsc_location>`}},
 		"added on a stopped remote node": {old: empty, next: explained{
 			resources: plainWeb + stoppedRemote, options: nowhere, constraints: `<rsc_location id="l" rsc="web" node="far" score="1"/>`}},
-		"added with no place, beside a stopped remote node": {old: empty, next: explained{resources: plainWeb + stoppedRemote, options: nowhere}, want: "web"},
+		"added with no place, beside a stopped remote node": {old: empty, next: explained{resources: plainWeb + stoppedRemote, options: nowhere, constraints: banned}, want: "web"},
 		"added while a rule stops it":                       {old: empty, next: explained{resources: timed("target-role", "Stopped")}},
 		"added in its maintenance window":                   {old: empty, next: explained{resources: timed("maintenance", "true")}},
 		"standby of a primary, confirmed": {
