@@ -15,7 +15,7 @@ type Alerts interface {
 func onAlert(q *request) string { return "test alert " + q.PathValue("alert") }
 
 func (s *handler) testAlert(ctx context.Context, q *request) (any, error) {
-	if err := q.rejectFields(); err != nil {
+	if err := q.rejectDryRun(); err != nil {
 		return nil, err
 	}
 	list, err := s.Alerts.Test(ctx, q.PathValue("alert"), q.who.user)

@@ -28,6 +28,23 @@ func TestLimitingFieldsAreNotIgnored(t *testing.T) {
 	}
 }
 
+func TestRoutesWithoutFieldsIgnoreHarmlessOnes(t *testing.T) {
+	for _, route := range []string{"POST /v1/jobs/{job}/run", "POST /v1/alerts/{alert}/test", "POST /v1/access/tokens/{token}/revoke"} {
+		want, _ := call(t, serverFor(t, route), root, "POST", uriOf(route), "")
+		const body = `{"yes": true, "message": "deploy 12", "wait": "1m", "dry_run": false}`
+		if status, text := call(t, serverFor(t, route), root, "POST", uriOf(route), body); status != want || status == http.StatusBadRequest {
+			t.Errorf("%s: status %d, want %d: %.100s", route, status, want, text)
+		}
+	}
+}
+
+func TestStopMayNameTheOnlyActiveNode(t *testing.T) {
+	const route = "POST /v1/resources/{resource}/stop"
+	if status, text := call(t, serverFor(t, route), root, "POST", uriOf(route), `{"node":"node1"}`); status != http.StatusOK {
+		t.Errorf("status %d: %.200s", status, text)
+	}
+}
+
 // crm_resource --restart --node sends this request.
 func TestRestartOnANodeSparesOtherInstances(t *testing.T) {
 	c, client := replicated(t)

@@ -43,7 +43,7 @@ func (s *handler) findJob(ctx context.Context, q *request) (*api.JobReply, error
 func (s *handler) job(ctx context.Context, q *request) (any, error) { return s.findJob(ctx, q) }
 
 func (s *handler) runJob(ctx context.Context, q *request) (any, error) {
-	if err := q.rejectFields(); err != nil {
+	if err := q.rejectDryRun(); err != nil {
 		return nil, err
 	}
 	j, err := s.findJob(ctx, q)

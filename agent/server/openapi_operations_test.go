@@ -10,7 +10,7 @@ type operation struct {
 	query          []parameter
 }
 
-// EmptyRequest is what a route that calls rejectFields accepts.
+// EmptyRequest is what a route that calls rejectDryRun accepts.
 type EmptyRequest struct{}
 
 // body is a body that is not a single JSON value.

@@ -324,7 +324,7 @@ func checkAccess(q *request, r *api.AccessRequest, c *cib.Configuration) error {
 }
 
 func (s *handler) accessRevoke(ctx context.Context, q *request) (any, error) {
-	if err := q.rejectFields(); err != nil {
+	if err := q.rejectDryRun(); err != nil {
 		return nil, err
 	}
 	snap, err := s.State.Snapshot(ctx)

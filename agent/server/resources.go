@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"paceline/agent/api"
@@ -76,11 +77,14 @@ func (s *handler) start(ctx context.Context, q *request) (any, error) {
 }
 
 func (s *handler) stop(ctx context.Context, q *request) (any, error) {
-	r, _, t, err := s.resourceRequest(ctx, q)
+	r, snap, t, err := s.resourceRequest(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	if r.Node != "" || r.Instance != "" || r.Until != 0 {
+	elsewhere := r.Node != "" && slices.ContainsFunc(s.planOf(ctx, snap, time.Now()).Active, func(p status.Placement) bool {
+		return p.Node != r.Node && p.Role != "Stopped" && slices.Contains(t.Members, status.BaseID(p.Resource))
+	})
+	if elsewhere || r.Instance != "" || r.Until != 0 {
 		return nil, api.Errorf(api.CodeUsage, q.what, "a stop cannot be limited with node, instance or until").
 			WithHint("use ban to keep a resource off one node")
 	}

@@ -152,8 +152,19 @@ func (q *request) decode(v any) error {
 	return nil
 }
 
-// rejectFields is decode for a route that has no fields, so that it does not ignore one such as dry_run.
-func (q *request) rejectFields() error { return q.decode(&struct{}{}) }
+// rejectDryRun is decode for a route that has no fields. It ignores those that clients send with every change, but no request for a preview.
+func (q *request) rejectDryRun() error {
+	var r struct {
+		Yes     bool
+		Message string
+		Wait    api.Duration
+		DryRun  bool `json:"dry_run"`
+	}
+	if err := q.decode(&r); err != nil || !r.DryRun {
+		return err
+	}
+	return api.Errorf(api.CodeUsage, q.what, "this route has no dry run, so nothing was done")
+}
 
 // decodeWithSnapshot reads the request's body into v, and returns the state that the request applies to.
 func (s *handler) decodeWithSnapshot(ctx context.Context, q *request, v any) (status.Snapshot, error) {
