@@ -34,7 +34,7 @@ type program struct {
 	node string // for the prompt
 
 	dryRun, json bool // given before the command
-	dashN        bool // -n before the command, where it is not --dry-run
+	dashN        bool // -n before a single command, where it means --no and not --dry-run
 }
 
 // globals takes the program's own flags from before the command. Those of the crm shell are taken as far as they mean something

@@ -8,14 +8,15 @@ import (
 	"paceline/agent/api"
 )
 
-// withGlobals passes the flags from before the command on to it. A flag that promises a dry run, or looks as if it did, is never dropped.
+// withGlobals passes the flags from before the command on to it. A flag that promises a dry run is never dropped, and -n is refused
+// where it may have been meant as the command's own -n.
 func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 	row, rest := rowAt(app, words)
 	if row == nil {
 		return words, nil
 	}
 	has := flagNames(row.flags)
-	if p.dashN && (slices.ContainsFunc(has, changeFlag) || slices.Contains(unflaggedChanges, row.path)) {
+	if p.dashN && !p.dryRun && slices.Contains(has, flagDryRun.name) && !slices.Contains(rest, "--"+flagDryRun.name) {
 		return nil, usagef("paceline: -n before %q is ambiguous, so nothing was done", row.path).
 			withHint("use --dry-run to preview the change, or --no to apply it only if it needs no confirmation")
 	}
@@ -32,17 +33,6 @@ func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 		}
 	}
 	return slices.Concat(words[:len(words)-len(rest)], add, rest), nil
-}
-
-// changeFlag reports whether a flag marks its command as one that changes the cluster.
-func changeFlag(name string) bool {
-	return name == flagDryRun.name || name == flagYes.name || name == flagWaiting.name || name == flagMessage.name
-}
-
-// unflaggedChanges are the commands that change something and have no changeFlag.
-var unflaggedChanges = []string{
-	"access token", "cib delete", "cib reset", "cluster disable", "cluster enable", "cluster init", "cluster join", "cluster renew-key", "cluster rotate-key",
-	"configure rsctest", "site init", "site join", "site purge", "site remove", "ticket move",
 }
 
 // refuseRedirection keeps the program, when it is called as crm, from applying to the live cluster what crmsh would apply to a file.
