@@ -54,7 +54,7 @@ var meta = resources.MetaData{
 		{Name: "nvram", ShortDesc: "File on shared storage for the UEFI variables, created at the first start; by default the path of the first disk with .nvram appended"},
 		{Name: "user", ShortDesc: "User that QEMU runs as after it has opened its disks and network; by default root"},
 		{Name: "memory_check", Type: "boolean", Default: "true", ShortDesc: "Refuse to start on, or migrate to, a node that has less memory available than the VM needs"},
-		{Name: "assume_shared", Type: "boolean", Default: "false", ShortDesc: "Migrate even if a disk cannot be identified on both nodes, such as a dual-primary DRBD device"},
+		{Name: "assume_shared", Type: "boolean", Default: "false", ShortDesc: "Migrate even if a disk cannot be identified on both nodes, such as a block device without a WWID or UUID"},
 		{Name: "identity", ShortDesc: "Name from which the UUID and the MAC addresses are derived; by default the resource name. The cluster sets it when the resource is renamed"},
 		{
 			Name: "use_cluster_name", Type: "boolean", ShortDesc: "Derive the UUID and the MAC addresses also from the cluster name",

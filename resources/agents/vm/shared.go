@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -23,7 +24,7 @@ import (
 //
 //	image         a marker file with a random name, created beside the image for this migration; where that cannot tell (an image that is a
 //	              mount point, a source of an earlier release), the lock of the source's QEMU on the image
-//	block device  its WWID or UUID, the start of the partition, and its size
+//	block device  its WWID or UUID (of DRBD, the generation of its data), the start of the partition, and its size
 //
 // Backing files are part of a disk, and are compared likewise. As they are only read, the operator may vouch for identical copies.
 
@@ -31,7 +32,13 @@ const (
 	markerPrefix = ".paceline-migration-"
 	// QEMU locks single bytes of an image in this range, one for each permission.
 	qemuLockStart, qemuLockLength = 100, 200
+
+	drbdMajor = "147:"
+	drbdBlank = 4 // the generation of every newly created DRBD device
 )
+
+// drbdMinors is where the kernel describes DRBD devices.
+var drbdMinors = "/sys/kernel/debug/drbd/minors"
 
 // evidence identifies one of the source's disks.
 type evidence struct {
@@ -146,6 +153,12 @@ func deviceID(sys string) string {
 	}
 	if image := attribute(sys, "device/image_id"); image != "" { // Ceph RBD
 		return "rbd " + attribute(sys, "device/cluster_fsid") + "/" + attribute(sys, "device/pool_id") + "/" + image
+	}
+	if minor, ok := strings.CutPrefix(attribute(sys, "dev"), drbdMajor); ok {
+		// Connected replicas expose the same generation of the data, and a primary that goes on alone begins a new one. The lowest bit is the role.
+		if id, err := strconv.ParseUint(attribute(drbdMinors, minor+"/ed_gen_id"), 0, 64); err == nil && id&^1 > drbdBlank {
+			return fmt.Sprintf("DRBD generation %016X", id&^1)
+		}
 	}
 	for _, name := range []string{"dm/uuid", "md/uuid", "wwid", "device/wwid", "serial"} {
 		if id := attribute(sys, name); id != "" {

@@ -139,11 +139,16 @@ func TestImageThatIsAMountPoint(t *testing.T) {
 
 func TestDeviceID(t *testing.T) {
 	sys := t.TempDir()
-	for name, text := range map[string]string{"sda/device/wwid": "naa.6001", "sda/sda2/partition": "2", "sda/sda2/start": "4096", "dm-0/dm/uuid": "LVM-x", "drbd0/size": "8"} {
+	defer func(dir string) { drbdMinors = dir }(drbdMinors)
+	drbdMinors = sys + "/minors"
+	for name, text := range map[string]string{"sda/device/wwid": "naa.6001", "sda/sda2/partition": "2", "sda/sda2/start": "4096", "dm-0/dm/uuid": "LVM-x",
+		"drbd0/dev": "147:0", "drbd1/dev": "147:1", "drbd2/dev": "147:2", "drbd3/dev": "147:3",
+		"minors/1/ed_gen_id": "0x9F3C0000000000A1", "minors/2/ed_gen_id": "0x9F3C0000000000A0", "minors/3/ed_gen_id": "0x0000000000000005"} {
 		must(t, errors.Join(os.MkdirAll(filepath.Dir(sys+"/"+name), 0o700), os.WriteFile(sys+"/"+name, []byte(text+"\n"), 0o600)))
 	}
 	must(t, os.Symlink("sda/sda2", sys+"/8:2"))
-	for name, want := range map[string]string{"sda": "naa.6001", "8:2": "naa.6001 from sector 4096", "dm-0": "LVM-x", "drbd0": ""} {
+	for name, want := range map[string]string{"sda": "naa.6001", "8:2": "naa.6001 from sector 4096", "dm-0": "LVM-x",
+		"drbd0": "", "drbd1": "DRBD generation 9F3C0000000000A0", "drbd2": "DRBD generation 9F3C0000000000A0", "drbd3": ""} {
 		if got := deviceID(sys + "/" + name); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
