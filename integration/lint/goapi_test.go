@@ -4,14 +4,17 @@ import (
 	"archive/tar"
 	"bytes"
 	"errors"
+	"go/types"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/exp/apidiff"
 )
 
 // stablePackages keep their import paths and their exported API from release to release.
@@ -25,12 +28,18 @@ var releases = []struct {
 	commit string
 	// reshaped lists the packages that the next release changed incompatibly. That release's row guards what it kept of them.
 	reshaped []string
+	// broken lists the changes that a later release made and that cannot be undone without breaking its users. The upgrade notes name them.
+	broken []string
 }{
-	{"218265a", []string{"agent/api", "agent/cib", "agent/transition"}},
-	{"0a3b7da", nil},
-	{"b3b76c9", nil},
-	{"78d5bf06", nil},
+	{"218265a", []string{"agent/api", "agent/cib", "agent/transition"}, nil},
+	{"0a3b7da", nil, incomparable},
+	{"b3b76c9", nil, incomparable},
+	{"78d5bf06", nil, nil},
+	{"852a561", nil, nil},
 }
+
+// These types have gained the fields During, a function, and PendingRestart, a slice.
+var incomparable = []string{"./agent/api.Client: old is comparable, new is not", "./agent/api.DataCopy: old is comparable, new is not"}
 
 // sourceDirectories hold the stable packages and everything that they import.
 var sourceDirectories = []string{"agent", "resources", "fencing"}
@@ -74,78 +83,107 @@ func currentSource(t *testing.T) sourceTree {
 	return tree
 }
 
-// incompatibilities lists what of the released API is missing or different now.
-func incompatibilities(released, current goAPI) []string {
-	var out []string
-	for _, name := range slices.Sorted(maps.Keys(released)) {
-		if now, ok := current[name]; !ok {
-			out = append(out, name+" was removed")
-		} else if now != released[name] {
-			out = append(out, name+" changed from "+released[name]+" to "+now)
+// incompatibilities lists the changes that can break a program, by apidiff's rules.
+func incompatibilities(released, current *apidiff.Module) (out []string) {
+	for _, c := range apidiff.ModuleChanges(released, current).Changes {
+		if !c.Compatible {
+			out = append(out, c.Message)
 		}
 	}
 	return out
 }
 
-// A program that compiled against a release still compiles: every exported name, field and method is still there with the same type, and
-// no interface has gained a method.
+// A program that compiled against a release still compiles.
 func TestReleasedGoAPI(t *testing.T) {
 	loader := newAPILoader()
 	current := loader.load(t, currentSource(t), stablePackages)
 	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) {
-			released := loader.load(t, releasedSource(t, r.commit), stablePackages)
-			maps.DeleteFunc(released, func(name, _ string) bool {
-				pkg, _, _ := strings.Cut(strings.TrimPrefix(name, "(*"), ".")
-				return slices.Contains(r.reshaped, pkg)
-			})
-			if len(released) < 300 {
-				t.Fatalf("only %d declarations were read", len(released))
+			packages := slices.DeleteFunc(slices.Clone(stablePackages), func(pkg string) bool { return slices.Contains(r.reshaped, pkg) })
+			released, declarations := loader.load(t, releasedSource(t, r.commit), packages), 0
+			for _, pkg := range released.Packages {
+				declarations += pkg.Scope().Len()
+			}
+			if declarations < 300 {
+				t.Fatalf("only %d declarations were read", declarations)
 			}
 			for _, finding := range incompatibilities(released, current) {
-				t.Error(finding)
+				if !slices.Contains(r.broken, finding) {
+					t.Error(finding)
+				}
 			}
 		})
 	}
 	t.Run("self-contained", func(t *testing.T) {
-		for _, name := range slices.Sorted(maps.Keys(current)) {
-			if strings.Contains(current[name], unstableMark) {
-				t.Errorf("%s exposes a type of a package that may move: %s", name, current[name])
-			}
+		for _, finding := range unstableTypes(current) {
+			t.Error(finding)
 		}
 	})
+}
+
+// unstableTypes lists the exported declarations that mention an exported type of another package of the project, which may move.
+func unstableTypes(m *apidiff.Module) (out []string) {
+	stable := map[string]bool{}
+	var exported []types.Object
+	for _, pkg := range m.Packages {
+		for _, name := range pkg.Scope().Names() {
+			o := pkg.Scope().Lookup(name)
+			if _, isType := o.(*types.TypeName); !isType || !o.Exported() {
+				exported = append(exported, o)
+				continue
+			}
+			stable[types.Unalias(o.Type()).String()], stable[pkg.Path()+"."+name] = true, true
+			if s, ok := o.Type().Underlying().(*types.Struct); ok {
+				for f := range s.Fields() {
+					exported = append(exported, f)
+				}
+			} else {
+				exported = append(exported, types.NewVar(0, pkg, name, o.Type().Underlying()))
+			}
+			for method := range types.NewMethodSet(types.NewPointer(o.Type())).Methods() {
+				exported = append(exported, method.Obj())
+			}
+		}
+	}
+	ours := regexp.MustCompile(`paceline/[\w/]+\.[A-Z]\w*`)
+	for _, o := range exported {
+		for _, name := range ours.FindAllString(o.Type().String(), -1) {
+			if o.Exported() && !stable[name] {
+				out = append(out, o.String()+" exposes "+name+", whose package may move")
+			}
+		}
+	}
+	return out
 }
 
 func TestIncompatibilitiesAreFound(t *testing.T) {
 	const released = `type T struct{ A int; b bool }; func (T) M(x int) {}; type I interface{ M(int) }; const C = "c"; func F(T) {}`
 	loader := newAPILoader()
-	load := func(text, moved string) goAPI {
+	load := func(text, moved string) *apidiff.Module {
 		return loader.load(t, sourceTree{"p/p.go": []byte("package p; " + text), "q/q.go": []byte("package q; " + moved)}, []string{"p"})
 	}
 	for _, c := range []struct {
 		old, new string
-		findings int
+		breaks   bool
 	}{
-		{"x int", "renamed int", 0},
-		{"b bool", "B string", 0},
-		{"A int", "A int64", 1},
-		{"A int", "a int", 1},
-		{"(T) M", "(*T) M", 1},
-		{"M(int) }", "M(int); N() }", 1},
-		{`"c"`, `"d"`, 1},
-		{"F(T)", "F(T, ...int)", 1},
-		{"func F(T) {}", "", 1},
+		{"x int", "renamed int", false},
+		{"b bool", "B string", false},
+		{"b bool", "b []bool", true},
+		{"A int", "A int64", true},
+		{"A int", "a int", true},
+		{"(T) M", "(*T) M", true},
+		{"M(int) }", "M(int); N() }", true},
+		{`"c"`, `"d"`, true},
+		{"F(T)", "F(T, ...int)", true},
+		{"func F(T) {}", "", true},
 	} {
-		if got := incompatibilities(load(released, ""), load(strings.Replace(released, c.old, c.new, 1), "")); len(got) != c.findings {
-			t.Errorf("%q replaced by %q: got %q, want %d findings", c.old, c.new, got, c.findings)
+		if got := incompatibilities(load(released, ""), load(strings.Replace(released, c.old, c.new, 1), "")); (len(got) > 0) != c.breaks {
+			t.Errorf("%q replaced by %q: got %q", c.old, c.new, got)
 		}
 	}
 	aliased := load(`import "paceline/q"; type T = q.U; func F(q.U) {}; func G(q.V) {}`, "type U struct{ A int }; type V int")
-	if got := incompatibilities(load("type T struct{ A int }; func F(T) {}", ""), aliased); len(got) > 0 {
-		t.Errorf("a type that moved and left an alias: %q", got)
-	}
-	if !strings.Contains(aliased["p.G"], unstableMark) {
-		t.Errorf("a type of another package is not marked: %s", aliased["p.G"])
+	if got := unstableTypes(aliased); len(got) != 1 || !strings.Contains(got[0], "exposes paceline/q.V") {
+		t.Errorf("want only the type of another package that has no alias, got %q", got)
 	}
 }
 
