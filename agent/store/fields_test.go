@@ -12,7 +12,7 @@ import (
 
 // releases are the released commits, with the format that each announces. testdata/fields/COMMIT lists the JSON fields that it reads in
 // entries and snapshots. These files never change; a new release adds one (FIELDS_FILE=testdata/fields/COMMIT go test -run TestFieldsOfReleases).
-var releases = map[string]int{"218265a": baseFormat, "0a3b7da": baseFormat, "78d5bf06": 3}
+var releases = map[string]int{"218265a": baseFormat, "0a3b7da": baseFormat, "78d5bf06": 3, "852a561": 4}
 
 // fields returns the JSON fields of entries and snapshots, as "PATH TYPE". A struct type is listed once, under the first path in the order
 // of declaration that reaches it; its other uses refer to that path.
