@@ -24,7 +24,7 @@ func (w *world) placeClone(r *rsc) {
 	}
 	forPromotion := w.withoutReaders(r)
 	for _, c := range r.dependentList() {
-		if c.influences(c.dep) {
+		if c.influences() {
 			r.scores = w.merge(r.scores, c.dep, r, c, float64(c.score)/infinity, true)
 		}
 	}
@@ -352,6 +352,9 @@ func instanceNodes(pri *rsc, c *colocation) []*node {
 // its instances would only change places. So does a colocation with a role, which is one wish however many have that role.
 func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 	before := r.scores
+	if i := slices.Index(at, r.current()); i >= 0 { // last, so that r does not leave it only because of the order of the instances
+		at = append(slices.Delete(at, i, i+1), r.current())
+	}
 	for _, n := range at {
 		count := copyScores(r.scores)
 		for _, m := range w.nodes {

@@ -252,7 +252,7 @@ func (w *world) applyGroupPrimary(r, g *rsc, c *colocation) {
 // heedDependents lets what will be placed with r have its say about where r goes.
 func (w *world) heedDependents(r *rsc, must bool) {
 	for _, c := range r.dependentList() {
-		if c.mandatory() != must || !c.influences(c.dep) {
+		if c.mandatory() != must || !c.influences() {
 			continue
 		}
 		// A clone is not driven away by a dependent that cannot go along: the dependent alone stays behind.
@@ -260,12 +260,10 @@ func (w *world) heedDependents(r *rsc, must bool) {
 	}
 }
 
-// influences tells whether the dependent's preferences count: with influence=false only while it is not active.
-func (c *colocation) influences(dep *rsc) bool {
-	if c.influence {
-		return true
-	}
-	return !dep.active(false)
+// influences reports whether the dependent's preferences count. With influence=false they count only while neither resource is active: a stopped
+// dependent that drew its primary to a node could not keep it there.
+func (c *colocation) influences() bool {
+	return c.influence || !c.dep.active(false) && !c.pri.active(false)
 }
 
 // merge adds the preferences of src, which is placed in relation to target, to scores, and returns the sum. What
@@ -284,7 +282,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	for _, k := range src.dependentList() {
-		if !k.influences(k.dep) || k.dep == target {
+		if !k.influences() || k.dep == target {
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are

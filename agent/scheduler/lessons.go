@@ -1,6 +1,9 @@
 package scheduler
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
@@ -9,15 +12,16 @@ type lessons struct {
 	pinned   map[string]string  // resources that cannot leave their node, and why
 	futile   map[string]bool    // the keys of blocked starts and promotions, which are no reason to restart anything
 	starved  map[string]bool    // top-level resources that may have taken the capacity of what they are ordered after
+	crowding map[[2]string]bool // stopped primitives, and the nodes on which their start would stop another
 	chased   map[[2]string]bool // optional colocations, by ID and dependent, that must not influence their primary
 }
 
 func newLessons() lessons {
-	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}}
+	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{}}
 }
 
 func (l lessons) count() int {
-	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.chased)
+	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.crowding) + len(l.chased)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
@@ -34,6 +38,23 @@ func (w *world) learnFromBlocks() {
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node):
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
+		}
+	}
+}
+
+// learnFromEvictions finds the stopped resources that take the capacity of a running one, which then has no node, although their priority is not higher.
+// That happens to parts of a group or clone, which are placed with its rank.
+func (w *world) learnFromEvictions() {
+	evicted := map[*node]*rsc{}
+	for _, r := range w.all {
+		if n := r.current(); r.assigned == nil && n.usable() && r.at(n) >= 0 && !fitsOn(n, r.util) && w.opts.placement != "default" {
+			evicted[n] = cmp.Or(evicted[n], r)
+		}
+	}
+	for _, r := range slices.Backward(w.all) {
+		if old := evicted[r.assigned]; old != nil && r.primitive() && len(r.running) == 0 && len(r.util) > 0 && r.uber().priority <= old.uber().priority {
+			w.crowding[[2]string{r.base, r.assigned.name}] = true
+			delete(evicted, r.assigned) // one may be enough
 		}
 	}
 }

@@ -93,6 +93,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	initial, inside := w.active(false), w.inside(false)
 	w.applyConstraints()
 	w.placeAll()
+	w.learnFromEvictions()
 	w.learnFromChases()
 	w.checkParameters()
 	w.actAll()

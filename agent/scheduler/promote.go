@@ -303,7 +303,7 @@ func (w *world) rateTogether(r *rsc, scores []int) {
 		}
 	}
 	for _, c := range r.dependentList() {
-		if c.priRole != rolePromoted || !c.influences(c.dep) {
+		if c.priRole != rolePromoted || !c.influences() {
 			continue
 		}
 		w.rating = true

@@ -15,7 +15,7 @@ func (w *world) withoutReaders(r *rsc) []int {
 	}
 	scores := copyScores(r.scores)
 	for _, c := range r.dependentList() {
-		if !reader(c) && c.influences(c.dep) {
+		if !reader(c) && c.influences() {
 			scores = w.merge(scores, c.dep, r, c, float64(c.score)/infinity, true)
 		}
 	}

@@ -182,7 +182,7 @@ func (w *world) connectionPlaced(r *rsc) {
 		return
 	}
 	if r.assigned != nil && r.next != roleStopped {
-		n.online = true
+		n.online = n.online || r.managed // an unmanaged connection that has failed is not made again
 		if !n.needsReset {
 			n.unclean = false
 		}

@@ -60,7 +60,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 	}
 	var own, together []*node
 	for _, n := range list {
-		if !fitsOn(n, need) {
+		if !fitsOn(n, need) || len(r.running) == 0 && w.crowding[[2]string{r.base, n.name}] {
 			continue
 		}
 		own = append(own, n)
@@ -161,19 +161,22 @@ func (w *world) prerequisitesFirst(list []*rsc) (out []*rsc) {
 		}
 	}
 	seen := map[*rsc]bool{}
-	var visit func(list []*rsc, needed bool)
-	visit = func(list []*rsc, needed bool) {
-		for _, r := range list {
-			if !seen[r] {
-				seen[r] = true
-				if needed || w.starved[r.id] {
-					visit(needs[r], true)
-				}
-				out = append(out, r)
+	var visit func(r *rsc)
+	visit = func(r *rsc) {
+		if !seen[r] {
+			seen[r] = true
+			for _, first := range needs[r] {
+				visit(first)
 			}
+			out = append(out, r)
 		}
 	}
-	visit(list, false)
+	for _, r := range list {
+		if w.starved[r.id] {
+			visit(r)
+		}
+		out = append(out, r) // placing it again changes nothing
+	}
 	return out
 }
 
