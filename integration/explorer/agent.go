@@ -29,14 +29,14 @@ func (a agent) alive() bool { return a.m.powered && a.m.boots == a.boot }
 
 var agentMetaData = &resources.MetaData{
 	Name: "S", OCFVersion: "1.1",
-	Parameters: []resources.Parameter{{Name: "svc"}, {Name: "place"}, {Name: "tune", Reloadable: true}},
+	Parameters: []resources.Parameter{{Name: "svc"}, {Name: "place"}, {Name: "disk"}, {Name: "tune", Reloadable: true}},
 	Actions:    []resources.Action{{Name: resources.Start}, {Name: resources.Stop}, {Name: resources.Monitor}, {Name: resources.ReloadAgent}},
 }
 
 func (agent) MetaData(context.Context, resources.Agent) ([]byte, error) { return nil, nil }
 
 func (agent) Describe(_ context.Context, a resources.Agent) (*resources.MetaData, error) {
-	if a.Provider != "x" && a.Type != vmAgent {
+	if a.Provider != "x" && !isVM(a) {
 		return &resources.MetaData{}, nil
 	}
 	return agentMetaData, nil
@@ -120,7 +120,18 @@ func (op *operation) label() string {
 func (op *operation) injectFault(x *instance) {
 	s := op.service
 	used := func(y *instance) bool { return y.uses == s && y.number == op.number && y.running() }
-	if f := s.faults[op.Operation]; f != nil && f.count > 0 && (x != nil || op.Operation == resources.Start) {
+	name := op.Operation
+	if op.probe() {
+		name = "probe"
+	}
+	// A probe does not claim that a running service is not installed or not configured.
+	possible := func(f *fault) bool {
+		if op.probe() {
+			return x == nil || f.outcome == "1" || f.outcome == outcomeTimeout
+		}
+		return x != nil || name == resources.Start
+	}
+	if f := s.faults[name]; f != nil && f.count > 0 && possible(f) {
 		f.count--
 		op.failure = f.outcome
 	} else if op.Operation == resources.Stop && s.busy && x.running() && slices.ContainsFunc(op.m.instances, used) {
@@ -287,10 +298,10 @@ func (op *operation) monitor(x *instance) (resources.ExitCode, string) {
 	return resources.OK, op.score(x)
 }
 
-// score is an instance's promotion score. A third of the services rate their primary higher, and in half of the runs all nodes are equal.
+// score is an instance's promotion score. Some services rate their primary higher, and in half of the runs all nodes are equal.
 func (op *operation) score(x *instance) string {
 	w := op.m.w
-	if x.promoted && w.hash(x.service.name, "primary")%3 == 1 {
+	if x.promoted && w.hash(x.service.name, "primary")%5 < 2 {
 		return "50"
 	}
 	return strconv.FormatUint(10+w.hash(op.m.name, x.service.name, x.number)%3*5*(w.seed/4%2), 10)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"runtime/debug"
 	"slices"
 	"strconv"
 
@@ -135,6 +136,12 @@ func begin[Body any](w *world, method, path string, body Body) *request {
 	q.Header.Set("Paceline-User", "root")
 	q.Header.Set("Paceline-Forwarded", "explorer")
 	go func() {
+		defer func() {
+			if cause := recover(); cause != nil {
+				stack := debug.Stack()
+				w.post(name, func() { w.violate(RulePanic, "", w.state(), "%s: %v\n%s", path, cause, stack) })
+			}
+		}()
 		answer := httptest.NewRecorder()
 		w.api.ServeHTTP(answer, q)
 		w.post(name, func() {

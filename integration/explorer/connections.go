@@ -5,8 +5,20 @@ import (
 	"errors"
 	"time"
 
+	"paceline/resources"
 	"paceline/resources/agents/remote"
 )
+
+// connectionAgent is the real agent. Each of its operations ends in an event, so that concurrent ones end in a fixed order.
+type connectionAgent struct {
+	*remote.Runner
+	connections connections
+}
+
+func (a connectionAgent) Run(ctx context.Context, req resources.Request) resources.Result {
+	defer a.connections.call(req.Resource, func() {})
+	return a.Runner.Run(ctx, req)
+}
 
 // connections are those that one daemon holds to remote and guest nodes. The real connection agent uses them.
 type connections struct {

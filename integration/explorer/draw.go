@@ -22,7 +22,7 @@ var features = map[feature]float64{
 	"utilization": .2, "nofencing": .1, "lock": .08, "optin": .05, "limits": .15, "health": .08, "levels": .12, "unfencing": .06, "patience": .15, "tuning": .12,
 	// steps
 	"pace": .5, "commands": .8, "modes": .4, "probes": .5, "edits": .5, "structure": .3, "fails": .45, "crashes": .45, "slow": .5, "power": .35,
-	"daemons": .35, "neutral": .5, "byhand": .12, "offline": .12, "flapping": .1, "network": .2, "devices": .1, "busy": .1,
+	"daemons": .35, "neutral": .5, "byhand": .12, "offline": .12, "flapping": .1, "network": .2, "devices": .1, "busy": .1, "explain": .1,
 }
 
 // drawer makes one scenario.
@@ -35,6 +35,7 @@ type drawer struct {
 	tops        []*top
 	ids         map[string]string // by service: the ID of its primitive after the steps so far
 	constraints []string
+	running     bool // the configuration is complete, and steps are being drawn
 }
 
 // top is a resource that no other contains.
@@ -61,6 +62,7 @@ func Draw(seed uint64) Scenario {
 	d.members = 2 + d.IntN(3)
 	fmt.Fprintf(&d.text, "seed %d\nnodes %d\n", seed, d.members)
 	d.configuration()
+	d.running = true
 	d.steps()
 	s, err := Parse(d.text.String())
 	if err != nil {

@@ -64,7 +64,9 @@ func (d *drawer) options() {
 		d.word("health", 1, "node-health-strategy=migrate-on-red", "node-health-strategy=only-green", "node-health-strategy=custom",
 			"node-health-strategy=progressive node-health-base=10 node-health-green=5 node-health-yellow=-50 node-health-red=-INFINITY"),
 		d.word("patience", 1, "node-timeout=40s"),
-		d.word("tuning", .7, "concurrent-fencing=false", "stonith-action=off", "stonith-timeout=30s", "priority-fencing-delay=2s", "cluster-delay=20s",
+		d.word("priority", .5, "priority-fencing-delay=2s"),
+		d.word("tuning", .4, "concurrent-fencing=false"),
+		d.word("tuning", .7, "stonith-action=off", "stonith-timeout=30s", "cluster-name=test", "cluster-delay=20s",
 			"cluster-recheck-interval=20s", "transition-delay=200ms", "node-pending-timeout=60s"),
 	}
 	if !d.has("nofencing") { // without fencing, only stop keeps an isolated node from running a second copy
@@ -80,7 +82,8 @@ func (d *drawer) options() {
 		d.conf("rsc_defaults resource-stickiness=%s", stickiness)
 	}
 	if d.with("rules", .2) {
-		d.conf("op_defaults rule #uname eq n1 timeout=30s")
+		d.conf(`xml <op_defaults><meta_attributes id="od"><rule id="odr" score="INFINITY">%s</rule><nvpair id="odv" name="timeout" value="30s"/></meta_attributes></op_defaults>`,
+			d.of(`<op_expression id="ode" name="monitor" interval="10s"/>`, `<rsc_expression id="ode" class="ocf" type="S"/>`))
 	}
 }
 
@@ -103,7 +106,7 @@ func (d *drawer) primitive(id, agent, meta string, cloned bool) {
 	if !d.has("nofencing") {
 		meta += d.word("unfencing", .3, "requires=unfencing")
 	}
-	if !cloned && agent != vmAgent {
+	if !cloned && !slices.Contains(vmAgents, agent) {
 		meta += d.word("migrate", .5, "allow-migrate=true")
 	}
 	onFail := d.word("onfail", .3, "on-fail=stop", "on-fail=block", "on-fail=standby", "on-fail=fence", "on-fail=ignore", "on-fail=restart")
@@ -111,14 +114,18 @@ func (d *drawer) primitive(id, agent, meta string, cloned bool) {
 	if agent == promotableAgent {
 		ops = monitorOps + " role=Unpromoted" + onFail + " op monitor interval=9s role=Promoted" + d.word("onfail", .3, "on-fail=demote")
 	}
-	ops += d.word("onfail", .1, "op stop interval=0 on-fail=block") + d.word("operations", .2, "op monitor interval=30s enabled=false", "op monitor interval=30s role=Stopped")
+	ops += d.word("onfail", .25, "op stop interval=0 on-fail=block", "op stop interval=0 on-fail=block", "op start interval=0 on-fail=block",
+		"op start interval=0 on-fail=stop", "op start interval=0 on-fail=standby") + d.word("operations", .2, "op monitor interval=30s enabled=false", "op monitor interval=30s role=Stopped")
 	migrates := strings.Contains(meta, "allow-migrate")
 	if migrates {
 		ops += d.word("onfail", .3, "op migrate_to interval=0 on-fail=stay")
 	}
+	params := ""
 	switch {
-	case agent == vmAgent || migrates && d.oneIn(2):
-		agent = "ocf:heartbeat:" + vmAgent
+	case slices.Contains(vmAgents, agent):
+		params = " disk=/" + id
+	case migrates && d.oneIn(2):
+		agent, params = d.of(vmAgents...), " disk=/"+id
 	case agent == "S" && d.with("template", .5):
 		agent = "@tpl"
 	default:
@@ -127,7 +134,7 @@ func (d *drawer) primitive(id, agent, meta string, cloned bool) {
 	if meta != "" {
 		meta = " meta" + meta
 	}
-	d.conf("primitive %s %s params svc=%[1]s%[3]s%s%s", id, agent, meta, d.word("utilization", .8, "utilization cpu=1", "utilization cpu=2"), ops)
+	d.conf("primitive %s %s params svc=%[1]s%[3]s%s%s%s", id, agent, params, meta, d.word("utilization", .8, "utilization cpu=1", "utilization cpu=2"), ops)
 }
 
 // primitiveOrGroup returns the ID and the services of what it has added.
@@ -155,6 +162,9 @@ func (d *drawer) resource(name string) {
 		d.primitive(name, "S", " remote-node="+guestNode+" remote-addr=10.0.0.8"+d.word("tuning", .8, "remote-port=3122", "remote-connect-timeout=30s", "remote-allow-migrate=false"), false)
 		for _, earlier := range d.tops { // the guest may depend on them
 			d.conf("location %s%s %[2]s%s -inf: %s", outsidePrefix, earlier.id, d.of("", " resource-discovery=never"), guestNode)
+			if earlier.kind == promotableTop && d.oneIn(2) {
+				d.conf("order %s Mandatory: %s:promote %s:start", d.constraintID(), earlier.id, name)
+			}
 		}
 		t, d.nodes = &top{name, guestTop, []string{name}}, append(d.nodes, guestNode)
 	default:
@@ -179,7 +189,7 @@ func (d *drawer) clone(name string, promotable bool) *top {
 }
 
 func (d *drawer) bundle(name string) *top {
-	agent, roles, meta := "S", "", d.word("notify", .5, "notify=true")
+	agent, roles, meta := "S", "", d.word("notify", .5, "notify=true")+d.word("tuning", .5, "container-attribute-target=host")
 	if d.oneIn(2) {
 		agent, roles = promotableAgent, " promoted-max=1"
 	}
@@ -207,8 +217,9 @@ func (d *drawer) virtualMachines() {
 		d.conf("clone cs %s meta interleave=%s", id, d.of("true", "true", "false"))
 		storage = &top{"cs", cloneTop, services}
 	}
+	agent := d.of(vmAgents...)
 	for _, id := range []string{"u", "v", "w"} {
-		d.primitive(id, vmAgent, " allow-migrate="+strconv.FormatBool(!d.oneIn(8)), false)
+		d.primitive(id, agent, " allow-migrate="+strconv.FormatBool(!d.oneIn(8)), false)
 	}
 	u, v, w := &top{"u", primitiveTop, []string{"u"}}, &top{"v", primitiveTop, []string{"v"}}, &top{"w", primitiveTop, []string{"w"}}
 	shapes := []struct {

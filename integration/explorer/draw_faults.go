@@ -13,7 +13,7 @@ func (s subject) operation(more ...string) string {
 func (s subject) failure() {
 	op, outcome := s.operation(), s.of("1", "1", "1", outcomeTimeout)
 	if op == "start" && s.oneIn(4) {
-		outcome = s.of("5", "6")
+		outcome = s.of("2", "3", "5", "6")
 	}
 	s.do(words("fail", s.service, op, outcome, s.of("1", "2")))
 	s.provoke()
@@ -85,12 +85,17 @@ func (s subject) offlineNode() {
 	s.do("crash "+s.service, "settle", "maintenance on:"+s.service, "settle", "leave same", "settle", cleanup, "settle", "join same")
 }
 
-func (s subject) power() { s.andBack(words(s.of("poweroff", "reset"), s.node), "poweron "+s.node) }
+func (s subject) power() {
+	if s.oneIn(5) { // two at once
+		s.do("reset " + s.member())
+	}
+	s.andBack(words(s.of("poweroff", "reset"), s.node), "poweron "+s.node)
+}
 
 func (s subject) daemon() {
 	switch s.IntN(5) {
 	case 0:
-		s.do("leave "+s.node, "settle", "join same")
+		s.do("leave "+s.node, "settle", s.of("join same", "join same", "wait 40s"))
 	case 1:
 		s.do("kill "+s.node, "wait "+s.of("100ms", "5s"), "join same")
 	default:

@@ -29,6 +29,9 @@ func (d *drawer) steps() {
 	for range 3 + d.IntN(7) {
 		d.sequence()
 		d.pause()
+		if d.with("explain", .7) {
+			d.do("explain " + d.top().id)
+		}
 	}
 }
 
@@ -94,7 +97,7 @@ func (s subject) command() {
 	case kind == 4 && s.top.kind == promotableTop:
 		s.andBack("demote "+s.top.id, "promote "+s.top.id)
 	case kind == 5:
-		s.do("explain " + s.of("", s.id, s.id))
+		s.do(words("explain", s.id, s.of("", s.node)))
 	case kind == 6 && s.has("tuning"):
 		s.andBack("edit property stop-all-resources=true", "edit property stop-all-resources=false")
 	default:
@@ -114,7 +117,11 @@ func (s subject) maintenance() (on, off string) {
 }
 
 func (s subject) mode() {
-	switch on, off := s.maintenance(); s.IntN(6) {
+	switch on, off := s.maintenance(); s.IntN(7) {
+	case 2:
+		s.do(on, "settle")
+		s.restructure()
+		s.do("settle", off)
 	case 0:
 		s.andBack("unmanage "+s.id, "manage "+s.id)
 	case 1:
@@ -125,7 +132,9 @@ func (s subject) mode() {
 }
 
 func (s subject) probe() {
-	if s.oneIn(8) {
+	if s.with("fails", .3) {
+		s.do(words("fail", s.service, "probe", s.of("1", "1", "2", "3", "4", "5", "6", outcomeTimeout), "1"), words("fail", s.service, "stop 1", s.of("0", "0", "1")))
+	} else if s.oneIn(8) {
 		s.do(words("failcount", s.ids[s.service], s.node, s.of("", "1", "3")))
 		return
 	}
@@ -135,7 +144,13 @@ func (s subject) probe() {
 func (s subject) addConstraint() { s.do("edit " + strings.Join(s.constraint(), " ; ")) }
 
 func (s subject) edit() {
-	switch kind := s.IntN(6); {
+	switch kind := s.IntN(7); {
+	case kind > 3 && s.top.kind == promotableTop && s.oneIn(2):
+		s.do(words("param", s.ids[s.service], "place v2"), "settle")
+	case kind == 6 && s.top.kind == primitiveTop && !s.has("vms"):
+		s.do(fmt.Sprintf("edit primitive %s ocf:x:%s params svc=%s%s", s.top.id, s.of("S", "T"), s.service, monitorOps))
+	case kind == 6 && s.top.kind == promotableTop:
+		s.andBack(words("meta", s.top.id, "target-role Unpromoted"), words("meta", s.top.id, "target-role Started"))
 	case kind < 2:
 		s.do(words("param", s.ids[s.service], s.of("place", "place", "tune"), s.of("v0", "v1")))
 	case kind == 2:

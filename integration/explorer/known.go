@@ -13,7 +13,8 @@ const (
 	ChangedWhileNodeLeft     Circumstance = "changed by hand on a node that had left"
 	ChangedInMaintenance     Circumstance = "changed by hand in maintenance"
 	CleanedUpOffline         Circumstance = "cleaned up or refreshed while it ran on a node without a daemon"
-	RestartedAfterRecovery   Circumstance = "restarted after a start that followed a failure"
+	RecoveredDuringStart     Circumstance = "planned to be stopped while it had a recorded failure and a pending start"
+	BesideForgotten          Circumstance = "started on a node where a cleanup or refresh had erased the record of a running service"
 	SessionStalled           Circumstance = "a node's session stalled for less than node-timeout"
 )
 
@@ -53,7 +54,11 @@ var KnownViolations = []Known{
 	},
 	{
 		"restarted-after-recovery", "a pending start replaces the record of the stop that settled a failure, so the next plan recovers again",
-		[]Rule{RuleRestarted}, RestartedAfterRecovery,
+		[]Rule{RuleRestarted, RuleEndless}, RecoveredDuringStart,
+	},
+	{
+		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so its capacity counts as free until the probe returns",
+		[]Rule{RuleCapacity}, BesideForgotten,
 	},
 	{
 		"removed-group-stops-unordered", "a removed or renamed resource is stopped without the orderings of its group",

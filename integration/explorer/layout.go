@@ -21,6 +21,7 @@ type layout struct {
 	needs       map[*service][]*leaf // through any constraint or group
 
 	fencesOnFailure bool // some operation has on-fail=fence
+	ticketFences    bool // a ticket has loss-policy=fence
 	notifies        bool
 	limited         bool // by utilization
 	freezes         bool // a ticket has loss-policy=freeze
@@ -78,6 +79,7 @@ func (w *world) layout(c *cib.CIB) *layout {
 			l.addColocation(k.Colocation)
 		case k.Ticket != nil:
 			l.freezes = l.freezes || k.Ticket.LossPolicy == "freeze"
+			l.ticketFences = l.ticketFences || k.Ticket.LossPolicy == "fence"
 		}
 	}
 	return l
@@ -155,6 +157,9 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 func (l *layout) addColocation(k *cib.Colocation) {
 	l.tie(k.Resource, k.With)
 	l.tieSets(k.Sets)
+	backward := slices.Clone(k.Sets) // each set depends on the next one
+	slices.Reverse(backward)
+	l.tieSets(backward)
 	l.pathDependent = l.pathDependent || strings.HasPrefix(k.Score, "-")
 	if k.Resource != "" {
 		l.colocations = append(l.colocations, colocation{k.ID, k.Score, k.NodeAttribute, k.Resource, k.Role, k.With, k.WithRole})
@@ -169,8 +174,8 @@ func (l *layout) addColocation(k *cib.Colocation) {
 // number returns a numeric meta attribute.
 func (l *layout) number(r *cib.Resource, name string, otherwise int) int {
 	value, _ := l.Meta(r, nil, name)
-	if n, err := strconv.Atoi(value); err == nil {
-		return n
+	if n, err := cib.ParseScore(value); err == nil && value != "" {
+		return int(n)
 	}
 	return otherwise
 }
@@ -197,6 +202,18 @@ func (l *layout) simple(x *leaf) bool {
 
 func (l *layout) migrates(x *leaf) bool {
 	return l.MetaTrue(x.Resource, x.ancestors, "allow-migrate", false)
+}
+
+// historyOf returns the records of a primitive's instances on a node.
+func historyOf(c *cib.CIB, id, node string) (records []*cib.OpRecord) {
+	if st := c.NodeState(node); st != nil {
+		for _, h := range st.Resources {
+			if cib.BaseID(h.ID) == id {
+				records = append(records, h.Ops...)
+			}
+		}
+	}
+	return records
 }
 
 func unmanagedOn(c *cib.CIB, id, node string) bool {

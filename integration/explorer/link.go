@@ -58,10 +58,24 @@ func (e *linkEnd) Close() error {
 
 func (e *linkEnd) send(line []byte) {
 	w := e.node.w
-	w.post(e.name, func() {
+	w.post(e.name+rank(line), func() {
 		e.peer.pending = append(e.peer.pending, line)
 		w.after(linkLatency, e.peer.deliver)
 	})
+}
+
+// rank orders the lines that are written at the same moment. A node repeats unacknowledged results by call number, and the numbers of
+// concurrent operations depend on the Go scheduler, so results are ordered by resource instead. The end of the stream comes last.
+func rank(line []byte) string {
+	if line == nil {
+		return "~"
+	}
+	if !bytes.HasPrefix(line, []byte(`{"type":"result"`)) {
+		return ""
+	}
+	_, rest, _ := bytes.Cut(line, []byte(`"resource":"`))
+	resource, _, _ := bytes.Cut(rest, []byte(`"`))
+	return " " + string(resource)
 }
 
 // deliver hands the oldest pending line to the reader, unless the node's port is blocked.

@@ -98,7 +98,8 @@ func (m *machine) startDaemon() {
 	registry := &resources.Registry{}
 	registry.RegisterClass("ocf", agents)
 	registry.RegisterClass("stonith", agents)
-	registry.Register(remote.Agent, remote.New(remote.Config{RunDir: filepath.Join(dir, fmt.Sprint("run", m.boots)), Connections: links, ConnectGuest: links.Connect}))
+	connector := remote.New(remote.Config{RunDir: filepath.Join(dir, fmt.Sprint("run", m.boots)), Connections: links, ConnectGuest: links.Connect})
+	registry.Register(remote.Agent, connectionAgent{connector, links})
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
 		m.executor, err = executor.New(executor.Config{

@@ -36,9 +36,6 @@ func (c *check) recordChange() {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
 	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
-		if s.disturbed {
-			s.note(RestartedAfterRecovery)
-		}
 		w.violate(RuleRestarted, s.name, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
 	}
 	if s.lastStop = (stopRecord{}); c.Operation == resources.Stop && c.x.healthy() && c.x.started {
@@ -60,7 +57,9 @@ func (w *world) checkEpisode(step Step) {
 	}
 	for _, x := range l.list {
 		named := slices.ContainsFunc(restarted, func(k *leaf) bool { return k == x || k.clone != nil && k.clone == x.clone })
-		if !x.service.disturbed && !named && x.bundle == nil {
+		// Without stickiness, a service may follow each phase of a step that takes something away and brings it back.
+		returns := slices.Contains([]string{"restart", "reboot", "reset", "move"}, step.Verb) && l.number(x.Resource, "resource-stickiness", 0) == 0
+		if !x.service.disturbed && !named && !returns && x.bundle == nil {
 			w.checkBounce(l, x, step)
 			w.checkMoves(x, step)
 		}

@@ -3,7 +3,6 @@ package explorer
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -17,6 +16,7 @@ type observed struct {
 	faulted      bool // a fault has been injected
 	unwatched    bool // something was changed by hand, and the monitors may not have run since
 	wasImpaired  bool // the last settle ended with work left to do
+	ticketLost   bool // the ticket has been revoked
 	migrated     bool // a migration has begun
 	transitions  int
 	lastInput    *cib.CIB // of the newest transition
@@ -128,6 +128,9 @@ func (c *check) checkCapacity() {
 	for _, y := range c.m.instances {
 		if l := c.old.leafOf(y.service); l != nil && !y.tainted && !unmanagedAnywhere(c.now, l.ID) {
 			free -= c.old.cpu(l.Utilization)
+			if len(historyOf(c.then, l.ID, c.m.name)) == 0 && y.ordered < c.Revision {
+				c.service.note(BesideForgotten)
+			}
 		}
 	}
 	if need > free {
@@ -154,6 +157,9 @@ func (w *world) checkFencing(m *machine) {
 			return
 		}
 	}
+	if w.layout(c).ticketFences && w.ticketLost {
+		return
+	}
 	justLost := slices.ContainsFunc(w.ghosts, func(g ghost) bool { return g.on == m && time.Since(g.at) < 10*time.Second })
 	if m.powered && !m.fenceable && !justLost && time.Since(m.bootedAt) > justBooted {
 		w.violate(RuleFenced, "", w.lastInput, "%s is healthy", m.name)
@@ -163,11 +169,8 @@ func (w *world) checkFencing(m *machine) {
 // checkFailure is called when the coordinator records a failure.
 func (w *world) checkFailure(e coordinator.Happened) {
 	w.logf("  failure: %s", e.Text)
-	name := cib.BaseID(e.Resource)
-	if l := w.layout(w.state()).leaves[name]; l != nil {
-		name = l.service.name
-	}
-	s := w.services[strings.TrimRight(name, "x")] // a rename appends x
+	name := serviceOf(e.Resource)
+	s := w.services[name]
 	// A fault spreads to other services through a remote node, a guest, or an interrupted migration.
 	spreads := len(w.machines) > len(w.members) || w.migrated
 	if !w.faulted || s != nil && !s.disturbed && !spreads {

@@ -7,7 +7,10 @@ import (
 	"paceline/resources"
 )
 
-const vmAgent = "VirtualDomain"
+// vmAgents are those for which the scheduler has the rules of virtual machines.
+var vmAgents = []string{"ocf:paceline:vm", "ocf:heartbeat:VirtualDomain"}
+
+func isVM(a resources.Agent) bool { return slices.Contains(vmAgents, a.String()) }
 
 // checkOrder checks the groups and mandatory orderings that were configured when the operation was planned, and still are.
 func (c *check) checkOrder() {
@@ -83,7 +86,7 @@ func (c *check) checkStorage(o ordering) {
 	for _, storage := range c.old.under[o.first] {
 		for _, vm := range c.old.under[o.then] {
 			switch {
-			case vm.Agent.Type != vmAgent || c.old.migrates(storage) || c.exempt(storage) || c.exempt(vm):
+			case !slices.Contains(vmAgents, vm.Agent.String()) || c.old.migrates(storage) || c.exempt(storage) || c.exempt(vm):
 			case c.leaf == storage && c.ends() && c.Operation == resources.Stop && c.m.runningOn(vm.service) != nil && !vm.service.changedByHand():
 				c.violate(RuleStorage, "%s still runs there", vm.ID)
 			case c.leaf == vm && c.Operation == resources.MigrateTo && !c.w.plausible(storage.service, c.w.machine(c.Meta["migrate_target"]), false):

@@ -1,6 +1,8 @@
 package explorer
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
@@ -15,6 +17,9 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 	layout, actions := w.layout(c), plan.Graph.Actions
 	for _, a := range actions {
 		l := layout.leaves[cib.BaseID(a.Resource)]
+		if l != nil && a.Operation == resources.Stop && startsAfterFailure(historyOf(c, l.ID, a.Node)) {
+			l.service.note(RecoveredDuringStart)
+		}
 		if a.Kind != transition.KindResource || l == nil || a.Operation != resources.Promote && (a.Operation != resources.Start || !l.single()) {
 			continue
 		}
@@ -30,6 +35,12 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 			w.violate(RuleLoop, "", c, "%s", problem)
 		}
 	}
+}
+
+func startsAfterFailure(history []*cib.OpRecord) bool {
+	return slices.ContainsFunc(history, isFailure) && slices.ContainsFunc(history, func(op *cib.OpRecord) bool {
+		return op.Operation == resources.Start && op.OpStatus == strconv.Itoa(cib.OpPending)
+	})
 }
 
 // mustPrecede reports whether b must end before a, which starts or promotes the same primitive.
@@ -48,7 +59,7 @@ func (w *world) mustPrecede(b, a *transition.Action, l *leaf) bool {
 // predecessors returns the IDs of all actions that a waits for, directly or not.
 func predecessors(g *transition.Graph, a *transition.Action) map[int]bool {
 	found := map[int]bool{}
-	for todo := append([]int(nil), a.After...); len(todo) > 0; todo = todo[1:] {
+	for todo := slices.Clone(a.After); len(todo) > 0; todo = todo[1:] {
 		if id := todo[0]; !found[id] {
 			found[id], todo = true, append(todo, g.Actions[id-1].After...)
 		}

@@ -2,7 +2,10 @@ package explorer
 
 import (
 	"slices"
+	"strings"
 	"time"
+
+	"paceline/agent/cib"
 )
 
 // service is what an agent manages. Agents identify it by the parameter svc, whatever its resource is called.
@@ -39,6 +42,9 @@ func (w *world) service(name string) *service {
 	}
 	return w.services[name]
 }
+
+// serviceOf returns the name of a resource's service. A scenario renames a resource by appending x.
+func serviceOf(resource string) string { return strings.TrimRight(cib.BaseID(resource), "x") }
 
 // note records a circumstance for the list of known violations.
 func (s *service) note(c Circumstance) {

@@ -95,6 +95,7 @@ func (w *world) heal() {
 	w.settle()
 	w.endFaults() // a daemon that was leaving may have stopped meanwhile
 	w.endModes()
+	failed := ""
 	for range 4 {
 		if w.unwatched { // monitors find what was changed by hand
 			w.expectReaction(monitorInterval + 2*time.Second)
@@ -108,7 +109,7 @@ func (w *world) heal() {
 		}
 		if slices.ContainsFunc(w.members, func(m *machine) bool { return !m.wanted }) {
 			w.endFaults()
-		} else if slices.ContainsFunc(w.state().Status.Nodes, hasFailure) {
+		} else if failed = failedResource(w.state()); failed != "" {
 			w.perform(Step{Verb: "cleanup"})
 			w.expectReaction(monitorInterval + 2*time.Second)
 		} else {
@@ -117,11 +118,14 @@ func (w *world) heal() {
 		}
 	}
 	if !w.layout(w.state()).freezes {
-		w.violate(RuleFailuresRecur, "", w.state(), "three cleanups did not help")
+		w.violate(RuleFailuresRecur, serviceOf(failed), w.state(), "%s still fails after three cleanups", failed)
 	}
 }
 
 func (w *world) endFaults() {
+	if w.layout(w.state()).ticketFences && w.ticketLost {
+		w.perform(Step{"ticket", []string{"grant"}})
+	}
 	clear(w.devices)
 	for _, s := range w.services {
 		clear(s.faults)
@@ -164,19 +168,27 @@ func (w *world) endModes() {
 	}
 }
 
-func hasFailure(st *cib.NodeState) bool {
-	for _, set := range st.Attributes {
-		if slices.ContainsFunc(set.Pairs, func(p cib.NVPair) bool { return strings.HasPrefix(p.Name, "fail-count-") }) {
-			return true
+// failedResource returns the ID of a resource that has a fail count or a failure in its history, or "".
+func failedResource(c *cib.CIB) string {
+	for _, st := range c.Status.Nodes {
+		for _, set := range st.Attributes {
+			for _, p := range set.Pairs {
+				if rest, counts := strings.CutPrefix(p.Name, "fail-count-"); counts {
+					id, _, _ := strings.Cut(rest, "#")
+					return cib.BaseID(id)
+				}
+			}
 		}
-	}
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			foundRunning := op.IntervalMS == "0" && op.Operation == "monitor" && (op.RC == "0" || op.RC == "8")
-			if strings.HasSuffix(op.ID, "_last_failure_0") && !foundRunning {
-				return true
+		for _, h := range st.Resources {
+			if slices.ContainsFunc(h.Ops, isFailure) {
+				return cib.BaseID(h.ID)
 			}
 		}
 	}
-	return false
+	return ""
+}
+
+func isFailure(op *cib.OpRecord) bool {
+	foundRunning := op.IntervalMS == "0" && op.Operation == "monitor" && (op.RC == "0" || op.RC == "8")
+	return strings.HasSuffix(op.ID, "_last_failure_0") && !foundRunning
 }

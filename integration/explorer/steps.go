@@ -49,7 +49,7 @@ var verbs = map[string]verb{
 	"edit":        {"TEXT...", "/v1/configuration", func(w *world, s Step) error { return w.edit(strings.Join(s.Args, " ")) }},
 	"reapply":     {"", "/v1/configuration", (*world).reapply},
 	"undo":        {"", "/v1/configuration", (*world).undo},
-	"explain":     {"[RESOURCE]", "", (*world).explain},
+	"explain":     {"RESOURCE [NODE]", "", (*world).explain},
 
 	"fail":   {"SERVICE OPERATION OUTCOME COUNT", "", (*world).injectFault},
 	"slow":   {"SERVICE OPERATION TIME [NODE]", "", (*world).slowDown},

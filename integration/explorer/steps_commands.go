@@ -74,12 +74,14 @@ func (w *world) askFence(s Step) error {
 }
 
 func (w *world) changeTicket(s Step) error {
+	w.ticketLost = w.ticketLost || s.arg(0) != "grant"
 	return post(w, "/v1/tickets/t", api.TicketRequest{Action: s.arg(0), Yes: true})
 }
 
-// explain reads what the cluster says about a resource, or about all. It must not panic.
+// explain reads the status, and what the cluster says about a resource. Neither may panic.
 func (w *world) explain(s Step) error {
-	return w.finish(begin(w, http.MethodGet, "/v1/explain?resource="+s.arg(0), struct{}{}))
+	get := func(path string) error { return w.finish(begin(w, http.MethodGet, path, struct{}{})) }
+	return errors.Join(get("/v1/status"), get("/v1/explain?resource="+s.arg(0)+"&node="+w.node(s.arg(1))))
 }
 
 // edit applies statements and commands of the crm language, separated by " ; ".

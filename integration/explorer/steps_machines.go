@@ -131,6 +131,7 @@ func (m *machine) leave(s Step) error {
 		default:
 			w.logf("%s was released", m.name)
 			w.noteCause()
+			m.fenceable = m.fenceable || len(m.instances) > 0 // once they are managed again: docs/how-to/maintenance.md
 			m.stopDaemon(time.Minute, membership.Left)
 			if s.Verb == "reboot" {
 				w.faulted = w.faulted || len(m.instances) > 0
