@@ -24,6 +24,10 @@ func (s subject) crash() { s.do(words(s.of("crash", "sick"), s.service, strconv.
 func (s subject) slowOperation() {
 	s.do(words("slow", s.service, s.operation("monitor", "notify"), s.of("2s", "8s")))
 	s.provoke()
+	if s.oneIn(2) { // a change of mind, while the operation is in flight
+		s.do("ops " + s.of("1", "2"))
+		s.sequence()
+	}
 }
 
 // migration moves a service, and lets that fail or interrupts it.
@@ -86,6 +90,11 @@ func (s subject) offlineNode() {
 }
 
 func (s subject) power() {
+	if other := s.of(s.drawer.top().services...); s.oneIn(3) { // beside a slow operation
+		op := s.of("start", "stop")
+		s.do(words("slow", other, op, "18s"), "restart "+s.ids[other], words("await", op, other), "poweroff on:"+s.service, "settle", "poweron same")
+		return
+	}
 	if s.oneIn(5) { // two at once
 		s.do("reset " + s.member())
 	}

@@ -57,8 +57,8 @@ var KnownViolations = []Known{
 		[]Rule{RuleRestarted, RuleEndless}, RecoveredDuringStart,
 	},
 	{
-		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so its capacity counts as free until the probe returns",
-		[]Rule{RuleCapacity}, BesideForgotten,
+		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so its place counts as free until the probe returns",
+		[]Rule{RuleCapacity, RuleApart}, BesideForgotten,
 	},
 	{
 		"removed-group-stops-unordered", "a removed or renamed resource is stopped without the orderings of its group",

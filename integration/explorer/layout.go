@@ -17,6 +17,7 @@ type layout struct {
 	leaves      map[string]*leaf   // by ID
 	under       map[string][]*leaf // by the ID of any resource, tag or template
 	orders      []ordering         // the mandatory ones
+	serialized  []ordering
 	colocations []colocation
 	needs       map[*service][]*leaf // through any constraint or group
 
@@ -136,6 +137,9 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 				l.orders = append(l.orders, pair)
 			}
 		}
+	}
+	if o.First != "" && o.Kind == "Serialize" && !seen[ordering{first: o.First, then: o.Then}] {
+		l.serialized = append(l.serialized, ordering{id: o.ID, first: o.First, then: o.Then})
 	}
 	if o.First != "" {
 		add(o.First, o.FirstAction, o.Then, cmp.Or(o.ThenAction, o.FirstAction))

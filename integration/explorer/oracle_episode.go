@@ -2,6 +2,7 @@ package explorer
 
 import (
 	"slices"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/resources"
@@ -26,7 +27,7 @@ type stopRecord struct {
 }
 
 // noteCause records a command or a fault, which may justify a restart.
-func (w *world) noteCause() { w.lastCause = w.revision() }
+func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.Now() }
 
 // recordChange adds an operation to the episode.
 func (c *check) recordChange() {

@@ -26,6 +26,9 @@ type observed struct {
 	lastActivity time.Time
 	reactionBy   time.Time // see expectReaction
 	lastCause    uint64    // the revision at the last command or fault
+	lastCauseAt  time.Time // of the last command or fault
+	powerCutAt   time.Time // the last one
+	soundAtCut   bool      // all other members were online then, and all devices worked
 	episode      []change  // since the cluster was last at rest
 	stepBegins   int       // the index in episode of the current step's first change
 	neutral      bool      // the current step must change nothing
@@ -54,7 +57,7 @@ func (c *check) others() []*instance {
 		watched := settings.Online(c.then.NodeState(y.on.name)) && !unmanagedOn(c.then, c.leaf.ID, y.on.name)
 		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
-		return y == c.x || y.byHand && (!watched || y.ordered > c.Revision) || assumed
+		return y == c.x || y.byHand && (!watched || y.ordered >= c.Revision) || assumed
 	})
 }
 
@@ -91,6 +94,8 @@ func (w *world) checkOperation(op *operation, x *instance) {
 	c.checkCount()
 	if c.starts() {
 		c.checkCapacity()
+		c.checkNeighbors()
+		c.checkRecoveryTime()
 		if requires, _ := c.old.Meta(c.leaf.Resource, c.leaf.ancestors, "requires"); requires == "unfencing" && op.m.member && !op.m.unfenced && settings.FencingEnabled(c.then) {
 			c.violate(RuleUnfenced, "the node was not unfenced")
 		}
@@ -128,9 +133,7 @@ func (c *check) checkCapacity() {
 	for _, y := range c.m.instances {
 		if l := c.old.leafOf(y.service); l != nil && !y.tainted && !unmanagedAnywhere(c.now, l.ID) {
 			free -= c.old.cpu(l.Utilization)
-			if len(historyOf(c.then, l.ID, c.m.name)) == 0 && y.ordered < c.Revision {
-				c.service.note(BesideForgotten)
-			}
+			c.noteForgotten(y)
 		}
 	}
 	if need > free {
@@ -146,7 +149,9 @@ func (m *machine) excuseFailure(ofStop bool) {
 // checkFencing is called before a device cuts the power of a machine.
 func (w *world) checkFencing(m *machine) {
 	c, justBooted := w.state(), time.Second
-	w.noteCause()
+	if m.powered {
+		w.noteCause()
+	}
 	if !m.member {
 		justBooted = 10 * time.Second
 		canConnect := func(k *machine) bool {

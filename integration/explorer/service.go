@@ -18,6 +18,7 @@ type service struct {
 
 	disturbed     bool // it has had a fault, so a failure is no surprise
 	circumstances []Circumstance
+	recoveredAt   time.Time // its first start after a power cut
 	lastStop      stopRecord
 }
 

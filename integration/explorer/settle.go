@@ -66,7 +66,13 @@ func (w *world) impaired() bool {
 
 func (w *world) checkRepetition() {
 	for _, id := range w.progress().Kept { // the coordinator's last resort must not hide the cause
-		w.violate(RuleEndless, id, w.lastInput, "the coordinator has recognized a scheduling loop of %s", id)
+		suspect := serviceOf(id)
+		for _, c := range w.episode[w.stepBegins:] {
+			if len(c.service.circumstances) > 0 {
+				suspect = c.service.name
+			}
+		}
+		w.violate(RuleEndless, suspect, w.lastInput, "the coordinator has recognized a scheduling loop of %s", id)
 	}
 	recent := w.episode[w.stepBegins:]
 	if len(recent) <= 2*repeatMax {

@@ -55,6 +55,10 @@ func (m *machine) disturbAll() {
 
 // cutPower leaves a machine off, or for reset boots it again.
 func (m *machine) cutPower(s Step) error {
+	w := m.w
+	w.powerCutAt, w.soundAtCut = time.Now(), !w.impaired() && !slices.ContainsFunc(w.members, func(k *machine) bool {
+		return !k.reachable() || k.leaving || !settings.Online(w.state().NodeState(k.name))
+	})
 	m.powerOff("a power cut")
 	m.unplugged = true
 	m.expectLoss()

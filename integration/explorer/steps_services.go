@@ -41,6 +41,7 @@ func (w *world) flap(s Step) error {
 
 func (w *world) setDevice(s Step) error {
 	w.device(s.arg(0)).broken = s.Verb == "break"
+	w.noteCause()
 	return nil
 }
 
@@ -73,7 +74,7 @@ func (w *world) changeByHand(s Step) error {
 		return errNotNow
 	}
 	w.logf("   on %s", m.name)
-	x.byHand, x.tainted, x.ordered = true, true, w.revision()+1
+	x.byHand, x.tainted, x.ordered = true, true, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
 	service.note(circumstance)
 	w.noteCause()

@@ -35,6 +35,11 @@ const (
 	RuleRemovedOrder Rule = "removed-order" // so does the stop of a removed or renamed group member
 	RuleStorage      Rule = "storage"       // a virtual machine never runs on a node without what it is colocated with and ordered after
 
+	// oracle_overlap.go
+	RuleSerialized   Rule = "serialized"    // serialized starts do not overlap
+	RuleApart        Rule = "apart"         // a start follows the stop of what it must not share a node with
+	RuleLateRecovery Rule = "late-recovery" // recovery does not wait for unrelated operations
+
 	// oracle_rest.go
 	RulePhantom    Rule = "phantom"    // what the status shows runs
 	RuleLeak       Rule = "leak"       // what runs is in the status
