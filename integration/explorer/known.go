@@ -14,7 +14,7 @@ const (
 	ChangedInMaintenance     Circumstance = "changed by hand in maintenance"
 	CleanedUpOffline         Circumstance = "cleaned up or refreshed while it ran on a node without a daemon"
 	RecoveredDuringStart     Circumstance = "planned to be stopped while it had a recorded failure and a pending start"
-	BesideForgotten          Circumstance = "started on a node where a cleanup or refresh had erased the record of a running service"
+	BesideForgotten          Circumstance = "acted on by a plan that lacked the record of a running service, which a cleanup or refresh had erased"
 	SessionStalled           Circumstance = "a node's session stalled for less than node-timeout"
 )
 
@@ -57,11 +57,11 @@ var KnownViolations = []Known{
 		[]Rule{RuleRestarted, RuleEndless}, RecoveredDuringStart,
 	},
 	{
-		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so its place counts as free until the probe returns",
-		[]Rule{RuleCapacity, RuleApart}, BesideForgotten,
+		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so it is placed again, and its place counts as free, until the probe returns",
+		[]Rule{RuleCapacity, RuleApart, RuleNeedless}, BesideForgotten,
 	},
 	{
-		"removed-group-stops-unordered", "a removed or renamed resource is stopped without the orderings of its group",
+		"removed-group-stops-unordered", "what is removed, renamed or taken out of its clone is stopped without its former orderings",
 		[]Rule{RuleRemovedOrder}, "",
 	},
 	{

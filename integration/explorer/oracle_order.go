@@ -19,7 +19,7 @@ func (c *check) checkOrder() {
 		c.violate(RuleStartOrder, "%s, which precedes it in its group, does not run there", k.ID)
 	}
 	if k := l.next; c.ends() && c.Operation == resources.Stop && k != nil && current.next != nil && !c.exempt(k) && c.runsBeside(k.service) {
-		c.violate(RuleStopOrder, "%s, which follows it in its group, still runs there", k.ID)
+		c.violate(c.stopRule(), "%s, which follows it in its group, still runs there", k.ID)
 	}
 	for _, o := range c.old.orders {
 		if slices.Contains(c.cur.orders, o) {
@@ -28,6 +28,14 @@ func (c *check) checkOrder() {
 			c.checkStorage(o)
 		}
 	}
+}
+
+// stopRule tells the instances of a clone that was created or removed since their start from others.
+func (c *check) stopRule() Rule {
+	if before := c.w.layout(c.w.states[c.x.ordered]).leafOf(c.service); before != nil && before.single() != c.leaf.single() {
+		return RuleRemovedOrder
+	}
+	return RuleStopOrder
 }
 
 // exempt reports whether the cluster cannot, or need not, order its operations with those of a primitive.
@@ -69,7 +77,7 @@ func (c *check) checkStopOrder(o ordering) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
-				c.violate(RuleStopOrder, "%s: %s still runs on %s", o.id, k.ID, y.on.name)
+				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ const (
 	// oracle_order.go
 	RuleStartOrder   Rule = "start-order"   // a start or promotion follows what it is ordered after
 	RuleStopOrder    Rule = "stop-order"    // a stop or demotion follows those of its dependents
-	RuleRemovedOrder Rule = "removed-order" // so does the stop of a removed or renamed group member
+	RuleRemovedOrder Rule = "removed-order" // so does the stop of what was removed or renamed
 	RuleStorage      Rule = "storage"       // a virtual machine never runs on a node without what it is colocated with and ordered after
 
 	// oracle_overlap.go
