@@ -91,7 +91,7 @@ func TestExplore(t *testing.T) {
 		if groups[group] = append(groups[group], seed); v.Known() != nil && !*known {
 			continue
 		}
-		t.Errorf("seed %d: %.300s", seed, v)
+		t.Errorf("seed %d: %s: %.300s", seed, group, v.Detail)
 		if len(groups[group]) <= *shrinks {
 			report(t, fmt.Sprintf("%s-%d", v.Rule, seed), Shrink(t, s, v, options(NoTrace).Ignore))
 		}

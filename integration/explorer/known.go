@@ -72,7 +72,6 @@ var KnownViolations = []Known{
 	// These entries are wide and have no scenario. Run with -known to see what they cover.
 	{"", "a promotion does not wait for probes", []Rule{RuleUnordered}, ""},
 	{"", "guest and remote nodes cause ordering loops", []Rule{RuleLoop}, ""},
-	{"", "not traced yet", []Rule{RuleBounce, RuleCapacity, RuleEndless, RuleFailuresRecur, RuleFenced, RuleMonitors, RuleNeedless, RuleStuck}, ""},
 }
 
 // Known returns the entry of KnownViolations that explains a violation, or nil.
