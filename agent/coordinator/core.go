@@ -67,6 +67,7 @@ type Core struct {
 	issued     time.Time            // when the last order was handed out
 	looked     uint64               // revision that lookAhead has seen
 	plan       *scheduler.Result
+	unsafe     UnsafePlan
 	graphs     uint64    // number of the newest transition of this term
 	dirty      string    // why a new plan is needed; empty if none is
 	dirtySince time.Time // when it was first looked at, while more events are waited for

@@ -34,6 +34,7 @@ type Progress struct {
 	// time of one may be just over.
 	Restarting []Restart
 	Plan       *scheduler.Result // the newest plan; may be nil
+	Unsafe     UnsafePlan
 	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
 	Unchecked map[string][]string
 	// Kept are the resources that are left as they are, because plans kept interrupting them.
@@ -68,7 +69,7 @@ func (f *fence) report() Fencing {
 // Progress reports what is being done.
 func (c *Core) Progress() Progress {
 	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
-	p.Restarting, p.Kept = c.awaited(), c.cycle.keptIDs()
+	p.Restarting, p.Kept, p.Unsafe = c.awaited(), c.cycle.keptIDs(), c.unsafe
 	for name, s := range c.sessions {
 		p.Sessions[name] = s.up
 		if !s.up && s.why != "" {

@@ -102,6 +102,7 @@ func (c *Core) schedule(now time.Time) {
 		return
 	}
 	c.plan, c.planned, c.looked = plan, c.snap.Revision, c.snap.Revision
+	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
 	c.dropUnwanted()
 	c.supersede(m, flights, overlap)

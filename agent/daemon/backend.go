@@ -138,6 +138,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 			l.Planned = p.Seen
 		}
 		l.Transition = transitionOf(p)
+		l.Problems = unsafePlanProblems(p, time.Now())
 		for _, u := range p.Unseen {
 			l.Missing = append(l.Missing, status.Missing{Node: u.Node, Lost: u.Lost, Holds: u.Holds, Powered: u.Powered})
 		}
@@ -169,7 +170,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		l.Sites = sitesOf(n.sites.View())
 		l.Site, l.OtherSites = n.bulletins.Known()
 	}
-	l.Problems = append(n.problems(), n.told.Problems(time.Now())...)
+	l.Problems = slices.Concat(l.Problems, n.problems(), n.told.Problems(time.Now()))
 	switch {
 	case name == "":
 		l.Stale, l.StillActive = "there is no coordinator: "+v.Reason, n.stillActive()

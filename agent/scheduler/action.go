@@ -87,6 +87,8 @@ const (
 	halves
 	// yields: the ordering is dropped if it closes a loop.
 	yields
+	// guards: safety rule 1 needs the ordering, so it is kept in any loop.
+	guards
 )
 
 // edge orders two actions.
@@ -221,8 +223,9 @@ func (w *world) order(first, then *action, flags edgeFlag) {
 	if first == nil || then == nil || first == then {
 		return
 	}
+	const distinct = restarts | upward | anyOf | hidden | sameNode | yields // these would weaken another ordering of the same two actions
 	for _, e := range first.out {
-		if e.then == then && e.flags&(restarts|upward|anyOf|hidden) == flags&(restarts|upward|anyOf|hidden) {
+		if e.then == then && e.flags&distinct == flags&distinct {
 			e.flags |= flags
 			return
 		}

@@ -64,6 +64,33 @@ func BenchmarkPlanClones(b *testing.B) {
 	}
 }
 
+// BenchmarkVerify plans 10,000 resources, and reports what the verifier adds to the rest of planning. Every start has a probe on each node in a new
+// cluster, and a fencing and a stop before it after the loss of a node.
+func BenchmarkVerify(b *testing.B) {
+	for _, name := range []string{"new", "failover"} {
+		b.Run(name, func(b *testing.B) {
+			c := largeCluster(10000, 16, name == "failover")
+			if name == "failover" {
+				c.Configuration.Options = nil
+				c.Status.Nodes[0].InCCM = "false"
+			}
+			var planning, verifying time.Duration
+			for b.Loop() {
+				began := time.Now()
+				p := Plan(c, time.Unix(1, 0))
+				planned := time.Now()
+				if _, unsafe := p.world.verified(p.Graph); unsafe != nil || p.Graph.Real() < 1000 {
+					b.Fatalf("%d actions, unsafe: %q", p.Graph.Real(), unsafe)
+				}
+				planning, verifying = planning+planned.Sub(began), verifying+time.Since(planned)
+			}
+			b.ReportMetric((planning-verifying).Seconds()*1000/float64(b.N), "plan-ms")
+			b.ReportMetric(verifying.Seconds()*1000/float64(b.N), "verify-ms")
+			b.ReportMetric(100*float64(verifying)/float64(planning-verifying), "%added")
+		})
+	}
+}
+
 func BenchmarkPlan(b *testing.B) {
 	for _, size := range [][2]int{{100, 4}, {100, 16}, {1000, 16}, {1000, 32}} {
 		for _, running := range []bool{false, true} {

@@ -152,6 +152,9 @@ func compareCase(t *testing.T, dir, name, now string) map[string]string {
 		anonymous[a] = true
 	}
 	plan := Plan(c, at)
+	if plan.Unsafe != nil {
+		t.Errorf("%s: the verifier holds back %q", name, plan.Unsafe)
+	}
 	got, expected := &answer{anonymous: anonymous}, &answer{anonymous: anonymous}
 	expected.read(want.Actions)
 	why := map[string]string{

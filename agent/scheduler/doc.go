@@ -10,10 +10,10 @@
 //	        give every instance a node and a role
 //	act     act, probe, recurring, params, fence, unfence, migrate, notify, remote, container
 //	        list what would have to be done for that, needed or not
-//	order   order, orderact, propagate, reprobe
+//	order   order, orderact, propagate, reprobe, exclusion
 //	        put it in order, and let what is needed or impossible spread along the orderings until nothing changes
-//	emit    emit, explain, placements
-//	        keep what is needed and possible, number it, and say why
+//	emit    emit, verified, explain, placements
+//	        keep what is needed and possible, number it, have package verify check it, and say why
 //
 // Result.Beside (overlap, ties, waive) says how a finished plan is carried out beside operations in flight. It changes no plan.
 //

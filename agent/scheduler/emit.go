@@ -84,12 +84,12 @@ func (w *world) cutLoops(list []*action) {
 		loop := findLoop(rest)
 		weakest := loop[0]
 		for _, e := range loop {
-			if e.weight() < weakest.weight() {
+			if w.weight(e) < w.weight(weakest) {
 				weakest = e
 			}
 		}
 		weakest.cut = true
-		if weakest.weight() < 0 || w.giveUpMigrations(loop) {
+		if w.weight(weakest) < 0 || w.giveUpMigrations(loop) {
 			continue
 		}
 		w.problem(fmt.Sprintf("the order constraints form a loop; %s does not wait for %s", weakest.then.describe(),
@@ -163,8 +163,14 @@ func findLoop(rest []*action) []*edge {
 
 // weight tells how much would be lost with an ordering. What migrates is never down: that something else stops after it, or comes
 // into the room that it leaves, matters little, unless it needs that resource on its source.
-func (e *edge) weight() int {
+func (w *world) weight(e *edge) int {
 	f, t := e.first, e.then
+	if w.isSpeculative(e) {
+		return -3
+	}
+	if w.protects(e) {
+		return 32
+	}
 	if e.awaitsOtherNodes() {
 		return -2
 	}
@@ -176,9 +182,9 @@ func (e *edge) weight() int {
 		return -1
 	}
 	switch {
-	case f.rsc != nil && f.rsc == t.rsc && f.rsc.kind == cib.KindBundle && f.task == taskDemoted:
-		return -1 // what was promoted in a container that is lost is demoted by that
-	case f.task == taskMonitor && f.interval == 0 && t.task == taskStop && e.flags == 0:
+	case f.endsGuest(), f.pseudo && endsRole(f) && f.node != nil && f.node.kind == kindGuest:
+		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
+	case f.isProbe() && beginning(t.task) == taskStop && e.flags == 0:
 		return -1 // a search that only comes back when something has stopped cannot come before that
 	}
 	n := 0
@@ -193,6 +199,9 @@ func (e *edge) weight() int {
 	}
 	if e.flags&halves != 0 {
 		n += 8
+	}
+	if e.isInternal() {
+		n += 16
 	}
 	return n
 }

@@ -242,15 +242,12 @@ func (w *world) startsAfter(r *rsc, n *node, fence *action) {
 		if a.task != taskStart && a.task != taskPromote || a.dead {
 			continue
 		}
-		if a.task == taskPromote && r.requires < requireFencing {
-			continue
-		}
 		if r.requires < requireFencing && r.known.has(n) {
 			continue
 		}
 		flags := needsFirst
-		if n.kind == kindGuest && r.isRunningOn(a.node) {
-			flags = 0 // it need not stop because a guest's machine cannot be stopped yet
+		if n.kind == kindGuest && (r.isRunningOn(a.node) || !w.mayBeOn(r, n)) {
+			flags = 0 // it need not stop, or stay down, because a guest's machine cannot be stopped yet
 		}
 		w.order(fence, a, flags)
 	}

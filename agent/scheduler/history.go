@@ -448,7 +448,7 @@ func (w *world) orderFormer() {
 					continue
 				}
 				for _, a := range r.acts {
-					if a.interval == 0 && (a.task == taskStart || a.task == taskMonitor && a.node == stop.node) {
+					if a.interval == 0 && (a.task == taskStart || a.task == taskMonitor && a.node == stop.node && !r.wasActiveOn(a.node)) {
 						w.order(stop, a, 0)
 					}
 				}

@@ -39,7 +39,9 @@ type Overlap struct {
 func (r *Result) Beside(ops []Operation) Overlap {
 	out := Overlap{Graph: r.Graph, Gates: make([]transition.Gate, len(ops)), Foreseen: make([]bool, len(ops))}
 	if len(ops) > 0 && r.world != nil {
-		newOverlap(r.world, &out).fill(ops)
+		o := newOverlap(r.world, &out)
+		o.fill(ops)
+		o.verifyWaivers(r.Graph)
 	}
 	for i, op := range ops {
 		if op.Resource != "" {

@@ -19,6 +19,9 @@ type Result struct {
 	Blocked    []Blocked   `json:"blocked,omitempty"`
 	// Problems are faults of the configuration, each with what was assumed instead.
 	Problems []string `json:"problems,omitempty"`
+	// Unsafe lists the actions that the verifier held back, each with the reason. Any is a bug in the scheduler. Graph has neither them nor their
+	// dependents.
+	Unsafe []string `json:"unsafe,omitempty"`
 	// Recheck is when the plan may change by the passing of time alone; zero if never.
 	Recheck time.Time    `json:"recheck,omitzero"`
 	Nodes   []NodeStatus `json:"nodes"`
@@ -109,7 +112,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderRemotes()
 	w.actShutdowns()
 	w.propagate()
-	for w.holdReboots() || w.holdApart() || w.holdStorage() {
+	for w.holdReboots() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
 	w.learnFromBlocks()
@@ -118,10 +121,10 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.actNotifications()
 	w.orderRestartsAfterProbes()
 	w.orderInstances()
-	w.orderPromotions()
+	w.orderExclusion()
 	w.orderAfterReprobes()
-	g := w.emit()
-	res := &Result{Graph: g, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
+	g, unsafe := w.verified(w.emit())
+	res := &Result{Graph: g, Unsafe: unsafe, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
 	res.InitialInside, res.PlacementsInside = inside, w.inside(true)
 	w.explain(res)
 	return res

@@ -11,7 +11,7 @@ func (w *world) actProbes() {
 		if n.unclean || !n.online || n.kind == kindPing || !n.discovery || n.conn != nil && n.conn.removed {
 			continue
 		}
-		if n.kind == kindGuest && guestIsNew(n) {
+		if guestIsNew(n) && (n.needsReset || n.conn.container == nil || !n.conn.container.active(false)) {
 			continue // nothing can be left in it
 		}
 		for _, r := range w.top {
@@ -20,8 +20,11 @@ func (w *world) actProbes() {
 	}
 }
 
-// guestIsNew tells whether a guest is started (again) by this transition.
+// guestIsNew tells whether a node is a guest that is started (again) or moved by this transition.
 func guestIsNew(n *node) bool {
+	if n.kind != kindGuest {
+		return false
+	}
 	c := n.conn.container
 	if c == nil {
 		return n.conn.assigned != n.conn.current()
@@ -85,7 +88,7 @@ func placedOn(r *rsc, n *node) bool {
 }
 
 func (w *world) probePrimitive(r *rsc, n *node) bool {
-	if !w.unsearched(r, n) {
+	if !w.unsearched(r, n) || guestIsNew(n) && !w.mayBeOn(r, n) { // a guest may migrate with its services, or fail to stop
 		return false
 	}
 	a := w.action(r, taskMonitor, n, 0)

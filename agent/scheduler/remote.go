@@ -41,7 +41,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		n.uncleanWhy = "its container " + c.container.id + " failed"
 	case c.failed:
 		n.online = false
-		if n.kind == kindGuest && c.container != nil && !n.unclean {
+		if n.kind == kindGuest && c.container != nil && c.container.managed && !n.unclean {
 			n.needsReset = true
 		}
 	case c.role < roleStarted || c.container != nil && c.container.role < roleStarted:
@@ -269,22 +269,6 @@ func (w *world) orderGuestProbes() {
 				}
 			}
 		}
-		w.startsAfterGuest(r)
-	}
-}
-
-// startsAfterGuest lets what may run in a guest, as far as is known, start elsewhere only when the guest has ended, or was not found.
-func (w *world) startsAfterGuest(conn *rsc) {
-	for _, r := range w.all {
-		if !r.primitive() || r == conn || r == conn.container || r.known.has(conn.guest) || r.probed.has(conn.guest) {
-			continue
-		}
-		if !slices.ContainsFunc(r.likes(), func(l *rsc) bool { return l.scores[conn.guest.idx] > banned }) {
-			continue
-		}
-		for _, a := range r.acting(taskStart) {
-			w.orderStop(conn.container, a, 0)
-		}
 	}
 }
 
@@ -298,7 +282,7 @@ func (w *world) orderRemotes() {
 			w.clearBehind(a)
 			continue
 		}
-		if a.node.kind == kindGuest && a.node.conn.container != nil {
+		if a.node.kind == kindGuest && a.node.conn.container != nil && (a.node.needsReset || !a.node.conn.failed) {
 			w.orderInGuest(a)
 		} else {
 			w.orderBehindConnection(a)
@@ -336,21 +320,7 @@ func (w *world) orderInGuest(a *action) {
 			}
 		}
 	default:
-		flags := needsFirst
-		switch {
-		case a.cancelOf != "":
-			flags = 0 // it ends something on this connection, and may be the last that is done there
-		case a.interval > 0:
-			flags |= forcesThen
-		}
-		for _, s := range conn.acting(taskStart) {
-			w.order(s, a, flags)
-		}
-		if a.interval == 0 && !conn.failed {
-			for _, s := range conn.acting(taskStop) {
-				w.order(a, s, 0)
-			}
-		}
+		w.orderWithConnection(a)
 	}
 }
 
@@ -366,7 +336,7 @@ func (w *world) leaveForRemote(start *action) {
 				continue
 			}
 			for _, s := range start.node.conn.acting(taskStart) {
-				w.order(s, stop, 0)
+				w.order(s, stop, yields)
 			}
 		}
 	}
@@ -436,19 +406,36 @@ func (w *world) orderBehindConnection(a *action) {
 			}
 		}
 	default:
-		flags := needsFirst
-		if a.interval > 0 && a.cancelOf == "" {
-			flags |= forcesThen // a new connection knows nothing of the monitors that the old one asked for
-		}
-		for _, s := range conn.acting(taskStart) {
-			w.order(s, a, flags)
-		}
-		if a.cancelOf != "" || a.interval == 0 && state == connectionAlive {
-			for _, s := range conn.acting(taskStop) {
-				w.order(a, s, 0)
-			}
+		w.orderWithConnection(a)
+	}
+}
+
+// orderWithConnection orders an action that changes no role on a remote or guest node: before the connection moves or restarts, or else after that.
+func (w *world) orderWithConnection(a *action) {
+	after, before := needsFirst, yields
+	switch {
+	case w.isEarly(a):
+		before = 0
+	case a.cancelOf != "":
+		after = 0 // it may be the last that is done there
+	case a.interval > 0:
+		after |= forcesThen // a new connection knows nothing of the monitors that the old one asked for
+	}
+	for _, b := range a.node.conn.acts {
+		switch {
+		case b.task == taskStart && before != 0:
+			w.order(b, a, after)
+		case b.task == taskStop && (a.cancelOf != "" || a.interval == 0 && w.stateOf(a.node) == connectionAlive):
+			w.order(a, b, before)
 		}
 	}
+}
+
+// isEarly reports whether a cancellation or a probe goes through the connection that works now, whose restart may have to wait for the probe.
+// A bundle's container never waits for its content, which is probed early only if it was active.
+func (w *world) isEarly(a *action) bool {
+	n := a.node
+	return (a.cancelOf != "" || a.isProbe() && (!n.bundle || a.rsc.wasActiveOn(n))) && n.reached() && w.stateOf(n) == connectionAlive && !n.conn.startPending
 }
 
 // actGuestFences stands the loss of containers for the fencing of the guests in them.
@@ -458,7 +445,10 @@ func (w *world) actGuestFences() {
 			continue
 		}
 		a := w.fence(n, "reboot", n.uncleanWhy)
-		for _, s := range n.conn.container.acting(taskStop) {
+		for _, s := range w.beforeAll(n.conn.container, taskStop) {
+			if s.task == taskStop && w.fences[s.node] == nil {
+				w.order(s, a, forcesFirst) // an unmanaged container does not stop, so its guest does not end
+			}
 			w.order(s, a, needsFirst)
 		}
 		if h := n.conn.container.current(); h != nil {
@@ -497,7 +487,7 @@ func (w *world) routerOf(a *action) string {
 		old = a.notify == "pre-stop" || a.notify == "pre-demote" || a.notify == "post-demote"
 		old = old && w.stateOf(n) == connectionAlive
 	case taskMonitor:
-		old = a.interval == 0 && w.stateOf(n) == connectionAlive && n.kind == kindGuest
+		old = w.isEarly(a)
 	}
 	if old {
 		return now.name

@@ -3,8 +3,6 @@ package scheduler
 import (
 	"slices"
 	"strings"
-
-	"paceline/agent/cib"
 )
 
 // After a cleanup or refresh, a plan takes a running resource for stopped until its probe finds it, which ends the transition. The plan may
@@ -20,11 +18,13 @@ func (w *world) orderAfterReprobes() {
 		case a.interrupts():
 			interruptions[a.rsc.uber()] = append(interruptions[a.rsc.uber()], a)
 		case a.isReprobe():
-			top := a.rsc.uber()
-			if probes[top] == nil {
-				tops = append(tops, top)
+			for _, r := range w.revealedBy(a.rsc) {
+				top := r.uber()
+				if probes[top] == nil {
+					tops = append(tops, top)
+				}
+				probes[top] = append(probes[top], a)
 			}
-			probes[top] = append(probes[top], a)
 		}
 	}
 	if len(tops) == 0 || len(interruptions) == 0 {
@@ -52,6 +52,22 @@ func (w *world) orderAfterReprobes() {
 	}
 }
 
+// revealedBy returns r and, if it is a connection or a container, the resources that were active behind it. They count as stopped or lost until it is found.
+func (w *world) revealedBy(r *rsc) []*rsc {
+	out := []*rsc{r}
+	for _, n := range w.nodes {
+		if !n.hangsOn(r) {
+			continue
+		}
+		for _, l := range w.all {
+			if l.wasActiveOn(n) || l.isRunningOn(n) {
+				out = append(out, l)
+			}
+		}
+	}
+	return out
+}
+
 func (w *world) orderEach(firsts, thens []*action) {
 	for _, first := range firsts {
 		for _, then := range thens {
@@ -71,5 +87,5 @@ func (a *action) isReprobe() bool {
 	if !a.isProbe() || a.node == nil || slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
 		return false
 	}
-	return a.node.attrs[cib.UnprobedAttribute+a.rsc.id] != "" || a.node.attrs[cib.UnprobedAttribute+a.rsc.base] != ""
+	return a.rsc.wasActiveOn(a.node)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/scheduler/verify"
+	"paceline/agent/transition"
 )
 
 // A plan has orderings that cost nothing while all operations are quick, and that protect nothing. Beside an operation in flight
@@ -17,6 +19,16 @@ func (o *overlap) waive(e *edge) {
 	o.waived[e] = true
 	t := o.edit(e.then)
 	t.After = slices.DeleteFunc(slices.Clone(t.After), func(id int) bool { return id == e.first.id })
+}
+
+// verifyWaivers restores the orderings of the plan if the graph is unsafe without those that were waived.
+func (o *overlap) verifyWaivers(plan *transition.Graph) {
+	if len(o.waived) == 0 || verify.Check(o.out.Graph, o.w.facts()) == nil {
+		return
+	}
+	for e := range o.waived {
+		o.edit(e.then).After = plan.Actions[e.then.id-1].After
+	}
 }
 
 // advisory tells whether an ordering is an optional one after the start of a clone that is serving already.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"fmt"
 	"time"
 
 	"paceline/agent/cib"
@@ -36,6 +37,9 @@ func primitive(id string) *cib.Resource {
 
 // applyAll plays a plan: every action succeeds, in order, and the histories say so.
 func applyAll(c *cib.CIB, plan *Result, now time.Time) {
+	if plan.Unsafe != nil {
+		panic(fmt.Sprintf("the verifier holds back %q", plan.Unsafe))
+	}
 	next, _, err := outcome.Execute(c, plan.Graph, now, nil)
 	if err != nil {
 		panic(err)

@@ -68,10 +68,6 @@ var KnownViolations = []Known{
 		"stall-stops-dependents", "a node without a session counts as pending before node-timeout ends, which stops the dependents of its resources",
 		[]Rule{RuleNeedless}, SessionStalled,
 	},
-
-	// These entries are wide and have no scenario. Run with -known to see what they cover.
-	{"", "a promotion does not wait for probes", []Rule{RuleUnordered}, ""},
-	{"", "guest and remote nodes cause ordering loops", []Rule{RuleLoop}, ""},
 }
 
 // Known returns the entry of KnownViolations that explains a violation, or nil.

@@ -30,6 +30,9 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 			}
 		}
 	}
+	for _, unsafe := range plan.Unsafe {
+		w.violate(RuleUnordered, "", c, "the verifier holds back %s", unsafe)
+	}
 	for _, problem := range plan.Problems {
 		if strings.Contains(problem, "form a loop") || strings.Contains(problem, "keep requiring") {
 			w.violate(RuleLoop, "", c, "%s", problem)

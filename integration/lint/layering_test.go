@@ -79,6 +79,7 @@ var importRules = []importRule{
 	{from: "agent/cib", only: "agent/cib/xpath agent/sys/encoding", reason: "every layer uses the data model, so it depends on almost nothing"},
 	{from: "agent/cib/...", only: "agent/cib/... agent/sys/encoding fencing", reason: "the meaning of a configuration depends on nothing else"},
 	{from: "agent/store/quorum agent/sites/register", only: "agent/cib", reason: "a model or a simulation can try every case of the protocol"},
+	{from: "agent/scheduler/verify", only: "agent/transition resources", reason: "the verifier shares no code with the planner"},
 	{from: "agent/transition agent/timeline", only: "agent/cib agent/transition", reason: "executing or recording a graph does not depend on how it was planned"},
 	{
 		from: "agent/scheduler/...", only: "agent/scheduler/... agent/cib agent/cib/settings agent/transition resources fencing",

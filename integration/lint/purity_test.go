@@ -39,6 +39,7 @@ var cores = []core{
 	{pkg: "agent/server/metrics", reason: "the same status gives the same figures"},
 	{pkg: "agent/transition", reason: "the simulator and the cluster run the same code"},
 	{pkg: "agent/scheduler/outcome", reason: "the simulator and the cluster run the same code"},
+	{pkg: "agent/scheduler/verify", reason: "every node holds back the same actions"},
 	{pkg: "agent/scheduler/whatif", reason: "the same question has the same answer"},
 	{pkg: "resources/cluster/purge", reason: "every cache reads the same in the orders"},
 	{pkg: "agent/services/pair", shells: []string{"pair.go"}, reason: "every order of faults of two nodes can be tried"},
