@@ -176,7 +176,7 @@ func (c *fencedNodes) arm(ctx context.Context, victim string) error {
 	case crash:
 		c.bmcs.KeepOn(victim)
 	case supplyLost:
-		return c.ConnectBMC(ctx, victim, false)
+		return c.ConnectBMC(victim, false)
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (c *fencedNodes) restore(ctx context.Context, victim string) error {
 		if err := c.Node(victim).Boot(ctx); err != nil {
 			return err
 		}
-		if err := c.ConnectBMC(ctx, victim, true); err != nil {
+		if err := c.ConnectBMC(victim, true); err != nil {
 			return err
 		}
 	}

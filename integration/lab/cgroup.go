@@ -13,7 +13,7 @@ import (
 )
 
 // cgroup is a directory in the cgroup2 tree. The zero value stands for a machine whose cgroups we may not use: nodes
-// are then ended by killing the first process of their PID namespace, and cannot be paused.
+// are then ended by killing the first process of their PID namespace, and paused by signals.
 type cgroup struct{ path string }
 
 // cgroupRoot finds the cgroup2 tree (of its own, or beside the old ones in a hybrid layout) and our place in it.

@@ -212,12 +212,8 @@ func (l *Lab) Switch() *Switch { return l.power }
 // Dir is the lab's directory: nodes' disks below it, logs in logs/, what nodes share in shared/.
 func (l *Lab) Dir() string { return l.dir }
 
-// PutAgent makes an OCF agent ocf:lab:NAME, a script, for all nodes. Where the machine has no OCF agents at all nodes have
-// none either, and the error says so.
+// PutAgent makes an OCF agent ocf:lab:NAME, a script, for all nodes.
 func (l *Lab) PutAgent(name, script string) error {
-	if _, err := os.Stat(agentsDir); err != nil {
-		return fmt.Errorf("agents of the lab need a place beside others: %w (Debian: apt-get install resource-agents)", err)
-	}
 	return os.WriteFile(filepath.Join(l.dir, "shared", "agents", filepath.Base(name)), []byte(script), 0o755)
 }
 

@@ -75,7 +75,7 @@ func realUID() int {
 // Means says, for people, by which rights the lab works.
 func Means() string {
 	if InUserNamespace() {
-		return "an unprivileged user namespace (no cgroups: nodes cannot be paused)"
+		return "an unprivileged user namespace (no cgroups: nodes cannot run systemd)"
 	}
 	return "root"
 }

@@ -1,15 +1,10 @@
 package lab
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net"
-	"os/exec"
 	"runtime"
-	"sort"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -205,82 +200,5 @@ func (n *network) set(edit func(cuts map[Direction]int)) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	edit(n.cuts)
-	return n.run(ruleset(n.cuts, len(n.bri)))
-}
-
-// match writes the end of a direction as nft does: the interfaces of a machine, or the bridge of a network.
-func match(word, end string, links int) string {
-	machine, link, one := strings.Cut(end, "@")
-	switch {
-	case one && machine == "*":
-		k, _ := strconv.Atoi(link) // checked by Loss
-		return fmt.Sprintf("meta ibrname %q ", bridgeName(k))
-	case machine == "*":
-		return ""
-	case one:
-		k, _ := strconv.Atoi(link)
-		return fmt.Sprintf("%s %q ", word, cableName(machine, k))
-	case links == 1:
-		return fmt.Sprintf("%s %q ", word, machine)
-	}
-	var names []string
-	for k := range links {
-		names = append(names, strconv.Quote(cableName(machine, k)))
-	}
-	return fmt.Sprintf("%s { %s } ", word, strings.Join(names, ", "))
-}
-
-// ruleset writes what is cut as nft rules: one transaction that replaces the table.
-func ruleset(cuts map[Direction]int, links int) string {
-	var list []Direction
-	for d := range cuts {
-		list = append(list, d)
-	}
-	sort.Slice(list, func(i, j int) bool { return list[i].String() < list[j].String() })
-	var b strings.Builder
-	b.WriteString("add table bridge lab\ndelete table bridge lab\n")
-	if len(list) == 0 {
-		return b.String()
-	}
-	b.WriteString("table bridge lab {\n\tchain cuts {\n\t\ttype filter hook forward priority 0; policy accept;\n")
-	for _, d := range list {
-		b.WriteString("\t\t" + match("iifname", d.From, links) + match("oifname", d.To, links))
-		if p := cuts[d]; p < 100 {
-			fmt.Fprintf(&b, "numgen random mod 100 < %d ", p)
-		}
-		b.WriteString("drop\n")
-	}
-	b.WriteString("\t}\n}\n")
-	return b.String()
-}
-
-// run gives rules to nft in the bridge's namespace.
-func (n *network) run(rules string) error {
-	nft, err := findProgram("nft")
-	if err != nil {
-		return fmt.Errorf("cut links: %w (Debian: apt-get install nftables)", err)
-	}
-	return inNamespace(n.ns, func() error {
-		cmd := exec.Command(nft, "-f", "-")
-		cmd.Stdin = strings.NewReader(rules)
-		var out bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &out, &out
-		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("cut links: nft: %w: %s", err, strings.TrimSpace(out.String()))
-		}
-		return nil
-	})
-}
-
-// findProgram looks for a program on the PATH and where administrators' programs are, which an ordinary PATH lacks.
-func findProgram(name string) (string, error) {
-	if p, err := exec.LookPath(name); err == nil {
-		return p, nil
-	}
-	for _, dir := range []string{"/usr/sbin/", "/sbin/", "/usr/bin/"} {
-		if p, err := exec.LookPath(dir + name); err == nil {
-			return p, nil
-		}
-	}
-	return "", fmt.Errorf("program %s is not installed", name)
+	return n.drop(dropRules(n.cuts, len(n.bri)))
 }

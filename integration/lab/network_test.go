@@ -3,7 +3,7 @@ package lab
 import (
 	"net/netip"
 	"reflect"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 )
@@ -26,28 +26,15 @@ func TestParseCut(t *testing.T) {
 	}
 }
 
-func TestRuleset(t *testing.T) {
-	got := ruleset(map[Direction]int{{"node1", "*"}: 100, {"node2", "node3"}: 20}, 1)
-	want := `add table bridge lab
-delete table bridge lab
-table bridge lab {
-	chain cuts {
-		type filter hook forward priority 0; policy accept;
-		iifname "node1" drop
-		iifname "node2" oifname "node3" numgen random mod 100 < 20 drop
-	}
-}
-`
-	if got != want {
-		t.Errorf("got:\n%s", got)
+func TestDropRules(t *testing.T) {
+	got := dropRules(map[Direction]int{{"node1", "*"}: 100, {"node2", "node3"}: 20}, 1)
+	if want := []dropRule{{in: "node1", percent: 100}, {in: "node2", out: "node3", percent: 20}}; !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
 // Links are cut and healed: a machine, a pair, a direction.
 func TestCuts(t *testing.T) {
-	if _, err := findProgram("nft"); err != nil {
-		t.Skip("cuts of links: ", err)
-	}
 	l := upLab(t, Options{Nodes: 3})
 	reach := func(a, b string) bool { return reaches(t, l.Node(a), l.Node(b)) }
 	if !reach("node1", "node2") || !reach("client", "node3") {
@@ -75,9 +62,6 @@ func TestCuts(t *testing.T) {
 
 // One direction alone is cut: requests come, answers do not go. Seen by who answers the client.
 func TestPingMeasuresOutage(t *testing.T) {
-	if _, err := findProgram("nft"); err != nil {
-		t.Skip("cuts of links: ", err)
-	}
 	l := upLab(t, Options{Nodes: 2})
 	p, err := l.Client().Ping(t.Context(), netip.MustParseAddr("10.77.0.12"), 5*time.Millisecond)
 	if err != nil {
@@ -116,15 +100,38 @@ func TestPingMeasuresOutage(t *testing.T) {
 }
 
 // With two networks a machine's name stands for its interfaces on both, and "@" picks one.
-func TestRulesetOfTwoNetworks(t *testing.T) {
-	got := ruleset(map[Direction]int{{"node1", "node2"}: 100, {"node1@1", "*"}: 100, {"*@1", "node3@1"}: 50}, 2)
-	for _, want := range []string{
-		`iifname { "node1", "node1.1" } oifname { "node2", "node2.1" } drop`, `iifname "node1.1" drop`,
-		`meta ibrname "lab.1" oifname "node3.1" numgen random mod 100 < 50 drop`,
-	} {
-		if !strings.Contains(got, "\t\t"+want+"\n") {
-			t.Errorf("%s is not in\n%s", want, got)
-		}
+func TestDropRulesOfTwoNetworks(t *testing.T) {
+	got := dropRules(map[Direction]int{{"node1", "node2"}: 100, {"node1@1", "*"}: 100, {"*@1", "node3@1"}: 50, {"*@0", "*"}: 100}, 2)
+	want := []dropRule{
+		{bridge: "lab", percent: 100}, {out: "node3.1", percent: 50}, {in: "node1", out: "node2", percent: 100},
+		{in: "node1.1", out: "node2.1", percent: 100}, {in: "node1.1", percent: 100},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// A lossy link drops some frames, and passes others.
+func TestLoss(t *testing.T) {
+	l := upLab(t, Options{Nodes: 1})
+	if !reaches(t, l.Node("client"), l.Node("node1")) { // also resolves the address, which a lost frame would delay
+		t.Fatal("the client does not reach the node")
+	}
+	if err := l.Loss(30, Direction{"node1", "client"}); err != nil {
+		t.Fatal(err)
+	}
+	p, err := l.Client().Ping(t.Context(), netip.MustParseAddr("10.77.0.11"), time.Millisecond)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const requests = 500
+	if _, err := p.Await(t.Context(), time.Time{}, func(r Reply) bool { return r.Seq >= requests }); err != nil {
+		t.Fatal(err)
+	}
+	p.Stop()
+	answered := slices.IndexFunc(p.replies, func(r Reply) bool { return r.Seq >= requests })
+	if answered < requests*55/100 || answered > requests*85/100 { // seven standard deviations
+		t.Errorf("%d of %d requests were answered with a loss of 30 %%", answered, requests)
 	}
 }
 

@@ -291,14 +291,15 @@ func (n *Node) freeze(on bool) error {
 	if n.life == nil {
 		return fmt.Errorf("%s has no power", n.Name)
 	}
+	freeze := n.life.cgroup.freeze
 	if !n.life.cgroup.usable() {
-		return errors.New("pausing a node needs cgroups, which an ordinary user does not have")
+		freeze = n.life.freezeBySignals
 	}
 	word := "paused"
 	if !on {
 		word = "resumed"
 	}
-	if err := n.life.cgroup.freeze(on); err != nil {
+	if err := freeze(on); err != nil {
 		return err
 	}
 	n.lab.power.note(n.Name, word, "operator")

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Process is a process of a node as the host sees it.
@@ -59,6 +60,27 @@ func (l *life) processes() ([]Process, error) {
 		out = append(out, p)
 	}
 	return out, nil
+}
+
+// freezeBySignals stops or continues every process of a node that has no cgroup, also those that are forked meanwhile.
+func (l *life) freezeBySignals(on bool) error {
+	signal := map[bool]syscall.Signal{true: syscall.SIGSTOP, false: syscall.SIGCONT}[on]
+	signaled := map[int]bool{}
+	for before := -1; len(signaled) > before; {
+		before = len(signaled)
+		list, err := l.processes()
+		if err != nil {
+			return err
+		}
+		for _, p := range list {
+			signaled[p.PID] = true
+			_ = syscall.Kill(p.PID, signal) // it may have exited
+		}
+		if !on {
+			break
+		}
+	}
+	return nil
 }
 
 // outerPID translates a process number of the node into one of the host; 0 if there is none.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -80,24 +81,26 @@ func mirrorHost(root string) error {
 		return err
 	}
 	for _, e := range entries {
-		from, to := "/"+e.Name(), filepath.Join(root, e.Name())
-		switch {
-		case e.Type()&fs.ModeSymlink != 0:
-			dest, err := os.Readlink(from)
-			if err != nil {
+		programs := slices.Contains([]string{"usr", "opt", "bin", "sbin"}, e.Name()) || strings.HasPrefix(e.Name(), "lib")
+		if e.Type()&fs.ModeSymlink != 0 || e.IsDir() && programs {
+			if err := mirror("/"+e.Name(), root); err != nil {
 				return err
 			}
-			if err := os.Symlink(dest, to); err != nil {
-				return err
-			}
-		case e.IsDir() && (e.Name() == "usr" || e.Name() == "opt" || e.Name() == "bin" || e.Name() == "sbin" || strings.HasPrefix(e.Name(), "lib")):
-			if err := bind(from, to); err != nil {
-				return err
-			}
-			// What is mounted below stays as it is; a user namespace may refuse, and the host's own rights then protect it.
-			_ = unix.Mount("", to, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "")
 		}
 	}
+	return nil
+}
+
+// mirror gives root the host's path: a link as it is, and anything else bound read-only.
+func mirror(path, root string) error {
+	if dest, err := os.Readlink(path); err == nil {
+		return os.Symlink(dest, root+path)
+	}
+	if err := bind(path, root+path); err != nil {
+		return err
+	}
+	// What is mounted below stays as it is; a user namespace may refuse, and the host's own rights then protect it.
+	_ = unix.Mount("", root+path, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "")
 	return nil
 }
 
@@ -186,21 +189,24 @@ func mountDev(where string) error {
 // agentsDir is where OCF agents are, by provider.
 const agentsDir = "/usr/lib/ocf/resource.d"
 
-// mountAgents adds the provider "lab", whose agents are in the lab's shared directory, to the host's OCF agents. A host
-// without any is left so: there is nowhere to mount them.
+// mountAgents adds the provider "lab", whose agents are in the lab's shared directory, to the host's OCF agents. The host's
+// directories are read-only, so the deepest one on that path that exists is replaced by a tmpfs with the same entries.
 func mountAgents(root string, b bootOrder) error {
-	providers, err := os.ReadDir(agentsDir)
-	if err != nil {
-		return nil
+	dir := agentsDir
+	entries, err := os.ReadDir(dir)
+	for errors.Is(err, fs.ErrNotExist) {
+		dir = filepath.Dir(dir)
+		entries, err = os.ReadDir(dir)
 	}
-	if err := mountAt("tmpfs", root+agentsDir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755,size=1m"); err != nil {
+	if err != nil {
 		return err
 	}
-	for _, p := range providers {
-		if p.IsDir() {
-			if err := bind(filepath.Join(agentsDir, p.Name()), filepath.Join(root, agentsDir, p.Name())); err != nil {
-				return err
-			}
+	if err := mountAt("tmpfs", root+dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755,size=1m"); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := mirror(filepath.Join(dir, e.Name()), root); err != nil {
+			return err
 		}
 	}
 	return bind(filepath.Join(b.Shared, "agents"), filepath.Join(root, agentsDir, "lab"))

@@ -77,7 +77,7 @@ func (c *Cluster) SimulateBMCs(ctx context.Context, user string, nodes ...string
 			return b, err
 		}
 		wg.Go(func() { <-ctx.Done(); end() })
-		if err := c.ConnectBMC(ctx, node, true); err != nil {
+		if err := c.ConnectBMC(node, true); err != nil {
 			return b, err
 		}
 		wg.Go(func() {
@@ -94,7 +94,6 @@ func (c *Cluster) SimulateBMCs(ctx context.Context, user string, nodes ...string
 }
 
 // ConnectBMC puts a node's BMC on the network, or takes it off as the loss of the node's power supply does.
-func (c *Cluster) ConnectBMC(ctx context.Context, node string, connected bool) error {
-	_, err := c.Client().Exec(ctx, "ip", "address", map[bool]string{true: "add", false: "delete"}[connected], BMCAddress(node)+"/32", "dev", "lo")
-	return err
+func (c *Cluster) ConnectBMC(node string, connected bool) error {
+	return c.Client().SetAddress("lo", BMCAddress(node)+"/32", connected)
 }
