@@ -19,9 +19,10 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/transition"
+	"paceline/integration/testrun/suite"
 )
 
-// differentialRuns is how many clusters TestDifferential compares when PACELINE_DIFFERENTIAL does not say. Each takes
+// differentialRuns is how many clusters TestDifferential compares outside its suite. Each takes
 // crm_simulate some 50 ms.
 const differentialRuns = 20
 
@@ -32,11 +33,8 @@ const (
 	traitedFloor = 92
 )
 
-// differentialMax bounds PACELINE_DIFFERENTIAL: some ten minutes.
-const differentialMax = 10000
-
 // TestDifferential compares plans for random clusters, at rest and disturbed, with those of crm_simulate: the same real
-// actions in the same order, and the same things active in the end. PACELINE_DIFFERENTIAL says how many clusters; the
+// actions in the same order, and the same things active in the end. The suite differential says how many clusters; the
 // n-th is always the same one, and so is the n-th with a trait. docs/explanation/pacemaker-differences.md has the reasons of those that do not
 // agree. PACELINE_KEEP names a directory for them.
 func TestDifferential(t *testing.T) {
@@ -47,12 +45,7 @@ func TestDifferential(t *testing.T) {
 	if err != nil {
 		t.Skip("crm_simulate is not installed (Debian: pacemaker-cli-utils): nothing to compare with")
 	}
-	runs := differentialRuns
-	if text := os.Getenv("PACELINE_DIFFERENTIAL"); text != "" {
-		if runs, err = strconv.Atoi(text); err != nil || runs < 1 || runs > differentialMax {
-			t.Fatalf("PACELINE_DIFFERENTIAL=%s: want a number from 1 to %d", text, differentialMax)
-		}
-	}
+	runs := suite.Count(t, "differential", differentialRuns)
 	t.Run("plain", func(t *testing.T) { comparePlans(t, program, runs, rapid.Custom(randomLife), plainFloor) })
 	t.Run("traited", func(t *testing.T) { comparePlans(t, program, runs, rapid.Custom(traitedLife), traitedFloor) })
 }

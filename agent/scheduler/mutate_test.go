@@ -25,7 +25,12 @@ func TestMutatedDocuments(t *testing.T) {
 		t.Skip("plans many mutated documents: left out with -short")
 	}
 	docs := []string{seedXML}
-	if dir := os.Getenv("PACELINE_CONFORMANCE"); dir != "" {
+	t.Run("own", func(t *testing.T) { planMutations(t, docs) })
+	t.Run("conformance", func(t *testing.T) {
+		dir := os.Getenv("PACELINE_CONFORMANCE")
+		if dir == "" {
+			t.Skip("needs the conformance cases: set PACELINE_CONFORMANCE to their directory")
+		}
 		files, err := filepath.Glob(filepath.Join(dir, "xml", "*.xml"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no conformance cases in %s: %v", dir, err)
@@ -39,7 +44,11 @@ func TestMutatedDocuments(t *testing.T) {
 				docs = append(docs, string(text))
 			}
 		}
-	}
+		planMutations(t, docs)
+	})
+}
+
+func planMutations(t *testing.T, docs []string) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := ""
 		if i := rapid.IntRange(0, len(docs)).Draw(t, "document"); i < len(docs) {

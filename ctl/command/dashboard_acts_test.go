@@ -141,7 +141,7 @@ func TestDashboardEdits(t *testing.T) {
 	has(t, text.String(), "priority=5", "priority=2")
 	theirs := strings.ReplaceAll(mine, "priority=5", "priority=7")
 	for _, step := range []string{"", "run"} {
-		has(t, v.press("act", "apply", "base", base[1], "text", theirs, "step", step), "the same objects were changed concurrently", "with commits by root@node1", "heirs")
+		has(t, v.press("act", "apply", "base", base[1], "text", theirs, "step", step), "the same objects were changed concurrently", "with commits by "+callerName()+"@node1", "heirs")
 	}
 	has(t, v.press("act", "apply", "base", base[1], "text", "primitive"), "error")
 	has(t, v.press("act", "undo"), "paceline configure undo", "priority")

@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/server/apitest"
+	"paceline/integration/testrun/suite"
 )
 
 // crowd configures resources that run evenly spread over the nodes. Two in ten depend on another, and the last is a fence device.
@@ -35,9 +36,7 @@ func crowd(c *apitest.Cluster, resources int) {
 
 // With 1,000 resources on 100 nodes, the pages fit, are accessible, show an outage first, and can be searched.
 func TestDashboardOfALargeCluster(t *testing.T) {
-	if os.Getenv("PACELINE_CONSOLE") == "" {
-		t.Skip("takes a minute: set PACELINE_CONSOLE=1, or run make nightly")
-	}
+	suite.Need(t, "console")
 	p := openBrowser(t)
 	must := func(err error) {
 		t.Helper()
@@ -57,9 +56,7 @@ func TestDashboardOfALargeCluster(t *testing.T) {
 			must(p.SetViewport(width, 900, false))
 			findings, err := p.Overflow()
 			must(err)
-			if file := os.Getenv("PACELINE_AXE"); file != "" {
-				axe, err := os.ReadFile(file)
-				must(err)
+			if axe, err := os.ReadFile(suite.Tools + "/axe.min.js"); err == nil {
 				barriers, err := p.AccessibilityViolations(string(axe))
 				must(err)
 				findings = append(findings, barriers...)

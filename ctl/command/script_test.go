@@ -3,7 +3,9 @@ package command
 import (
 	"context"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -105,7 +107,16 @@ func setupScript(e *testscript.Env) error {
 	e.Values[clusterKey{}] = c
 	e.Setenv("PACELINE_SOCKET", socket)
 	e.Setenv("TZ", "UTC")
+	e.Setenv("CALLER", callerName())
 	return nil
+}
+
+// callerName is the name under which the daemon records this test's commands.
+func callerName() string {
+	if u, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
+		return u.Username
+	}
+	return strconv.Itoa(os.Getuid())
 }
 
 // exits runs a command and checks its exit status.

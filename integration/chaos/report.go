@@ -64,7 +64,7 @@ func (r *run) summarize(err error) report {
 		fmt.Sprintf("seed %d, %d nodes, %v of faults, %d rounds with %d faults", r.seed, r.options.nodes, r.took.Round(time.Second), r.counts[ruleRest], total),
 		fmt.Sprintf("%d writes acknowledged of %d", acked, written),
 		fmt.Sprintf("in %d rounds a person had to clean failures up; %d fencings came of a machine that stood still", r.helped, r.starved),
-		fmt.Sprintf("once more: make chaos MINUTES=%d SEED=%d", max(1, int(r.most.Minutes()+0.5)), r.seed),
+		fmt.Sprintf("once more: make chaos N=%d SEED=%d", max(1, int(r.most.Minutes()+0.5)), r.seed),
 	}
 	if r.previous == "" {
 		out.Facts = append(out.Facts, r.noPrevious)

@@ -12,6 +12,7 @@ import (
 
 	"paceline/integration/lab"
 	"paceline/integration/lab/labtest"
+	"paceline/integration/testrun/suite"
 )
 
 var (
@@ -43,11 +44,7 @@ const top = "../.."
 // dist returns the output directory of make dist, and skips the test without one.
 func dist(t *testing.T) string {
 	t.Helper()
-	dir := os.Getenv("PACELINE_DIST")
-	if dir == "" {
-		t.Skip("needs the packages, which take minutes to build: run make test-dist or make nightly")
-	}
-	return dir
+	return suite.Input(t, "test-dist")
 }
 
 // artifact returns the path of the file with the suffix that the last build wrote to dir.

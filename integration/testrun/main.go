@@ -1,266 +1,53 @@
-// Command testrun runs go test and shows what it did so that nothing is hidden: each package's result as go test prints
-// it, the output of what failed, and at the end every test that was skipped, with its reason. Its exit status is go
-// test's, but also 1 after an unexpected skip.
+// Command testrun runs the tests for the Makefile. It prints the output of what failed, and at the end every skipped test
+// with its reason.
 //
-//	testrun [-all] [-expected-skips FILE] [-events FILE] -- ARGUMENTS OF GO TEST
+//	testrun base [FLAGS OF GO TEST]        all tests, on a machine that shows them only the declared programs
+//	testrun remaining [FLAGS OF GO TEST]   the tests that base skipped, on the machine as it is
+//	testrun installed [FLAGS OF GO TEST]   all tests, on the machine as it is
+//	testrun compile                        fills the build cache for these
+//	testrun suite [NAME [ARGUMENTS]]       one suite; without a name, the list of them
+//	testrun nightly                        the nightly suites
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"os/signal"
-	"sort"
-	"strings"
-	"sync"
 	"syscall"
 )
 
-// event is a line of go test -json.
-type event struct {
-	Action  string
-	Package string
-	Test    string
-	Output  string
-}
-
-// run collects the events of a run.
-type run struct {
-	out     io.Writer
-	output  map[string][]string // by package and test, until its result is known
-	skipped map[string]string   // test -> reason
-	passed  int
-	failed  int
-	closing []string // go test's own last lines, a package each
-
-	failures []string   // "package TestName"
-	env      []string   // added to the environment of go test
-	events   io.Writer  // gets a copy of the events, if not nil
-	mu       sync.Mutex // held while an event is handled
-}
-
-func main() {
-	all := flag.Bool("all", false, "test every package, in lanes that run side by side; the arguments are then flags only")
-	skips := flag.String("expected-skips", "", "fail if a test is skipped that this `file` does not list")
-	events := flag.String("events", "", "save the output of go test -json in this `file`")
-	flag.Parse()
-	r := &run{out: os.Stdout, output: map[string][]string{}, skipped: map[string]string{}}
-	if err := r.main(*all, *skips, *events, flag.Args()); err != nil {
-		if !errors.Is(err, errTests) {
-			fmt.Fprintln(os.Stderr, "testrun:", err)
-		}
-		os.Exit(1)
-	}
-}
+var (
+	expectedSkips = flag.String("expected-skips", "", "fail if a test is skipped that this `file` does not list")
+	eventsFile    = flag.String("events", "", "save the output of go test -json in this `file`")
+)
 
 // errTests is a failure that the output already shows.
 var errTests = errors.New("tests failed")
 
-func (r *run) main(all bool, skips, events string, args []string) (err error) {
+func main() {
+	flag.Parse()
+	commands := map[string]func(context.Context, []string) error{
+		"base": base, "remaining": remaining, "installed": installed, "suite": runSuite, "nightly": nightly,
+		"compile": func(ctx context.Context, flags []string) error {
+			return withBinaries(ctx, flags, func() error { return nil })
+		},
+		"isolate": isolate, "isolated": isolated, // the later stages of base
+	}
+	command := commands[flag.Arg(0)]
+	if command == nil {
+		fmt.Fprintln(os.Stderr, "usage: testrun [-expected-skips FILE] [-events FILE] base|remaining|installed|compile|suite|nightly [ARGUMENTS]")
+		os.Exit(2)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	var expected []expectedSkip
-	if skips != "" {
-		if expected, err = readExpectedSkips(skips); err != nil {
-			return err
-		}
-	}
-	if events != "" {
-		f, err := os.Create(events)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		r.events = f
-	}
-	if all {
-		err = r.testAll(ctx, args)
-	} else {
-		err = r.goTest(ctx, args, false)
-	}
-	if skips != "" {
-		r.failUnexpectedSkips(expected, skips)
-	}
-	r.summary()
-	if err == nil && r.failed > 0 {
-		return errTests
-	}
-	return err
-}
-
-// goTest runs one go test command. An idle one gets the lowest priority.
-func (r *run) goTest(ctx context.Context, args []string, idle bool) error {
-	args = append([]string{"go", "test", "-json"}, args...)
-	if idle {
-		args = append([]string{"nice", "-n", "19"}, args...)
-	}
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), r.env...), os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	pipe, err := cmd.StdoutPipe()
+	err := command(ctx, flag.Args()[1:])
+	stop()
 	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	if idle {
-		// A kernel with autogroups divides the CPU between sessions first, whatever the nice values within them.
-		_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", cmd.Process.Pid), []byte("19"), 0)
-	}
-	r.read(pipe)
-	if cmd.Wait() != nil {
-		return errTests
-	}
-	return nil
-}
-
-func (r *run) read(from io.Reader) {
-	lines := bufio.NewScanner(from)
-	lines.Buffer(nil, 16<<20)
-	for lines.Scan() {
-		var e event
-		r.mu.Lock()
-		if r.events != nil {
-			fmt.Fprintln(r.events, lines.Text())
+		if !errors.Is(err, errTests) {
+			fmt.Fprintln(os.Stderr, "testrun:", err)
 		}
-		if json.Unmarshal(lines.Bytes(), &e) != nil {
-			fmt.Fprintln(r.out, lines.Text()) // not an event: the go command itself speaks
-		} else {
-			r.take(e)
-		}
-		r.mu.Unlock()
-	}
-}
-
-func (r *run) take(e event) {
-	key := e.Package + " " + e.Test
-	switch e.Action {
-	case "output", "build-output":
-		if e.Test == "" {
-			r.packageLine(e.Output)
-			return
-		}
-		r.output[key] = append(r.output[key], e.Output)
-	case "pass":
-		if e.Test != "" {
-			r.passed++
-		}
-		delete(r.output, key)
-	case "fail":
-		if e.Test != "" {
-			r.failed++
-			r.failures = append(r.failures, strings.TrimPrefix(key, "paceline/"))
-		} else {
-			r.unfinished(e.Package)
-		}
-		for _, line := range r.output[key] {
-			fmt.Fprint(r.out, line)
-		}
-		delete(r.output, key)
-	case "skip":
-		if e.Test != "" {
-			r.skipped[strings.TrimPrefix(e.Package, "paceline/")+" "+e.Test] = reason(r.output[key])
-		}
-		delete(r.output, key)
-	}
-}
-
-// unfinished shows the tests that had begun and have no result when their package ended: it panicked, was killed or ran
-// out of time, and what it printed last stands with one of them.
-func (r *run) unfinished(pkg string) {
-	var keys []string
-	for key := range r.output {
-		if strings.HasPrefix(key, pkg+" ") {
-			keys = append(keys, key)
-		}
-	}
-	sort.Strings(keys)
-	for _, key := range keys {
-		r.failed++
-		r.failures = append(r.failures, strings.TrimPrefix(key, "paceline/"))
-		fmt.Fprintf(r.out, "--- NO RESULT: %s\n", strings.TrimPrefix(key, pkg+" "))
-		for _, line := range r.output[key] {
-			if !strings.HasPrefix(line, "=== ") {
-				fmt.Fprint(r.out, line)
-			}
-		}
-		delete(r.output, key)
-	}
-}
-
-// packageLine takes in what go test says of a package as a whole.
-func (r *run) packageLine(text string) {
-	if text == "PASS\n" || text == "FAIL\n" {
-		return
-	}
-	fmt.Fprint(r.out, text)
-	for _, start := range []string{"ok ", "ok\t", "FAIL", "---", "?"} {
-		if strings.HasPrefix(text, start) {
-			r.closing = append(r.closing, text)
-			return
-		}
-	}
-}
-
-// reason finds why a test was skipped in what it printed.
-func reason(output []string) string {
-	var out []string
-	for _, line := range output {
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "=== ") || strings.HasPrefix(line, "--- ") {
-			continue
-		}
-		// "file_test.go:12: words": the place is known from the test's name.
-		if _, words, ok := strings.Cut(line, ".go:"); ok {
-			if _, words, ok = strings.Cut(words, ": "); ok {
-				line = words
-			}
-		}
-		out = append(out, line)
-	}
-	if len(out) == 0 {
-		return "no reason given"
-	}
-	return strings.Join(out, "; ")
-}
-
-func (r *run) summary() {
-	byReason := map[string][]string{}
-	for test, why := range r.skipped {
-		byReason[why] = append(byReason[why], test)
-	}
-	var reasons []string
-	for why := range byReason {
-		reasons = append(reasons, why)
-	}
-	sort.Strings(reasons)
-	if len(reasons) > 0 {
-		fmt.Fprintln(r.out, "\nskipped:")
-	}
-	for _, why := range reasons {
-		fmt.Fprintf(r.out, "  %s\n", why)
-		sort.Strings(byReason[why])
-		for _, test := range byReason[why] {
-			fmt.Fprintf(r.out, "      %s\n", test)
-		}
-	}
-	if len(r.failures) > 0 {
-		sort.Strings(r.failures)
-		fmt.Fprintf(r.out, "\nfailed:\n  %s\n", strings.Join(r.failures, "\n  "))
-	}
-	sort.SliceStable(r.closing, func(i, j int) bool { // failed packages last
-		return !strings.HasPrefix(r.closing[i], "FAIL") && strings.HasPrefix(r.closing[j], "FAIL")
-	})
-	fmt.Fprintf(r.out, "\n%d tests passed, %d failed, %d skipped\n", r.passed, r.failed, len(r.skipped))
-	for _, line := range r.closing {
-		fmt.Fprint(r.out, line)
+		os.Exit(1)
 	}
 }

@@ -3,145 +3,108 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"paceline/integration/lab"
-	"paceline/integration/lab/cluster"
 )
 
-// virtualTime lists the CPU-bound packages whose tests have no deadline in real time, and can therefore run at the lowest priority.
-var virtualTime = []string{"paceline/integration/simulation", "paceline/agent/store/quorum/model", "paceline/integration/lint"}
-
-// daemon has tests of both kinds. Those in virtual time are in the files virtual*_test.go.
-const daemon = "paceline/agent/daemon"
+// labPackages is the prefix of the packages whose tests wait for slots.
+const labPackages = "paceline/integration/e2e/"
 
 // slowest lists the packages that start before the other unit tests, so that none of them is left running alone at the end.
-var slowest = []string{"paceline/resources/agents/postgres", "paceline/resources/agents/vm"}
-
-// A lane is a sequence of go test commands. Lanes run side by side.
-type lane struct {
-	commands [][]string // packages and flags
-	slots    int        // how many of the machine's slots the lane holds
-	idle     bool       // uses only the CPU time that the other lanes leave
+var slowest = []string{
+	"paceline/agent/daemon", "paceline/resources/agents/postgres", "paceline/resources/agents/vm", "paceline/agent/store/quorum/model", "paceline/integration/simulation",
 }
 
-// lanes divides the packages. Each test is in exactly one command.
-func lanes(packages, virtualDaemonTests []string, cpus int) []lane {
-	var e2e, first, unit, virtual []string
+// A lane is a list of go test commands. Lanes run side by side.
+type lane struct {
+	commands [][]string // packages and flags
+	width    int        // how many of them run at once
+	slots    int        // how many of the machine's slots the lane holds
+}
+
+// divide separates the lab tests from the others, which it puts in the order in which they start.
+func divide(packages []string) (unit, e2e []string) {
+	var first []string
 	for _, p := range packages {
 		switch {
-		case p == daemon:
-		case strings.HasPrefix(p, "paceline/integration/e2e/"):
+		case strings.HasPrefix(p, labPackages):
 			e2e = append(e2e, p)
-		case slices.Contains(virtualTime, p):
-			virtual = append(virtual, p)
 		case slices.Contains(slowest, p):
 			first = append(first, p)
 		default:
 			unit = append(unit, p)
 		}
 	}
-	names := "^(" + strings.Join(virtualDaemonTests, "|") + ")$"
-	return []lane{
-		{slots: lab.MachineSlots().Count / 2, commands: [][]string{slices.Concat(first, unit, []string{"-p", strconv.Itoa(cpus + 1)}), {daemon, "-skip", names}}},
-		// All lab tests start at once, and then wait for slots.
-		{commands: [][]string{append(e2e, "-p", strconv.Itoa(len(e2e)), "-parallel", "1000")}},
-		{idle: true, commands: [][]string{{daemon, "-run", names}}},
-		{idle: true, commands: [][]string{virtual}},
-	}
+	return append(first, unit...), e2e
 }
 
-// testsIn returns the names of the tests in the files that match a pattern.
-func testsIn(pattern string) ([]string, error) {
-	files, err := filepath.Glob(pattern)
+// unitWidth is how many packages of unit tests run at once. Some of them mostly wait.
+var unitWidth = runtime.NumCPU() + 1
+
+// allLanes returns the lanes of all tests. The lab tests start at once, and then wait for slots.
+func allLanes(ctx context.Context) ([]lane, error) {
+	packages, err := goOutput(ctx, "list", "./...")
 	if err != nil {
 		return nil, err
 	}
-	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(t `)
-	var names []string
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range declaration.FindAllSubmatch(text, -1) {
-			names = append(names, string(m[1]))
-		}
-	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("no tests in %s: run testrun at the top of the repository", pattern)
-	}
-	return names, nil
+	unit, e2e := divide(strings.Fields(packages))
+	return []lane{
+		{width: 1, slots: lab.MachineSlots().Count / 2, commands: [][]string{append(unit, "-p", strconv.Itoa(unitWidth))}},
+		{width: 1, commands: [][]string{append(e2e, "-p", strconv.Itoa(len(e2e)), "-parallel", "1000")}},
+	}, nil
 }
 
-// testAll runs all tests of the module with the given flags of go test.
-func (r *run) testAll(ctx context.Context, flags []string) error {
-	virtualDaemonTests, err := testsIn("agent/daemon/virtual*_test.go")
-	if err != nil {
-		return err
+// lanesOf returns lanes that run the given tests and subtests, and no others.
+func lanesOf(tests []string) []lane {
+	patterns := map[string][]string{}
+	for _, test := range tests {
+		pkg, name, _ := strings.Cut(test, " ")
+		pkg = "paceline/" + pkg
+		patterns[pkg] = append(patterns[pkg], "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
 	}
-	packages, err := goList(ctx, "./...")
-	if err != nil {
-		return err
+	commands := func(packages []string, flags ...string) (all [][]string) {
+		for _, p := range packages {
+			all = append(all, append([]string{p, "-run", strings.Join(patterns[p], "|")}, flags...))
+		}
+		return all
 	}
-	// Compile first: the lanes would each compile the same packages, beside tests with real timeouts.
-	compile := []string{"-export", "-test", "./..."}
-	if slices.Contains(flags, "-race") {
-		compile = slices.Insert(compile, 0, "-race")
+	unit, e2e := divide(slices.Sorted(maps.Keys(patterns)))
+	return []lane{
+		{width: unitWidth, slots: lab.MachineSlots().Count / 2, commands: commands(unit)},
+		{width: len(e2e), commands: commands(e2e, "-parallel", "1000")},
 	}
-	if _, err := goList(ctx, compile...); err != nil {
-		return err
-	}
+}
+
+// runLanes runs the lanes with the given flags of go test.
+func (r *run) runLanes(ctx context.Context, lanes []lane, flags []string) error {
 	if dir := lab.MemoryDir(); dir != "" && os.Getenv("TMPDIR") == "" {
 		r.env = append(r.env, "TMPDIR="+dir)
 	}
-	if os.Getenv("PACELINE_BIN") == "" {
-		bin, err := os.MkdirTemp("", "paceline-bin-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(bin)
-		if err := errors.Join(os.Chmod(bin, 0o755), cluster.Build(ctx, ".", bin)); err != nil {
-			return err
-		}
-		r.env = append(r.env, "PACELINE_BIN="+bin)
-	}
-
-	all := lanes(packages, virtualDaemonTests, runtime.NumCPU())
-	errs := make([]error, len(all))
-	var wg sync.WaitGroup
-	for i, l := range all {
+	flags = append([]string{"-vet=off", "-count=1", "-timeout=60m"}, flags...)
+	var all errgroup.Group
+	for _, l := range lanes {
 		release, err := lab.MachineSlots().Reserve(ctx, l.slots) // before the lab tests start and take them
 		if err != nil {
-			errs[i] = err
-			break
+			return errors.Join(err, all.Wait())
 		}
-		wg.Go(func() {
+		all.Go(func() error {
 			defer release()
+			var commands errgroup.Group
+			commands.SetLimit(l.width)
 			for _, command := range l.commands {
-				errs[i] = errors.Join(errs[i], r.goTest(ctx, slices.Concat(flags, command), l.idle))
+				commands.Go(func() error { return r.goTest(ctx, slices.Concat(flags, command)) })
 			}
+			return commands.Wait()
 		})
 	}
-	wg.Wait()
-	return errors.Join(errs...)
-}
-
-func goList(ctx context.Context, args ...string) ([]string, error) {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"list"}, args...)...)
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go list %s: %w", strings.Join(args, " "), err)
-	}
-	return strings.Fields(string(out)), nil
+	return all.Wait()
 }

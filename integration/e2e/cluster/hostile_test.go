@@ -19,6 +19,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // sockets lists what a process listens on: "tcp 10.77.0.11:7946", "unix /run/paceline/paceline.sock".
@@ -119,16 +120,8 @@ func TestListensOnlyWhereAsked(t *testing.T) {
 	}
 }
 
-// idleConnections is how many strangers hold a connection open to each listener and say nothing. PACELINE_IDLE says how many (10000).
-func idleConnections(t *testing.T) int {
-	n := 300
-	if text := os.Getenv("PACELINE_IDLE"); text != "" {
-		v, err := strconv.Atoi(text)
-		must(t, err)
-		n = v
-	}
-	return n
-}
+// idleConnections is how many strangers hold a connection open to each listener and say nothing.
+func idleConnections(t *testing.T) int { return suite.Count(t, "idle", 300) }
 
 // Strangers open connections to every listener of a node and say nothing, or half a word: the node stays a member, commands are
 // answered, a new connection of a member is let in, and the node does not keep the strangers' handles.

@@ -38,7 +38,6 @@ var (
 	incarnation  = labtest.Incarnation
 	joinToken    = labtest.JoinToken
 	must         = labtest.Must
-	needAgent    = labtest.NeedAgent
 	newcomers    = labtest.ClusterWithSpares
 	notFenced    = labtest.NotFenced
 	open         = labtest.Open

@@ -60,8 +60,9 @@ func TestLossAndMoveOfAllNodes(t *testing.T) {
 		must(t, err)
 	}
 	for _, n := range c.Nodes() {
-		_, err := n.Exec(ctx, "sh", "-ec", "ip addr add "+strings.Replace(n.Addr.String(), "10.77.", "10.88.", 1)+"/24 dev eth0; ip addr flush dev eth0 to 10.77.0.0/24; "+
-			`sed -i 's/10\.77\.0\./10.88.0./' /etc/paceline/paceline.json /var/lib/paceline/peers.json; `+
+		must(t, n.SetAddress("eth0", strings.Replace(n.Addr.String(), "10.77.", "10.88.", 1)+"/24", true))
+		must(t, n.SetAddress("eth0", n.Addr.String()+"/24", false))
+		_, err := n.Exec(ctx, "sh", "-ec", `sed -i 's/10\.77\.0\./10.88.0./' /etc/paceline/paceline.json /var/lib/paceline/peers.json; `+
 			`sed -i 's/"profile": "[a-z]*"/"profile": "wan"/' /etc/paceline/paceline.json; grep -q '"wan"' /etc/paceline/paceline.json`)
 		must(t, err)
 	}

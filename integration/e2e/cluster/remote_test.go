@@ -12,6 +12,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 	"paceline/resources"
 )
 
@@ -51,15 +52,15 @@ func sleeper(t *testing.T, n *lab.Node) int {
 // A machine becomes a remote node and runs services, promoted ones, too. They go on through a restart of its daemon, a cut of the link to the member
 // that is connected to it, and the loss of that member. When its own power is cut it is fenced, and they go on elsewhere; when it is back, they return.
 func TestRemoteNodes(t *testing.T) {
-	needAgent(t, "heartbeat", "Stateful", "resource-agents")
 	c := withRemotes(t, 3, 1)
+	must(t, c.PutAgent("state", labtest.StateAgent))
 	far := c.Node("node4")
 	must(t, c.Load(t.Context(), fmt.Sprintf(`property stonith-action=off
 primitive power stonith:fence_lab params pcmk_host_list="node1 node2 node3 node4"
 primitive node4 ocf:pacemaker:remote params server=%s op monitor interval=10s op start timeout=60s
 primitive web ocf:paceline:process params command=/bin/sleep args=100000 op monitor interval=10s
 location web-there web 1000: node4
-primitive replica ocf:heartbeat:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
+primitive replica ocf:lab:state op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
 clone replicas replica meta promotable=true
 location first-there replicas rule $role=Promoted 100: #uname eq node4
 `, far.Addr)))
@@ -121,12 +122,12 @@ location first-there replicas rule $role=Promoted 100: #uname eq node4
 // A remote node follows a change of the cluster's key, and shows its traces. When its link is cut, and nobody can fence it, it has stopped its service by
 // itself before that starts elsewhere: the journals of both say so.
 func TestRemoteNodeIsCutOff(t *testing.T) {
-	needAgent(t, "heartbeat", "Dummy", "resource-agents")
 	c := withRemotes(t, 1, 1)
+	must(t, c.PutAgent("state", labtest.StateAgent))
 	becomesRemote(t, c, "node2")
 	must(t, c.Load(t.Context(), fmt.Sprintf(`property stonith-enabled=false
 primitive node2 ocf:pacemaker:remote params server=%s op monitor interval=10s
-primitive web ocf:heartbeat:Dummy params trace_ra=1 password=open-sesame op monitor interval=10s
+primitive web ocf:lab:state params trace_ra=1 password=open-sesame op monitor interval=10s
 location web-there web 1000: node2
 `, c.Node("node2").Addr)))
 	there := func(s *api.Status) bool { return cluster.Where(s, "web") == "node2" && cluster.Quiet(s) }
@@ -135,7 +136,7 @@ location web-there web 1000: node2
 	if out := says(t, c, "node1", []string{"resource", "traces", "web"}, "node2"); strings.Contains(out, "no answer") { // by a new call, with the new key
 		t.Errorf("the remote node shows no traces:\n%s", out)
 	}
-	if out := says(t, c, "node1", []string{"resource", "traces", "web", "last"}); strings.Contains(out, "open-sesame") {
+	if out := says(t, c, "node1", []string{"resource", "traces", "web", "last"}, "+ state="); strings.Contains(out, "open-sesame") {
 		t.Errorf("a trace has the password:\n%s", out)
 	}
 	await(t, c, "web to run there still", there)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,18 +13,14 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // The power of the node that runs everything is cut, again and again: every time it is fenced first, the resources come
-// back on another node, the address answers, a change committed while it was dark is there afterwards, and the node comes back. PACELINE_CUTS
+// back on another node, the address answers, a change committed while it was dark is there afterwards, and the node comes back. The suite cuts
 // says how often (make cuts).
 func TestPowerCuts(t *testing.T) {
-	rounds := 3
-	if text := os.Getenv("PACELINE_CUTS"); text != "" {
-		n, err := strconv.Atoi(text)
-		must(t, err)
-		rounds = n
-	}
+	rounds := suite.Count(t, "cuts", 3)
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
 	must(t, c.Load(t.Context(), shop))
 	await(t, c, "the shop to open", open)
@@ -140,9 +135,7 @@ func TestPause(t *testing.T) {
 	must(t, c.Load(t.Context(), shop))
 	s := await(t, c, "the shop to open", open)
 	node := cluster.Together(s, "ip", "web")
-	if err := c.Node(node).Pause(); err != nil {
-		t.Skip(err)
-	}
+	must(t, c.Node(node).Pause())
 	await(t, c, "the shop to open elsewhere", func(s *api.Status) bool {
 		w := cluster.Together(s, "ip", "web")
 		return w != "" && w != node && cluster.Quiet(s)

@@ -18,6 +18,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // redisConfig makes what Redis acknowledges durable on its own disk; WAIT makes it so on the replicas.
@@ -46,16 +47,11 @@ order promote-then-ip Mandatory: dbs:promote ip:start
 `
 
 // The database story: a client writes to a replicated database and notes what was acknowledged, the power of the primary is cut,
-// and after the promotion every acknowledged write is there. PACELINE_DATABASE says how often (make database).
+// and after the promotion every acknowledged write is there. The suite database says how often.
 //
 // A write counts as acknowledged when both replicas have it on their disks (WAIT 2): only then may any of them be promoted.
 func TestDatabase(t *testing.T) {
-	rounds := 1
-	if text := os.Getenv("PACELINE_DATABASE"); text != "" {
-		n, err := strconv.Atoi(text)
-		must(t, err)
-		rounds = n
-	}
+	rounds := suite.Count(t, "database", 1)
 	needAgent(t, "heartbeat", "redis", "resource-agents")
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("needs redis-server of the package redis-server")

@@ -15,6 +15,7 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 	"paceline/resources/host/clock"
 )
 
@@ -31,9 +32,7 @@ server { listen 80; return 200 $hostname; } }
 // Three nodes reboot in turn under a web client and a database writer, with services made from the templates. The last reboot ends the
 // command, and another node resumes it.
 func TestRollingReboot(t *testing.T) {
-	if os.Getenv("PACELINE_ROLLING") == "" {
-		t.Skip("takes minutes: run by make nightly, or make rolling")
-	}
+	suite.Need(t, "rolling")
 	needPostgres(t)
 	if _, err := os.Stat("/usr/sbin/nginx"); err != nil {
 		t.Skip("needs nginx")

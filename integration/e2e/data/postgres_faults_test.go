@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -21,7 +22,10 @@ import (
 
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
+
+var chosenFaults = flag.String("faults", "", "a regular expression that selects the faults of TestPostgresFaults by name")
 
 // roundMax bounds one fault with its recovery.
 const roundMax = 150 * time.Second
@@ -29,19 +33,11 @@ const roundMax = 150 * time.Second
 // Random faults and planned work on a replicated PostgreSQL under a writer (pgFaults). No acknowledged write is lost, two servers are never
 // primaries at once, all three copies come back, and after each round every node that status calls sync has the primary's contents.
 //
-// PACELINE_POSTGRES is the number of faults (make postgres), and PACELINE_SEED repeats a run; runs with different seeds can share a machine.
-// Three seeds of four have a WAL archive. PACELINE_POSTGRES_ONLY is a regular expression that selects faults by name.
-// PACELINE_POSTGRES_OLDER is the path of an earlier release's pacelined, which node2 then runs; select faults that it can handle.
+// In the suite postgres, N is the number of faults, and SEED repeats a run; runs with different seeds can share a machine.
+// Three seeds of four have a WAL archive. In the suite postgres-older, node2 runs an earlier release.
 func TestPostgresFaults(t *testing.T) {
-	rounds, seed := 4, uint64(1)
-	for name, set := range map[string]func(uint64){"PACELINE_POSTGRES": func(n uint64) { rounds = int(n) }, "PACELINE_SEED": func(n uint64) { seed = n }} {
-		if text := os.Getenv(name); text != "" {
-			n, err := strconv.ParseUint(text, 10, 32)
-			must(t, err)
-			set(n)
-		}
-	}
-	only, err := regexp.Compile(os.Getenv("PACELINE_POSTGRES_ONLY"))
+	rounds, seed := suite.Count(t, "postgres", 4), suite.Seed(t, 1)
+	only, err := regexp.Compile(*chosenFaults)
 	must(t, err)
 	needPostgres(t)
 	o := storyLab(t, 3)
@@ -108,9 +104,9 @@ func TestPostgresFaults(t *testing.T) {
 func pgDaemons(l *lab.Lab) error {
 	for _, n := range l.Nodes() {
 		program := lab.Daemon().Args[0]
-		if older := os.Getenv("PACELINE_POSTGRES_OLDER"); older != "" && n.Name == "node2" {
+		if suite.Is("postgres-older") && n.Name == "node2" {
 			program = "/var/pacelined"
-			b, err := os.ReadFile(older)
+			b, err := os.ReadFile(os.Getenv(suite.InputVariable))
 			if err == nil {
 				err = os.WriteFile(n.Disk(program), b, 0o755)
 			}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // pgAdmin is an administrator of the database dbs in a lab.
@@ -167,7 +168,7 @@ func TestPostgresRestore(t *testing.T) {
 		}
 	}
 	a.answers(primary, "select count(*) from t", "0")
-	if os.Getenv("PACELINE_POSTGRES") != "" { // a target that the archive does not reach, and the way back
+	if suite.Is("postgres") { // a target that the archive does not reach, and the way back
 		if out, err := restore("--base-backup", "/srv/pg/backup", "--time", time.Now().Format(time.RFC3339Nano), "--yes"); !strings.Contains(fmt.Sprint(out, err), "recovery ended before") {
 			a.check(out, fmt.Errorf("a target in the archive's future: %v", err))
 		}
@@ -185,16 +186,9 @@ func TestPostgresRestore(t *testing.T) {
 	audit(t, a.c)
 }
 
-// longPostgresTest skips a test that is too long for every run.
-func longPostgresTest(t *testing.T) {
-	if os.Getenv("PACELINE_POSTGRES") == "" {
-		t.Skip("runs with make postgres")
-	}
-}
-
 // Replicas verify the primary's certificate, and one of them is asynchronous.
 func TestPostgresTLSAndNoSync(t *testing.T) {
-	longPostgresTest(t)
+	suite.Need(t, "postgres")
 	a := newPGAdmin(t, 3)
 	const key = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
 	for _, name := range []string{"ca", "other"} {
@@ -221,9 +215,9 @@ func TestPostgresTLSAndNoSync(t *testing.T) {
 
 // A failover slot survives two moves, also where ALTER SYSTEM is forbidden.
 func TestPostgresLogicalSlots(t *testing.T) {
-	bin := os.Getenv("PACELINE_POSTGRES_NEWEST")
-	if bin == "" {
-		t.Skip("set PACELINE_POSTGRES_NEWEST to the bindir of PostgreSQL 17 or later")
+	const bin = suite.Tools + "/postgresql-18/bin"
+	if _, err := os.Stat(bin); err != nil {
+		t.Skip("needs PostgreSQL 18, which make test-all installs where micromamba is: ", err)
 	}
 	a := newPGAdmin(t, 2)
 	must(t, a.c.Load(a.ctx, databaseFencing+strings.Replace(tenLines(t), "params ", `params bindir=`+bin+` settings="wal_level=logical" `, 1)))

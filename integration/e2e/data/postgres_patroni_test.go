@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // patroniNode starts etcd and Patroni on a node: strict synchronous mode, default times.
@@ -45,9 +45,7 @@ setsid su postgres -c 'patroni /var/lib/postgresql/patroni.yml' >>/var/log/postg
 // Patroni under the writer of TestPostgresFaults, for comparison (make postgres): the power of its primary is cut three times. It has no
 // floating IP, so the writer tries the nodes in turn, which can add a second.
 func TestPostgresPatroni(t *testing.T) {
-	if os.Getenv("PACELINE_POSTGRES") == "" {
-		t.Skip("a measurement, for make postgres")
-	}
+	suite.Need(t, "postgres")
 	needPostgres(t)
 	for _, program := range []string{"patroni", "etcd"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -2,7 +2,6 @@ package data
 
 import (
 	"context"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -10,14 +9,13 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // PostgreSQL by PAF under the same writer, for comparison (make postgres): the power of its primary is cut, and the old one brought back by
 // the steps that its users know.
 func TestPostgresPeer(t *testing.T) {
-	if os.Getenv("PACELINE_POSTGRES") == "" {
-		t.Skip("a measurement, for make postgres")
-	}
+	suite.Need(t, "postgres")
 	s := postgresPAF()
 	needAgent(t, s.provider, s.agent, s.pkg)
 	o := storyLab(t, 3)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,20 +13,18 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // pgFolder is where the nodes of these stories have a link to the programs of PostgreSQL: of each node's own.
 const pgFolder = "/srv/postgresql"
 
-// upgradeFolders are the folders with the programs before and after an upgrade, as a variable names them. Debian has one version at a time;
+// upgradeFolders are the folders with the programs before and after an upgrade, in the input of a suite. Debian has one version at a time;
 // conda-forge's package postgresql has them all, each in the bin of an environment of its own.
-func upgradeFolders(t *testing.T, variable string) (before, after string) {
+func upgradeFolders(t *testing.T, name string) (before, after string) {
 	t.Helper()
-	f := strings.Fields(os.Getenv(variable))
-	if len(f) != 2 {
-		t.Skipf("needs two versions of PostgreSQL: %s=\"OLD/bin NEW/bin\"", variable)
-	}
-	return f[0], f[1]
+	dir := suite.Input(t, name)
+	return dir + "/old/bin", dir + "/new/bin"
 }
 
 // patientWriter writes one number after the other, and each until it is acknowledged: what clients do that try again.
@@ -78,7 +75,7 @@ func versions(ctx context.Context, c *cluster.Cluster) (map[string]string, error
 
 // A minor upgrade as docs/how-to/postgresql.md has it: node by node, the primary last. Clients that try again lose no transaction.
 func TestPostgresMinorUpgrade(t *testing.T) {
-	before, after := upgradeFolders(t, "PACELINE_POSTGRES_MINOR")
+	before, after := upgradeFolders(t, "postgres-minor")
 	d := newPGStory(t)
 	for _, n := range d.c.Nodes() {
 		d.shell(n.Name, "ln -s "+before+" "+pgFolder)
@@ -123,7 +120,7 @@ func TestPostgresMinorUpgrade(t *testing.T) {
 
 // A major upgrade as docs/how-to/postgresql.md has it: the data of one node is upgraded, becomes the database of a new resource, and the others copy it.
 func TestPostgresMajorUpgrade(t *testing.T) {
-	before, after := upgradeFolders(t, "PACELINE_POSTGRES_MAJOR")
+	before, after := upgradeFolders(t, "postgres-major")
 	d := newPGStory(t)
 	must(t, d.c.Load(d.ctx, databaseFencing+strings.Replace(tenLines(t), "params ", "params bindir="+before+" ", 1)))
 	primary, err := pgReady(d.ctx, d.c)

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // takeoverMax is what a burnt site may cost with a lease of 10 s and 5 s to be quiet in.
@@ -97,16 +97,10 @@ func (s *siteStory) fault(site string) string {
 }
 
 // Whatever is drawn to happen to two clusters and their arbitrator, by the journals the service is never active at both, and it runs again.
-// PACELINE_SITE_SEED draws the faults of an earlier run.
+// SEED draws the faults of an earlier run.
 func TestSitesUnderDrawnFaults(t *testing.T) {
-	faults, err := strconv.Atoi(os.Getenv("PACELINE_SITE_FAULTS"))
-	if err != nil {
-		t.Skip("a fault takes 15 s: `make site-faults` draws 100")
-	}
-	seed, err := strconv.ParseUint(os.Getenv("PACELINE_SITE_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
+	suite.Need(t, "site-faults")
+	faults, seed := suite.Count(t, "site-faults", 0), suite.Seed(t, rand.Uint64())
 	t.Logf("seed %d", seed)
 	o := cluster.Options{Lab: storyLab(t, 5), Bin: t.TempDir(), Watchdog: 2, Prepare: func(l *lab.Lab) (err error) {
 		for _, n := range l.Nodes() {
@@ -121,7 +115,7 @@ func TestSitesUnderDrawnFaults(t *testing.T) {
 	s.stepClocks(s.nodes["west"], time.Hour)
 	ctx, cancel := context.WithTimeout(t.Context(), storyMax)
 	defer cancel()
-	_, err = s.AwaitOn(ctx, "node1", "a word about the clock", func(st *api.Status) bool {
+	_, err := s.AwaitOn(ctx, "node1", "a word about the clock", func(st *api.Status) bool {
 		return slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "site-clock" && p.Object == "west" })
 	})
 	must(t, err)

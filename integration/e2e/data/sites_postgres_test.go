@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // blockOf returns what follows a beginning in a page, up to the end of its block of code.
@@ -198,9 +199,7 @@ func TestPostgresAtTwoSites(t *testing.T) {
 // What takes too long for every day: a move to a site that is behind, a failover within a site, a takeover that nobody asks for, and two sites that
 // both went on.
 func TestPostgresAtTwoSitesUnderFaults(t *testing.T) {
-	if os.Getenv("PACELINE_SITE_FAULTS") == "" {
-		t.Skip("it takes three minutes: `make site-faults`")
-	}
+	suite.Need(t, "site-faults")
 	s := newDatabaseStory(t, 5, "")
 	east, west := s.nodes["east"], s.nodes["west"]
 	s.during(func() {
@@ -248,9 +247,7 @@ func TestPostgresAtTwoSitesUnderFaults(t *testing.T) {
 
 // A standby cluster that was cut off from its primary for longer than max_lag gets the ticket, and is promoted only when an operator accepts the loss.
 func TestPostgresAtTwoSitesUnderLagFaults(t *testing.T) {
-	if os.Getenv("PACELINE_SITE_FAULTS") == "" {
-		t.Skip("it takes a minute: `make site-faults`")
-	}
+	suite.Need(t, "site-faults")
 	s := newDatabaseStory(t, 0, "max_lag=15s")
 	must(t, s.Split(s.nodes["east"], s.nodes["west"]))
 	s.shows("west", "max_lag is 15s", 2)

@@ -16,10 +16,11 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // wholeFaults says that the stories of faults are told in full (make faults), not in their short versions.
-func wholeFaults() bool { return os.Getenv("PACELINE_FAULTS") != "" }
+func wholeFaults() bool { return suite.Is("faults") }
 
 // hold lets time pass in which something is wrong: the story is about what does not happen meanwhile.
 func hold(t *testing.T, d time.Duration) {
@@ -206,9 +207,7 @@ func TestPauses(t *testing.T) {
 			must(t, c.Place(t.Context(), "shop", node))
 			await(t, c, "the shop to be where the coordinator is", func(s *api.Status) bool { return three(s) && cluster.Where(s, "ip") == node })
 		}
-		if err := c.Node(node).Pause(); err != nil {
-			t.Skip(err)
-		}
+		must(t, c.Node(node).Pause())
 		hold(t, long)
 		others := slices.DeleteFunc(c.Nodes(), func(n *lab.Node) bool { return n.Name == node })
 		must(t, commitOn(t.Context(), c, others, fmt.Sprintf("paused-%v", long))) // the others go on

@@ -33,7 +33,6 @@ var (
 	fencingWords  = labtest.FencingText
 	joinToken     = labtest.JoinToken
 	must          = labtest.Must
-	needAgent     = labtest.NeedAgent
 	newcomers     = labtest.ClusterWithSpares
 	open          = labtest.Open
 	parallel      = labtest.Parallel

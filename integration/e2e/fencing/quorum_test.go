@@ -15,6 +15,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
 // prove ends a story: the truth journals and the power switch's log say that nothing was active twice, that nothing was recovered
@@ -239,9 +240,9 @@ func awaitPolicy(t *testing.T, c *cluster.Cluster, node, policy string) {
 // Cut off from the others, and by chance not fenced, a node does by itself what no-quorum-policy says, when its lease is
 // over and not before. Nothing starts elsewhere meanwhile: the device refuses.
 func TestCutOffNodeObeysPolicy(t *testing.T) {
-	needAgent(t, "heartbeat", "Stateful", "resource-agents")
 	c := start(t, cluster.Options{Lab: storyLab(t, 3), Profile: "fast"})
-	must(t, c.Load(t.Context(), shop+"primitive replica ocf:heartbeat:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted\n"+
+	must(t, c.PutAgent("state", labtest.StateAgent))
+	must(t, c.Load(t.Context(), shop+"primitive replica ocf:lab:state op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted\n"+
 		"clone replicas replica meta promotable=true\ncolocation replica-with-shop inf: replicas:Promoted shop\n"))
 	for _, n := range c.Nodes() {
 		c.Switch().SetRefuse(n.Name, "the outlet is locked")

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,18 +12,14 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // The link between two nodes is cut, again and again, with the devices' delays as they come and with unequal ones. Every time
-// exactly one survives and has the services, as the truth journals and the power switch tell. PACELINE_SPLITS says how
+// exactly one survives and has the services, as the truth journals and the power switch tell. The suite splits says how
 // often (make splits).
 func TestSplits(t *testing.T) {
-	rounds := 2
-	if text := os.Getenv("PACELINE_SPLITS"); text != "" {
-		n, err := strconv.Atoi(text)
-		must(t, err)
-		rounds = n
-	}
+	rounds := suite.Count(t, "splits", 2)
 	c := start(t, cluster.Options{Lab: storyLab(t, 2)})
 	pair := strings.ReplaceAll(shop, " node3", "")
 	must(t, c.Load(t.Context(), pair))

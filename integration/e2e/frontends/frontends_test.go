@@ -3,7 +3,6 @@ package frontends
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"paceline/ctl/ocftools"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/lab/labtest"
+	"paceline/integration/testrun/suite"
 )
 
 func TestMain(m *testing.M) {
@@ -41,10 +41,7 @@ type session struct {
 }
 
 func start(t *testing.T) session {
-	dir := os.Getenv("PACELINE_FRONTENDS")
-	if dir == "" {
-		t.Skip("needs pcs, crmsh and Ansible: run make nightly")
-	}
+	dir := suite.Input(t, "frontends")
 	c := labtest.Start(t, cluster.Options{Lab: labtest.StoryLab(t, 2), Profile: "wan"})
 	if out, err := c.Node("node1").Exec(t.Context(), "sh", "-c", install, "install", dir, strings.Join(ocftools.Names(), " ")); err != nil {
 		t.Fatalf("%v\n%s", err, out)

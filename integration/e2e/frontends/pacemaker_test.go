@@ -19,6 +19,7 @@ import (
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/lab/labtest"
+	"paceline/integration/testrun/suite"
 )
 
 // daemonAgent runs a process in its manager's cgroup, as most OCF agents do. It can be promoted, and fails with a wrong password.
@@ -120,9 +121,7 @@ ExecStart=/usr/bin/install -d /var/lib/corosync /run/resource-agents
 `
 
 func startPacemaker(t *testing.T) oldCluster {
-	if os.Getenv("PACELINE_ADOPTION") == "" {
-		t.Skip("runs Pacemaker and Corosync for minutes: run make nightly")
-	}
+	suite.Need(t, "adoption")
 	o := labtest.StoryLab(t, 3)
 	o.Systemd = true
 	o.Units = map[string]string{"packages.service": packagesUnit, "web.service": "[Service]\nExecStart=/bin/bash -c 'exec -a service-web sleep 1000000'\n"}

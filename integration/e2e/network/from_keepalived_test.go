@@ -16,6 +16,7 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 const (
@@ -193,9 +194,7 @@ vrrp_instance VI_1 {
 
 // An imported virtual server balances over the real servers that pass their check, also on the survivor of a power cut.
 func TestKeepalivedVirtualServer(t *testing.T) {
-	if os.Getenv("PACELINE_KEEPALIVED") == "" {
-		t.Skip("PACELINE_KEEPALIVED is not set: make nightly")
-	}
+	suite.Need(t, "keepalived")
 	conf := "vrrp_instance web {\nstate MASTER\ninterface eth0\nvirtual_router_id 7\nvirtual_ipaddress { " + vip + "/24 }\n}\n" +
 		"vrrp_instance more {\nstate MASTER\ninterface eth0\nvirtual_router_id 8\nvirtual_ipaddress {\n10.77.0.201\n10.77.0.202\n}\n}\n" +
 		"virtual_server " + vip + " 80 {\nlb_algo rr\ndelay_loop 1\n"

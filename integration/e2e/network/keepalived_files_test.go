@@ -11,15 +11,13 @@ import (
 	"paceline/ctl/keepalived"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
-// publishedFiles returns the keepalived configurations in the directory PACELINE_KEEPALIVED, which are not part of the repository.
+// publishedFiles returns the keepalived configurations of the suite keepalived, which are not part of the repository.
 func publishedFiles(t *testing.T) []keepalived.Source {
 	t.Helper()
-	dir := os.Getenv("PACELINE_KEEPALIVED")
-	if dir == "" {
-		t.Skip("PACELINE_KEEPALIVED names no directory of keepalived configurations: make nightly")
-	}
+	dir := suite.Input(t, "keepalived")
 	needKeepalived(t)
 	names, err := filepath.Glob(filepath.Join(dir, "*.conf"))
 	if err != nil || len(names) == 0 {

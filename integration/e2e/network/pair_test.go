@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,8 +58,8 @@ func TestPairWithoutFencing(t *testing.T) {
 	must(t, c.Heal())
 	await(t, c, "one holder", onNode1)
 	answers("node1", time.Now())
-	if out, err := c.Node("node2").Exec(ctx, "ip", "address"); err != nil || strings.Contains(out, vip) {
-		t.Errorf("node2 still has the address: %v\n%s", err, out)
+	if has, err := c.Node("node2").Addresses("eth0"); err != nil || slices.Contains(has, netip.MustParseAddr(vip)) {
+		t.Errorf("node2 still has the address: %v, %v", has, err)
 	}
 	audit(t, c)
 }

@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 const (
@@ -284,9 +284,9 @@ func (s *placesStory) cut(lost, next place) {
 }
 
 // Three edges are sites: each client gets its own, the next when that is loaded or lost; a name follows a ticket; a purge reaches all nodes, and
-// an edge that was off before it serves again. PACELINE_EDGES says how often an edge loses its power, with the targets for the times.
+// an edge that was off before it serves again. The suite edges says how often an edge loses its power, with the targets for the times.
 func TestEdgesInThreePlaces(t *testing.T) {
-	rounds, _ := strconv.Atoi(os.Getenv("PACELINE_EDGES"))
+	rounds := suite.Count(t, "edges", 0)
 	s := newPlacesStory(t, rounds > 0)
 	east, west, north := s.places[0], s.places[1], s.places[2]
 	told := func(name string, p place) { // the clients' machine itself is near to north

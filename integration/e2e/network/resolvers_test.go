@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // resolver is a program that looks names up for clients. It runs on the client's machine, at a port of its own.
@@ -106,7 +106,7 @@ func startResolvers(t *testing.T, c *cluster.Cluster) map[string]string {
 }
 
 // The delegation of docs/how-to/dns.md works in BIND, and other resolvers that are sent to the zone follow it, too: clients that ask them are rid of a
-// node without power, and find a service again that was nowhere. PACELINE_NAMES says how often both happen, to be measured: then the service is
+// node without power, and find a service again that was nowhere. The suite names says how often both happen, to be measured: then the service is
 // gone for long, and no time is allowed for a busy machine.
 func TestResolvers(t *testing.T) {
 	if _, err := exec.LookPath("named"); err != nil {
@@ -128,7 +128,7 @@ func TestResolvers(t *testing.T) {
 		}
 		all.Wait()
 	}
-	rounds, _ := strconv.Atoi(os.Getenv("PACELINE_NAMES"))
+	rounds := suite.Count(t, "names", 0)
 	times := map[string][]time.Duration{} // of Knot Resolver as it is shipped, by what happened
 	in := func(what, want string, within time.Duration, happens func()) {
 		t.Helper()

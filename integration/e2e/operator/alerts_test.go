@@ -10,6 +10,7 @@ import (
 	"mime/quotedprintable"
 	"net/mail"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,12 +38,22 @@ const toldFile = "/var/log/told/alerts"
 // tellTo gives every node the alert agent and a folder that it may write to.
 func tellTo(l *lab.Lab) error {
 	for _, n := range l.Nodes() {
+		if _, err := user.Lookup("hacluster"); err != nil { // the package creates both
+			if err := errors.Join(appendTo(n, "/etc/passwd", "hacluster:x:189:189::/:/bin/false\n"), appendTo(n, "/etc/group", "haclient:x:189:\n")); err != nil {
+				return err
+			}
+		}
 		if err := errors.Join(os.WriteFile(n.Disk("/etc/paceline/tell"), []byte(teller), 0o755), os.MkdirAll(n.Disk("/var/log/told"), 0o755),
 			os.Chmod(n.Disk("/var/log/told"), 0o777), os.Chmod(n.Disk("/etc/paceline"), 0o755)); err != nil { //nolint:gosec // another user runs the agent
 			return err
 		}
 	}
 	return nil
+}
+
+func appendTo(n *lab.Node, path, line string) error {
+	text, err := os.ReadFile(n.Disk(path))
+	return errors.Join(err, os.WriteFile(n.Disk(path), append(text, line...), 0o644))
 }
 
 // told returns what the alert agent was told on all nodes, in the order of the events.
@@ -83,6 +94,9 @@ func awaitTold(t *testing.T, c *cluster.Cluster, what ...string) {
 
 // An alert agent of Pacemaker hears of everything once, in order, also when the coordinator loses its power while a dozen events wait.
 func TestAlertAgents(t *testing.T) {
+	if lab.InUserNamespace() {
+		t.Skip("needs root: alert agents run as another user")
+	}
 	c := start(t, cluster.Options{Lab: storyLab(t, 3), Prepare: tellTo})
 	conf := shop + `alert told /etc/paceline/tell attributes greeting="it's $(me)" meta timestamp-format="%s.%06N" to ` + toldFile + "\n"
 	var names []string

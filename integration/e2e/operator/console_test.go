@@ -13,6 +13,7 @@ import (
 	"paceline/integration/lab/browser"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/lab/labtest"
+	"paceline/integration/testrun/suite"
 )
 
 // runs presses Run in the dialog, which must show the command, and closes it after the command has succeeded.
@@ -134,9 +135,7 @@ alert ops /bin/true to ops@example.com
 
 // Every page of a cluster with a database, a balancer, DNS, a job and an alert fits and is accessible, and its buttons work.
 func TestConsoleWithDatabase(t *testing.T) {
-	if os.Getenv("PACELINE_CONSOLE") == "" {
-		t.Skip("takes minutes: set PACELINE_CONSOLE=1, or run make nightly")
-	}
+	suite.Need(t, "console")
 	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(found) == 0 {
 		t.Fatal("needs the package postgresql")
 	}

@@ -12,6 +12,7 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab/browser"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // watcher is somebody at a browser on the lab's client machine.
@@ -31,11 +32,9 @@ func watch(t *testing.T, c *cluster.Cluster) *watcher {
 	must(t, err)
 	t.Cleanup(p.Close)
 	w := &watcher{Page: p, t: t, c: c}
-	if file := os.Getenv("PACELINE_AXE"); file == "" {
-		t.Log("pages are not checked for barriers: PACELINE_AXE does not name axe.min.js of the npm package axe-core")
+	if text, err := os.ReadFile(suite.Tools + "/axe.min.js"); err != nil {
+		t.Log("accessibility is not checked, because make test-all has not installed axe-core: ", err)
 	} else {
-		text, err := os.ReadFile(file)
-		must(t, err)
 		w.axe = string(text)
 	}
 	return w

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 const (
@@ -165,7 +166,7 @@ func TestReadmeConfiguration(t *testing.T) {
 	await(t, c, "the shop to run, and to be protected", func(s *api.Status) bool {
 		return cluster.Quiet(s) && s.Protected.Yes && cluster.Where(s, "shop") != ""
 	})
-	if file := os.Getenv("PACELINE_PICTURE"); file != "" {
+	if file := "../../../docs/dashboard.png"; suite.Is("picture") {
 		takePicture(t, c, file)
 	}
 	survivesCrash(t, c, "ip", "shop")

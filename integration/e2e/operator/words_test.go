@@ -197,6 +197,7 @@ func TestWordsOfFencingAndQuorum(t *testing.T) {
 	c := start(t, cluster.Options{Lab: storyLab(t, 4), Watchdog: 2, Disks: 1})
 	w := &wordsStory{Cluster: c}
 	w.prepare(t, "node4", "paceline cluster leave --yes")
+	must(t, c.Node("node4").SetAddress("eth0", "10.88.0.14/24", true)) // for --link
 	must(t, c.Load(t.Context(), "property stonith-enabled=true\nprimitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"\n"+
 		"primitive web ocf:paceline:process params command=sleep args=1000000 op monitor interval=10s\n"))
 	await(t, c, "the scene to be set", w.set)
@@ -479,7 +480,7 @@ var quorumWords = map[string]word{
 		before: "paceline cluster token | ssh node4 xargs paceline cluster join --witness", typed: "paceline cluster leave node4", after: "ssh node4 " + leaves, status: 3, says: "node4",
 	},
 	"paceline cluster init --address 10.0.0.1 --link 10.1.0.1": {
-		on: "node4", before: "ssh node4 ip addr add 10.88.0.14/24 dev eth0", typed: "paceline cluster init --address 10.77.0.14 --link 10.88.0.14", after: leaves, says: "created cluster",
+		on: "node4", typed: "paceline cluster init --address 10.77.0.14 --link 10.88.0.14", after: leaves, says: "created cluster",
 	},
 	"paceline cluster join --address 10.0.0.2 --link 10.1.0.2 -": {
 		on: "node4", typed: "ssh node1 paceline cluster token | paceline cluster join --address 10.77.0.14 --link 10.88.0.14 -", after: leaves, says: "is a member",

@@ -85,7 +85,6 @@ func failure(s *api.Status, resource, node string) (count, reason string) {
 // What one failed monitor leads to, for every value of on-fail; how many move a resource away; when they are forgotten; and that
 // what fails again and again is tried at growing intervals. Every failure says why.
 func TestFailurePolicies(t *testing.T) {
-	needAgent(t, "heartbeat", "Dummy", "resource-agents")
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
 	must(t, c.PutAgent("broken", broken))
 	text := "property stonith-enabled=true stonith-action=off\n" +

@@ -2,10 +2,8 @@ package resources
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +12,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/executor"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // jobPeriod is how often the job of the story is due. An election and a fencing take a second together.
@@ -25,14 +24,9 @@ primitive beat ocf:paceline:job params schedule="*:*:0/3" on-loss=again max-age=
 `
 
 // A job is due every three seconds while coordinators are killed and nodes lose their power, most of them in the middle of a run. By the nodes'
-// own journals each slot ran once: not twice, and not never. PACELINE_JOBS says how many slots (make jobs).
+// own journals each slot ran once: not twice, and not never. The suite jobs says how many slots.
 func TestJobs(t *testing.T) {
-	slots := 8
-	if text := os.Getenv("PACELINE_JOBS"); text != "" {
-		n, err := strconv.Atoi(text)
-		must(t, err)
-		slots = n
-	}
+	slots := suite.Count(t, "jobs", 8)
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
 	must(t, c.Load(t.Context(), jobConfig))
 	s := await(t, c, "the first run", func(s *api.Status) bool { return len(s.Jobs) == 1 && s.Jobs[0].Success != nil })

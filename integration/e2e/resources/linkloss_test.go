@@ -21,13 +21,12 @@ func TestAddressIsBackWithItsLink(t *testing.T) {
 	defer cancel()
 	_, err := c.Await(ctx, "the address", up)
 	must(t, err)
-	link := func(state string) {
+	link := func(up bool) {
 		for _, n := range c.Nodes() {
-			_, err := n.Exec(t.Context(), "ip", "link", "set", "eth1", state)
-			must(t, err)
+			must(t, n.SetInterface("eth1", up))
 		}
 	}
-	link("down")
+	link(false)
 	_, err = c.Await(ctx, "both nodes to have failed to start it", func(s *api.Status) bool {
 		failed := map[string]bool{}
 		for _, f := range s.Failures {
@@ -36,7 +35,7 @@ func TestAddressIsBackWithItsLink(t *testing.T) {
 		return failed["node1"] && failed["node2"] && !up(s)
 	})
 	must(t, err)
-	link("up")
+	link(true)
 	_, err = c.Await(ctx, "the address to be back", up)
 	must(t, err)
 	must(t, c.Proof())

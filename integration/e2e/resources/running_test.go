@@ -43,7 +43,7 @@ clone dbs db meta promotable=true notify=true
 	there := func() string {
 		t.Helper()
 		out, err := node.Exec(t.Context(), "sh", "-c",
-			`{ ip -4 -o addr show | grep -o '10\.77\.0\.15[0-9]'; grep -oE '/var/(removed|other)' /proc/mounts; ls /run/db 2>/dev/null; } | sort`)
+			`{ grep -o '10\.77\.0\.15[0-9]' /proc/net/fib_trie | sort -u; grep -oE '/var/(removed|other)' /proc/mounts; ls /run/db 2>/dev/null; } | sort`)
 		must(t, err)
 		return strings.Join(strings.Fields(out), " ")
 	}

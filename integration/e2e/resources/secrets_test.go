@@ -37,7 +37,6 @@ const theSecret = "Tr0ub4dor-and-3-correct-horses"
 // not the command lines of processes, however much the agent talks about it. (It is in the agent's environment, which root alone may read.)
 // Of several monitors of a resource each has its own interval and depth, and each its own failure.
 func TestSecretsAndDepths(t *testing.T) {
-	needAgent(t, "heartbeat", "Dummy", "resource-agents")
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
 	must(t, c.PutAgent("gossip", gossip))
 	for _, n := range c.Nodes() {
@@ -85,7 +84,7 @@ primitive talk ocf:lab:gossip params password=secret:file:/etc/gossip-password o
 			t.Errorf("paceline %s tells it:\n%s", strings.Join(args, " "), out)
 		}
 	}
-	out, err := c.Node(node).Exec(t.Context(), "sh", "-c", "cat /proc/[0-9]*/cmdline | tr '\\0' ' '; ps -ef")
+	out, err := c.Node(node).Exec(t.Context(), "sh", "-c", "cat /proc/[0-9]*/cmdline | tr '\\0' ' '")
 	must(t, err)
 	if strings.Contains(out, theSecret) {
 		t.Errorf("the list of processes tells it:\n%s", out)

@@ -2,13 +2,13 @@ package vm
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // awaitGuests is await for what takes the boot of an emulated machine, or the start of containers.
@@ -24,9 +24,7 @@ func awaitGuests(t *testing.T, c *cluster.Cluster, what string, satisfies func(*
 // A machine whose image has nothing of ours is a node of the cluster, and nobody types a token. A service in it goes on through a live migration, and
 // is recovered with the machine when its host loses power.
 func TestGuestNode(t *testing.T) {
-	if os.Getenv("PACELINE_GUESTNODE") == "" {
-		t.Skip("an emulated guest keeps its lease only on a machine with time to spare: `make guestnode` runs this; package agent has the same in virtual time")
-	}
+	suite.Need(t, "guestnode")
 	c := hosts(t)
 	machine := shopdb("g.node", "meta allow-migrate=true resource-stickiness=100 remote-node=db-in remote-connect-timeout=150s remote-addr="+guestAddress)
 	must(t, c.Load(t.Context(), strings.Replace(machine, "memory=96M", "memory=192M", 1)+

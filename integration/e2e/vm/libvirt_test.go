@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/lab/machine"
+	"paceline/integration/testrun/suite"
 )
 
 // shopweb is a machine as virsh dumpxml shows one. The name is in a line of its own, as the agent wants it.
@@ -128,7 +128,7 @@ func libvirtTexts(t *testing.T) (commands, conf string) {
 }
 
 // A machine that runs under Debian's libvirt goes over to the cluster as the page has it, and runs on. It leaves a host that shuts down before libvirt, or
-// systemd, ends it, and boots elsewhere after a power cut. PACELINE_MOVES says how often it moves before.
+// systemd, ends it, and boots elsewhere after a power cut. The suite moves says how often it moves before.
 func TestLibvirt(t *testing.T) {
 	c := start(t, libvirtHosts(t))
 	commands, conf := libvirtTexts(t)
@@ -154,7 +154,7 @@ primitive power stonith:fence_lab params pcmk_host_list="node1 node2 node3" op m
 	}
 	node := runs("the machine to run where it ran", time.Now(), func(n string) bool { return n == "node1" })
 
-	moves, _ := strconv.Atoi(os.Getenv("PACELINE_MOVES"))
+	moves := suite.Count(t, "moves", 0)
 	for range moves {
 		began := time.Now()
 		_, err := c.Run(t.Context(), node, "resource", "move", "shopweb", after(node))

@@ -2,8 +2,6 @@ package vm
 
 import (
 	"context"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -11,22 +9,17 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/testrun/suite"
 )
 
 // movesAsked says how often machines are to move in stories: more than a few times takes minutes where QEMU emulates them.
 func movesAsked(t *testing.T) (moves int, long bool) {
 	t.Helper()
-	text := os.Getenv("PACELINE_MOVES")
-	if text == "" {
-		return 2, false
-	}
-	n, err := strconv.Atoi(text)
-	must(t, err)
-	return n, true
+	return suite.Count(t, "moves", 2), suite.Is("moves")
 }
 
 // A machine moves from node to node while a client asks it every 10 ms, and then meets power cuts that it survives: it is the same guest throughout, with
-// all its memory. PACELINE_MOVES=20 says how often it moves.
+// all its memory. The suite moves says how often it moves.
 func TestMachineMoves(t *testing.T) {
 	moves, _ := movesAsked(t)
 	c := hosts(t)
@@ -83,9 +76,7 @@ var (
 
 // Source and target lose power at each phase of a migration. There is one guest throughout, or one boot after fencing.
 func TestMachineMovesThroughPowerCuts(t *testing.T) {
-	if _, long := movesAsked(t); !long {
-		t.Skip("a power cut at each phase of a migration takes minutes where QEMU emulates machines: PACELINE_MOVES=20 runs this")
-	}
+	suite.Need(t, "moves")
 	c := hosts(t)
 	must(t, c.Load(t.Context(), shopdb("", "meta allow-migrate=true")))
 	guest := askGuest(t, c)

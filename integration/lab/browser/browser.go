@@ -29,15 +29,12 @@ const stepMax = 30 * time.Second
 
 // Find returns the browser of this machine, or an error that says what is missing.
 func Find() (string, error) {
-	for _, name := range []string{os.Getenv("PACELINE_CHROMIUM"), "chromium", "chromium-browser", "google-chrome"} {
-		if name == "" {
-			continue
-		}
+	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, nil
 		}
 	}
-	return "", errors.New("there is no Chromium (Debian's package chromium, or its path in PACELINE_CHROMIUM)")
+	return "", errors.New("needs Chromium on the PATH (Debian: apt-get install chromium)")
 }
 
 // Page is one tab.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -37,6 +38,33 @@ reload-agent) [ "$OCF_RESKEY_level" != bad ] || { echo "ocf-exit-reason:level ba
 esac
 exit 0
 `
+
+// StateAgent keeps its role in a file. Like the OCF agents that use the usual shell functions, it sets its promotion score
+// with crm_master, and traces itself on request.
+const StateAgent = `#!/bin/sh
+[ -z "$OCF_TRACE_RA" ] || set -x
+: "$OCF_RESKEY_password"
+state=/run/state-${OCF_RESOURCE_INSTANCE%:*}
+score() { [ -z "$OCF_RESKEY_CRM_meta_promoted_max" ] || crm_master -l reboot "$@"; }
+case $1 in
+start|demote) echo 0 >$state; score -v 5;;
+promote) echo 8 >$state; score -v 10;;
+stop) rm -f $state; score -D;;
+monitor) [ -e $state ] || exit 7; exit $(cat $state);;
+*) exit 3;;
+esac
+exit 0
+`
+
+// NeedPrograms skips a test unless the programs are installed.
+func NeedPrograms(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("needs %s, which make test-all installs", program)
+		}
+	}
+}
 
 // ClusterWithSpares forms a cluster of a lab's first three nodes; the others can join later.
 func ClusterWithSpares(t *testing.T, nodes int) *cluster.Cluster {

@@ -1,9 +1,9 @@
 #!/bin/bash
 # Builds a guest with Debian's cloud-init for TestCloudInit: vmlinuz and initrd in the given directory. Needs root, mmdebstrap and cpio, and a
-# kernel unpacked in PACELINE_GUEST (see .ci/run).
+# directory with an unpacked kernel package, as make test-all leaves one.
 set -euo pipefail
 out=${1:?the directory for the guest}
-kernel=${PACELINE_GUEST:?the directory of an unpacked kernel package}
+kernel=${2:?the directory of an unpacked kernel package}
 root=$out/root
 mkdir -p "$out"
 if [ ! -e "$root/usr/bin/cloud-init" ]; then

@@ -1,6 +1,6 @@
 // Package machine builds a minimal test VM for QEMU: a Debian kernel with the program guest as its init.
 //
-// It uses unpacked packages, never installed ones, from the directory that Dir returns and .ci/run prepares.
+// It uses unpacked packages, never installed ones, from the directory that Dir returns and make test-all prepares.
 package machine
 
 import (
@@ -15,16 +15,15 @@ import (
 	"path/filepath"
 	"sort"
 	"strings"
+
+	"paceline/integration/testrun/suite"
 )
 
 // Dir returns where a kernel package (linux-image-*-cloud-amd64) and qemu-guest-agent are unpacked. The error says what to do.
 func Dir() (string, error) {
-	dir := os.Getenv("PACELINE_GUEST")
-	if dir == "" {
-		return "", errors.New("needs a kernel for guests: PACELINE_GUEST is to name a folder with it, as .ci/run makes one")
-	}
+	const dir = suite.Tools + "/guest"
 	if found, _ := filepath.Glob(dir + "/boot/vmlinuz-*"); len(found) == 0 {
-		return "", fmt.Errorf("needs a kernel for guests: there is none in %s/boot", dir)
+		return "", fmt.Errorf("needs a kernel for guests: make test-all unpacks one in %s", dir)
 	}
 	return dir, nil
 }

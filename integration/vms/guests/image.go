@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+
+	"paceline/integration/testrun/suite"
 )
 
 const nfpmVersion = "v2.45.2"
@@ -32,13 +34,13 @@ var sourceDir = sync.OnceValues(func() (string, error) {
 	return filepath.Dir(strings.TrimSpace(string(out))), err
 })
 
-// currentPackage returns the Debian package under test: PACELINE_DEB, or one made of the programs in PACELINE_BIN.
+// currentPackage returns the Debian package under test: that of the suite test-vms, or one made of the programs in PACELINE_BIN.
 var currentPackage = sync.OnceValues(func() (string, error) {
-	if file := os.Getenv("PACELINE_DEB"); file != "" {
-		return filepath.Abs(file)
+	if found, _ := filepath.Glob(os.Getenv(suite.InputVariable) + "/paceline_*_amd64.deb"); len(found) == 1 {
+		return found[0], nil
 	}
 	if os.Getenv("PACELINE_BIN") == "" {
-		return "", errors.New("no package to test: set PACELINE_DEB to one, or PACELINE_BIN to the directory of make build")
+		return "", errors.New("no package to test: use make run SUITE=test-vms, or set PACELINE_BIN to the directory of make build")
 	}
 	bin, err := filepath.Abs(os.Getenv("PACELINE_BIN"))
 	if err != nil {

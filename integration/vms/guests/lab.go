@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"paceline/integration/testrun/suite"
 )
 
 // Options describe a lab.
@@ -60,9 +62,7 @@ type Lab struct {
 // Require skips the test unless tests with guests are enabled. Start calls it.
 func Require(t *testing.T) {
 	t.Helper()
-	if os.Getenv("PACELINE_VMS") == "" {
-		t.Skip("boots virtual machines: make nightly or make test-vms runs it")
-	}
+	suite.Need(t, "test-vms")
 	if err := checkHost(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"paceline/integration/testrun/suite"
 )
 
 // serve is the environment variable that makes this binary a server alone: its address.
@@ -143,10 +145,8 @@ func (r *rival) measure(t *testing.T, questions string) {
 
 // What an answer costs beside servers of names that others use: answers for each second of processor time, in one run, round by round.
 func TestCost(t *testing.T) {
-	rounds, _ := strconv.Atoi(os.Getenv("PACELINE_BENCH_DNS"))
-	if rounds == 0 {
-		t.Skip("a measurement, not a test: `make bench-dns` runs it")
-	}
+	suite.Need(t, "bench-dns")
+	rounds := suite.Count(t, "bench-dns", 0)
 	if _, err := exec.LookPath("dnsperf"); err != nil {
 		t.Skip("needs dnsperf (Debian: apt-get install dnsperf)")
 	}

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"paceline/resources/nstest"
-
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/nstest"
 )
 
 // place makes a folder that a test mounts on by itself.
@@ -188,6 +188,9 @@ func TestDeviceInSeveralPlaces(t *testing.T) {
 
 // NFS is mounted by its own program where there is one, with the options of NFS and of mounts, and none that are for others.
 func TestNFSByItsProgram(t *testing.T) {
+	if _, err := exec.LookPath("mount"); err != nil {
+		t.Skip("needs mount: ", err)
+	}
 	dir := folder(t)
 	r := newRunner(t)
 	r.tools = []string{t.TempDir()}

@@ -34,7 +34,7 @@ func TestCloneWithProgramsOfAnotherVersion(t *testing.T) {
 	b.do(resources.Stop)
 
 	if found, _ := (&settings{}).findBinaries(a.s.dataVersion()); found != installed {
-		return // PACELINE_POSTGRES_BINDIR names a place that the agent does not search
+		return // -bindir names a place that the agent does not search
 	}
 	newer := b.params["bindir"]
 	delete(b.params, "bindir")

@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -20,6 +21,8 @@ import (
 	"paceline/resources/cluster"
 	"paceline/resources/cluster/clustertest"
 )
+
+var testedBindir = flag.String("bindir", "", "the programs of the PostgreSQL to test with (default: the newest installed)")
 
 // memoryLedger is a cluster.Store in memory.
 type memoryLedger struct {
@@ -91,7 +94,7 @@ type testNode struct {
 // newTestSite makes a database on a, with further lines of postgresql.conf in which DIR is a directory for the test. Nothing is started.
 func newTestSite(t *testing.T, conf string) *testSite {
 	t.Helper()
-	probe := settings{owner: "postgres", bindir: os.Getenv("PACELINE_POSTGRES_BINDIR")} // for another version than the newest installed
+	probe := settings{owner: "postgres", bindir: *testedBindir}
 	bindir, _ := probe.findBinaries(0)
 	if err := probe.lookupOwner(); err != nil || bindir == "" || os.Geteuid() != 0 || testing.Short() {
 		t.Skip("needs root and the package postgresql, and is left out with -short")

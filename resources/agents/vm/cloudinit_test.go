@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
+
+	"paceline/integration/testrun/suite"
 )
 
 func output(t *testing.T, name string, args ...string) []byte {
@@ -65,10 +67,7 @@ func TestNetworkConfig(t *testing.T) {
 
 // Debian's cloud-init configures the address, and a changed one at the next boot. The guest's only network is a bridge in the test's namespace.
 func TestCloudInit(t *testing.T) {
-	guest := os.Getenv("PACELINE_CLOUD_GUEST")
-	if guest == "" {
-		t.Skip("boots an emulated Debian twice, which takes minutes: make cloudinit")
-	}
+	guest := suite.Input(t, "cloudinit")
 	host, err := netlink.ParseAddr("192.0.2.1/24")
 	must(t, errors.Join(err, netlink.AddrAdd(addBridge(t, "br0"), host)))
 	m := newMachine(t, "memory", "1400M", "bridge", "br0", "gateway", "192.0.2.1", "dns", "192.0.2.53", "user", "nobody",

@@ -1,17 +1,15 @@
 package vm
 
 import (
-	"os"
 	"testing"
+
+	"paceline/integration/testrun/suite"
 )
 
 // A machine moves to a node with another version of QEMU, and back; one whose hardware the other does not know stays, and says why.
-// PACELINE_QEMU names the program.
+// The suite qemu-versions names the program.
 func TestOtherVersion(t *testing.T) {
-	other := os.Getenv("PACELINE_QEMU")
-	if other == "" {
-		t.Skip("needs a second version of QEMU, newer than this machine's: PACELINE_QEMU is to name the program")
-	}
+	other := suite.Input(t, "qemu-versions")
 	here, there, _ := pair(t)
 	there.r.program = func() (string, error) { return other, nil }
 	here.install(false)

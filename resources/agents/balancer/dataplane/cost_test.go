@@ -16,10 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
+	"paceline/integration/testrun/suite"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/nstest"
-
-	"github.com/vishvananda/netlink"
 )
 
 // bench is a farm of three nginx, and several ways to it that are measured in turn.
@@ -102,10 +103,8 @@ func median[T cmp.Ordered](list []T) T {
 
 // What it costs to spread connections, beside HAProxy and nginx: processor time of clients, servers and balancers together, in the same run.
 func TestCost(t *testing.T) {
-	rounds := atoi(os.Getenv("PACELINE_BENCH_BALANCER"))
-	if rounds == 0 {
-		t.Skip("a measurement, not a test: `make bench-balancer` runs it")
-	}
+	suite.Need(t, "bench-balancer")
+	rounds := suite.Count(t, "bench-balancer", 0)
 	f := newFarm(t, 4, map[string]string{"ip": "10.66.0.100", "ports": "80"})
 	b := &bench{t: t, dir: t.TempDir(), client: f.client}
 	if err := os.Chmod(b.dir, 0o755); err != nil {

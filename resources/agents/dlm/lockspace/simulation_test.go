@@ -1,14 +1,12 @@
 package lockspace
 
 import (
-	"cmp"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
+	"paceline/integration/testrun/suite"
 	"paceline/resources/agents/dlm/plock"
 )
 
@@ -181,12 +179,9 @@ func (w *world) checkLiveness() {
 	})
 }
 
-// PACELINE_DLM_SEEDS sets the number of seeds; make nightly runs 10,000.
+// The suite sim-dlm runs more seeds.
 func TestSeeds(t *testing.T) {
-	seeds, err := strconv.ParseUint(cmp.Or(os.Getenv("PACELINE_DLM_SEEDS"), "60"), 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	seeds := uint64(suite.Count(t, "sim-dlm", 60))
 	seen := map[string]int{}
 	for seed := range seeds {
 		w := simulate(seed, "")

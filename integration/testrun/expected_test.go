@@ -17,7 +17,7 @@ func TestAnUnexpectedSkipFails(t *testing.T) {
 	}}
 	r.failUnexpectedSkips(expected, "the list")
 	r.summary()
-	want := "failed:\n  resources/agents/vm TestVLAN (unexpected skip)\n\n0 tests passed, 1 failed, 1 skipped\n" +
+	want := "failed:\n  resources/agents/vm TestVLAN (unexpected skip)\n\n0 passed, 1 failed, 1 skipped\n" +
 		"ok  \tpaceline/resources/agents/vip\t1s\nFAIL\tpaceline/resources/agents/vm\t1s\n"
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got:\n%s\nwant at the end:\n%s", out.String(), want)

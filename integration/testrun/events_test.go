@@ -18,7 +18,7 @@ func TestSummary(t *testing.T) {
 {"Action":"fail","Package":"paceline/x"}
 `
 	var out strings.Builder
-	r := &run{out: &out, output: map[string][]string{}, skipped: map[string]string{}}
+	r := newRun(&out)
 	r.read(strings.NewReader(in))
 	r.summary()
 	want := `    c_test.go:9: want 1, have 2
@@ -31,7 +31,7 @@ skipped:
 failed:
   x TestC
 
-1 tests passed, 1 failed, 1 skipped
+1 passed, 1 failed, 1 skipped
 FAIL	paceline/x	0.1s
 `
 	if out.String() != want {
@@ -49,7 +49,7 @@ func TestPackageThatDies(t *testing.T) {
 {"Action":"fail","Package":"paceline/x"}
 `
 	var out strings.Builder
-	r := &run{out: &out, output: map[string][]string{}, skipped: map[string]string{}}
+	r := newRun(&out)
 	r.read(strings.NewReader(in))
 	r.summary()
 	want := `FAIL	paceline/x	1.0s
@@ -59,7 +59,7 @@ panic: test timed out after 1s
 failed:
   x TestA
 
-0 tests passed, 1 failed, 0 skipped
+0 passed, 1 failed, 0 skipped
 FAIL	paceline/x	1.0s
 `
 	if out.String() != want {
