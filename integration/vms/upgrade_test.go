@@ -10,7 +10,7 @@ import (
 
 // A rolling upgrade with apt, under armed watchdogs, interrupts nothing. The upgraded cluster survives a power failure.
 func TestUpgradeFromRelease(t *testing.T) {
-	l := guests.Start(t, guests.Options{Guests: 2, Package: guests.ReleasePackage(t, "0a3b7da")})
+	l := guests.Start(t, guests.Options{Guests: 2, Package: guests.ReleasePackage(t, "852a561")})
 	one, two := l.Guests[0], l.Guests[1]
 	l.Each(l.Guests, func(g *guests.Guest) { loadWatchdog(g, "i6300esb") })
 	service := installHeartbeat(t, l, l.Guests)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,60 +13,39 @@ import (
 	"paceline/agent/api"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
-// releases are the revisions whose users' clusters, programs and scripts keep working.
-var releases = []string{"218265a", "0a3b7da"}
-
-// compactOften is added to the daemon of every build. Otherwise the first snapshot takes 2048 entries and up to a minute.
-const compactOften = `package main
-
-import (
-	"time"
-
-	"paceline/agent/store"
-)
-
-func init() { store.Compact = store.Compaction{After: 16, Keep: 8, Every: 100 * time.Millisecond} }
-`
-
-// A cluster of a released build is upgraded node by node under its running services, and goes back in the same way. With both builds
-// in it, it takes changes and moves services, and each build coordinates a fencing and a failover that the other reads from the log and
-// from a snapshot. Commands of the old build keep working.
+// A cluster of a released build is upgraded node by node under its running services, and goes back in the same way, before and
+// after the last node. With both builds in it, it takes changes and moves services, and each build coordinates a fencing and a failover
+// that the other reads from the log and from a snapshot. Commands of the old build keep working.
 func TestRollingUpgrade(t *testing.T) {
 	o := storyLab(t, 3)
-	bin, scratch := t.TempDir(), t.TempDir() // not the directory of all stories: these builds differ
+	bin := t.TempDir() // not the directory of all stories: these builds differ
 	must(t, os.Chmod(bin, 0o755))
 	for _, program := range []string{"paceline", "fence_lab"} {
 		data, err := os.ReadFile(filepath.Join(binaries(t), program))
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(bin, program), data, 0o755))
 	}
-	source, overlay := filepath.Join(scratch, "compact.go"), filepath.Join(scratch, "overlay.json")
-	must(t, os.WriteFile(source, []byte(compactOften), 0o644))
-	must(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {"agent/pacelined/compact_often.go": %q}}`, source), 0o644))
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-overlay", overlay, "-o", bin+"/", "./agent/pacelined")
+	overlay := labtest.CompactOften(t, nil)
+	build := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"build", "-ldflags=-s -w", "-o", bin + "/"}, overlay, []string{"./agent/pacelined"})...)
 	build.Dir, build.Env = "../../..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, release := range releases {
+	for _, release := range labtest.MixedReleases() {
 		t.Run(release, func(t *testing.T) {
-			if _, err := cluster.BuildRevision(t.Context(), release, filepath.Join(bin, "released"), "-overlay", overlay); err != nil {
-				if strings.Contains(err.Error(), "has no revision") {
-					t.Skip(err, ": it is a shallow clone")
-				}
-				t.Fatal(err)
-			}
+			labtest.BuildRelease(t, release, bin, overlay...)
 			began := time.Now()
-			upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink})
+			upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink}, release == labtest.Previous())
 			t.Logf("without the build: %v", time.Since(began).Round(time.Second))
 		})
 	}
 }
 
-func upgradeAndBack(t *testing.T, o cluster.Options) {
-	u := &upgrade{t: t, runs: map[string]string{}}
+func upgradeAndBack(t *testing.T, o cluster.Options, secrets bool) {
+	u := &upgrade{t: t, runs: map[string]string{}, secrets: secrets}
 	o.Prepare = func(l *lab.Lab) error {
 		for _, n := range l.Nodes() {
 			u.runs[n.Name] = olderDaemon
@@ -85,6 +63,13 @@ func upgradeAndBack(t *testing.T, o cluster.Options) {
 		u.change("node2")
 		u.install("node2", program)
 		u.failOver("node3")
+		if program == newerDaemon { // the upgrade is undone before the last node, and begun again
+			for _, again := range []string{olderDaemon, newerDaemon} {
+				u.install("node1", again)
+				u.install("node2", again)
+				u.change("node1")
+			}
+		}
 		u.install("node3", program)
 	}
 	u.change("node1")
@@ -105,6 +90,8 @@ type upgrade struct {
 	t    *testing.T
 	c    *cluster.Cluster
 	runs map[string]string // the program of each node
+
+	secrets bool // the older build has them
 }
 
 func (u *upgrade) awaitAll(what string) *api.Status {
@@ -134,6 +121,10 @@ func (u *upgrade) install(node, program string) {
 // change uses the old build's command to change the configuration and to move the shop to a node.
 func (u *upgrade) change(node string) {
 	u.t.Helper()
+	if u.secrets { // they need a newer log format
+		_, err := u.c.Node(node).ExecInput(u.t.Context(), strings.NewReader("set on "+node), "/lab/bin/released/paceline", "secret", "set", "word")
+		must(u.t, err)
+	}
 	for _, words := range [][]string{
 		{"configure", "property", "batch-limit=7"}, {"resource", "move", "shop", node}, {"resource", "clear", "shop"},
 		{"resource", "param", "web", "set", "args", "1000001"}, {"resource", "param", "web", "set", "args", "1000000"}, {"configure", "show"},

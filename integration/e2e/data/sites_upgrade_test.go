@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,11 +13,21 @@ import (
 	"paceline/agent/executor"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
-// A node of release 0a3b7da keeps the resources of two tickets running when a newer coordinator opens a session with it, and gets
+// A node of an earlier release keeps the resources of two tickets running when a newer coordinator opens a session with it, and gets
 // their real deadlines.
 func TestSiteWithAnOlderNode(t *testing.T) {
+	labtest.Parallel(t)
+	for _, release := range labtest.MixedReleases() {
+		if release != "218265a" { // it has no sites
+			t.Run(release, func(t *testing.T) { siteWithAnOlderNode(t, release) })
+		}
+	}
+}
+
+func siteWithAnOlderNode(t *testing.T, release string) {
 	o := cluster.Options{Lab: storyLab(t, 5), Bin: t.TempDir(), Daemon: cluster.DaemonLink, Prepare: func(l *lab.Lab) error {
 		for _, n := range l.Nodes() {
 			if err := cluster.Install(n, newerDaemon); err != nil {
@@ -29,12 +38,7 @@ func TestSiteWithAnOlderNode(t *testing.T) {
 	}}
 	must(t, os.Chmod(o.Bin, 0o755))
 	must(t, os.CopyFS(o.Bin, os.DirFS(binaries(t))))
-	if _, err := cluster.BuildRevision(t.Context(), "0a3b7da", filepath.Join(o.Bin, "released")); err != nil {
-		if strings.Contains(err.Error(), "has no revision") {
-			t.Skip(err, ": it is a shallow clone")
-		}
-		t.Fatal(err)
-	}
+	labtest.BuildRelease(t, release, o.Bin)
 	c, err := cluster.Boot(t.Context(), o)
 	must(t, err)
 	cleanUp(t, c)

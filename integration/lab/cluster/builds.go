@@ -30,7 +30,7 @@ func Install(n *lab.Node, program string) error {
 }
 
 // BuildRevision builds the binaries of another revision of the source into a directory, and returns the revision's short name. It needs
-// the history. The flags go to go build, which runs at the top of that revision's source.
+// the history. The flags go to go build, which runs at the top of that revision's source. Go's build cache keeps the compiled packages.
 func BuildRevision(ctx context.Context, revision, into string, flags ...string) (string, error) {
 	git := func(args ...string) (string, error) {
 		out, err := exec.CommandContext(ctx, "git", args...).Output()
@@ -59,7 +59,7 @@ func BuildRevision(ctx context.Context, revision, into string, flags ...string) 
 	if into, err = filepath.Abs(into); err != nil {
 		return "", err
 	}
-	build := exec.CommandContext(ctx, "go", slices.Concat([]string{"build", "-ldflags=-s -w", "-o", into + "/"}, flags, []string{"./agent/pacelined", "./ctl/paceline"})...)
+	build := exec.CommandContext(ctx, "go", slices.Concat([]string{"build", "-trimpath", "-ldflags=-s -w", "-o", into + "/"}, flags, []string{"./agent/pacelined", "./ctl/paceline"})...)
 	build.Dir = source
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
