@@ -8,13 +8,13 @@
       </cluster_property_set>
     </crm_config>
     <nodes>
-      <node id="2213a72499321e4e" uname="node1" type="member"/>
-      <node id="5ab672c27c1df6b3" uname="node2" type="member">
-        <instance_attributes id="nodes-5ab672c27c1df6b3">
-          <nvpair id="nodes-5ab672c27c1df6b3-site" name="site" value="east"/>
+      <node id="8840b64dcd5c149f" uname="node1" type="member"/>
+      <node id="5440f3baaba75bb2" uname="node2" type="member">
+        <instance_attributes id="nodes-5440f3baaba75bb2">
+          <nvpair id="nodes-5440f3baaba75bb2-site" name="site" value="east"/>
         </instance_attributes>
       </node>
-      <node id="88f3c102451a9333" uname="node3" type="member"/>
+      <node id="d2aa93098b96956d" uname="node3" type="member"/>
     </nodes>
     <resources>
       <primitive id="power" class="stonith" type="fence_lab">
