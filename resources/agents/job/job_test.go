@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -100,7 +101,11 @@ func alive(t *testing.T, pid string) bool {
 
 // A run starts once, however often it is requested, and is reported with its output.
 func TestRunOnce(t *testing.T) {
-	b := newBed(t, "", `echo "$PACELINE_JOB $PACELINE_JOB_DUE $PACELINE_NODE $USER" >>$OUT; echo well; echo so`, "env", "OUT=ran", "user", "root", "directory", t.TempDir())
+	me, err := user.LookupId(strconv.Itoa(os.Getuid()))
+	if err != nil {
+		t.Skip("needs a user with a name: ", err)
+	}
+	b := newBed(t, "", `echo "$PACELINE_JOB $PACELINE_JOB_DUE $PACELINE_NODE $USER" >>$OUT; echo well; echo so`, "env", "OUT=ran", "user", me.Username, "directory", t.TempDir())
 	b.req.Params["directory"] = b.dir
 	b.run(resources.Monitor, resources.NotRunning)
 	if w := b.work("1"); !w.Began.IsZero() || !strings.Contains(w.Reason, "is not started on n1") {
@@ -123,7 +128,7 @@ func TestRunOnce(t *testing.T) {
 	if left, err := os.ReadDir(b.dir + "/job-orders"); err != nil || len(left) > 0 {
 		t.Errorf("orders are left, with what secrets they have: %v, %v", left, err)
 	}
-	if got := b.file("ran"); got != "nightly 2026-12-24T02:30:00Z n1 root\n" {
+	if got := b.file("ran"); got != "nightly 2026-12-24T02:30:00Z n1 "+me.Username+"\n" {
 		t.Errorf("it wrote %q", got)
 	}
 	if w := b.work("2"); w.Code != resources.OK || strings.Count(b.file("ran"), "\n") != 2 {
