@@ -237,12 +237,13 @@ func (p *Pinger) report() PingReport {
 	if end.IsZero() {
 		end = time.Now()
 	}
-	return PingReport{Target: p.target, Started: p.started, Ended: end, Sent: len(p.sent), Replies: append([]Reply(nil), p.replies...)}
+	return PingReport{Target: p.target, Interval: p.interval, Started: p.started, Ended: end, Sent: len(p.sent), Replies: append([]Reply(nil), p.replies...)}
 }
 
 // PingReport is what a Pinger measured.
 type PingReport struct {
 	Target         netip.Addr
+	Interval       time.Duration
 	Started, Ended time.Time
 	Sent           int
 	Replies        []Reply
@@ -273,9 +274,19 @@ func (r PingReport) Longest() Outage {
 	return worst
 }
 
+// LongestLoss returns for how long consecutive requests went unanswered between two replies. Unlike Longest, it does not count
+// the time in which a starved machine sent none.
+func (r PingReport) LongestLoss() time.Duration {
+	longest := 0
+	for i := 1; i < len(r.Replies); i++ {
+		longest = max(longest, r.Replies[i].Seq-r.Replies[i-1].Seq)
+	}
+	return time.Duration(longest) * r.Interval
+}
+
 // Within keeps the replies of a span of time.
 func (r PingReport) Within(from, to time.Time) PingReport {
-	out := PingReport{Target: r.Target, Started: from, Ended: to}
+	out := PingReport{Target: r.Target, Interval: r.Interval, Started: from, Ended: to}
 	for _, p := range r.Replies {
 		if !p.At.Before(from) && !p.At.After(to) {
 			out.Replies = append(out.Replies, p)

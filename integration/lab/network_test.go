@@ -111,6 +111,14 @@ func TestDropRulesOfTwoNetworks(t *testing.T) {
 	}
 }
 
+func TestLongestLossIgnoresAStarvedSender(t *testing.T) {
+	at := func(ms int) time.Time { return time.UnixMilli(int64(ms)) }
+	r := PingReport{Interval: 10 * time.Millisecond, Replies: []Reply{{Seq: 0, At: at(0)}, {Seq: 1, At: at(900)}, {Seq: 6, At: at(950)}}}
+	if got := r.LongestLoss(); got != 50*time.Millisecond {
+		t.Errorf("got %v, want 50ms", got)
+	}
+}
+
 // A lossy link drops some frames, and passes others.
 func TestLoss(t *testing.T) {
 	l := upLab(t, Options{Nodes: 1})

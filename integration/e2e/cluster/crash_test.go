@@ -25,8 +25,8 @@ func TestDaemonCrash(t *testing.T) {
 	time.Sleep(membership.LAN.Detect(3)) // the outage itself
 	must(t, c.StartDaemon(t.Context(), node))
 	await(t, c, "the node to be back", func(s *api.Status) bool { return allUp(s) && incarnation(s, node) != crashed })
-	if out := ping.Report().Longest(); out.Length() > 200*time.Millisecond {
-		t.Errorf("the address was silent for %v", out.Length())
+	if out := ping.Report().LongestLoss(); out > 200*time.Millisecond {
+		t.Errorf("the address was silent for %v", out)
 	}
 	if after := audit(t, c).Starts; after != before {
 		t.Errorf("resources were touched: %d starts before, %d after", before, after)

@@ -181,8 +181,8 @@ func TestUnit(t *testing.T) {
 	if after := audit(t, c).Starts; after != starts {
 		t.Errorf("a reload touched resources: %d starts before, %d after", starts, after)
 	}
-	if out := ping.Report().Longest(); out.Length() > 200*time.Millisecond {
-		t.Errorf("a reload silenced the address for %v", out.Length())
+	if out := ping.Report().LongestLoss(); out > 200*time.Millisecond {
+		t.Errorf("a reload silenced the address for %v", out)
 	}
 	if _, err := c.Node(node).Exec(t.Context(), "systemctl", "stop", "pacelined.service"); err != nil {
 		t.Fatal(err)

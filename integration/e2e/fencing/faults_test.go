@@ -133,8 +133,8 @@ func TestLinkFaults(t *testing.T) {
 		must(t, c.Heal())
 		await(t, c, "three nodes, whole", func(s *api.Status) bool { return three(s) && cluster.Where(s, "ip") == a })
 	}
-	if out := ping.Stop().Longest(); out.Length() > 500*time.Millisecond {
-		t.Errorf("the address was silent for %v while two nodes that do not coordinate did not hear each other", out.Length())
+	if out := ping.Stop().LongestLoss(); out > 500*time.Millisecond {
+		t.Errorf("the address was silent for %v while two nodes that do not coordinate did not hear each other", out)
 	}
 	prove(t, c)
 
@@ -274,8 +274,8 @@ func TestClonedNode(t *testing.T) {
 	}
 	must(t, commit(t.Context(), c, "beside-the-clone"))
 	must(t, committed(t.Context(), c, "node3", "beside-the-clone"))
-	if out := ping.Stop().Longest(); out.Length() > 500*time.Millisecond {
-		t.Errorf("the address was silent for %v", out.Length())
+	if out := ping.Stop().LongestLoss(); out > 500*time.Millisecond {
+		t.Errorf("the address was silent for %v", out)
 	}
 	prove(t, c)
 }
