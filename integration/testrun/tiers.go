@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -115,14 +116,16 @@ func withBinaries(ctx context.Context, flags []string, f func() error) error {
 	if _, err := goOutput(ctx, compile...); err != nil {
 		return err
 	}
-	if os.Getenv("PACELINE_BIN") != "" {
-		return f()
-	}
 	bin, err := os.MkdirTemp("", "paceline-bin-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(bin)
+	// The upgrade tests find it in the build cache, and report an error themselves.
+	_, _ = cluster.BuildRevision(ctx, cluster.Previous(), filepath.Join(bin, "previous"))
+	if os.Getenv("PACELINE_BIN") != "" {
+		return f()
+	}
 	if err := errors.Join(os.Chmod(bin, 0o755), cluster.Build(ctx, ".", bin), os.Setenv("PACELINE_BIN", bin)); err != nil {
 		return err
 	}

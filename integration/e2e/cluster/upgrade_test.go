@@ -38,7 +38,7 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			labtest.BuildRelease(t, release, bin, overlay...)
 			began := time.Now()
-			upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink}, release == labtest.Previous())
+			upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink}, release == cluster.Previous())
 			t.Logf("without the build: %v", time.Since(began).Round(time.Second))
 		})
 	}

@@ -38,7 +38,7 @@ func TestScriptsOfReleases(t *testing.T) {
 	c := newCluster(t, cluster.Options{Lab: labtest.StoryLab(t, 3)})
 	results := play(t, c, script(t, sessionScript, current))
 	used := map[*knownBreak]bool{}
-	for _, release := range labtest.Releases {
+	for _, release := range cluster.Releases {
 		compare(t, release, readRecording(t, release, sessionScript), results, used)
 	}
 	notes, err := os.ReadFile("../../../CHANGELOG.md")
@@ -56,7 +56,7 @@ func TestScriptsOfReleases(t *testing.T) {
 // Three nodes boot from the disks that a release left at a power failure. They have its configuration, history and secrets, and commit.
 func TestStoredDataOfReleases(t *testing.T) {
 	t.Parallel()
-	for _, release := range labtest.Releases {
+	for _, release := range cluster.Releases {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := reopen(t, cluster.Options{Lab: labtest.StoryLab(t, 3), Bin: labtest.Binaries(t)}, release)
@@ -95,7 +95,7 @@ type knownBreak struct {
 }
 
 func (b *knownBreak) covers(release, line, fact string) bool {
-	return slices.Index(labtest.Releases, release) <= slices.Index(labtest.Releases, b.until) &&
+	return slices.Index(cluster.Releases, release) <= slices.Index(cluster.Releases, b.until) &&
 		regexp.MustCompile(b.step).MatchString(line) && regexp.MustCompile(b.fact).MatchString(fact)
 }
 

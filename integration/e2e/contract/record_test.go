@@ -31,7 +31,7 @@ func TestRecord(t *testing.T) {
 		recordAnswers(t, release, reopenScript, nil, func(t *testing.T) *cluster.Cluster {
 			return reopen(t, cluster.Options{Lab: labtest.StoryLab(t, 3), Bin: bin}, release)
 		})
-		earlier := labtest.Releases[:slices.Index(labtest.Releases, release)]
+		earlier := cluster.Releases[:slices.Index(cluster.Releases, release)]
 		recordAnswers(t, release, sessionScript, earlier, func(t *testing.T) *cluster.Cluster {
 			return newCluster(t, cluster.Options{Lab: labtest.StoryLab(t, 3), Bin: bin})
 		})

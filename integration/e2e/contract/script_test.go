@@ -35,7 +35,7 @@ func script(t *testing.T, name, release string) (steps []step) {
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSpace(line)
 		if since, ok := strings.CutPrefix(line, "since "); ok {
-			if release != current && slices.Index(labtest.Releases, release) < slices.Index(labtest.Releases, since) {
+			if release != current && slices.Index(cluster.Releases, release) < slices.Index(cluster.Releases, since) {
 				break
 			}
 		} else if line != "" && line[0] != '#' {

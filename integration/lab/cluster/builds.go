@@ -14,6 +14,12 @@ import (
 	"paceline/integration/lab"
 )
 
+// Releases are the commits of the releases, oldest first.
+var Releases = []string{"218265a", "0a3b7da", "852a561"}
+
+// Previous is the release from which a rolling upgrade is supported.
+func Previous() string { return Releases[len(Releases)-1] }
+
 // DaemonLink is a program for Options.Daemon: a link on each node, so that nodes of several builds can be in one cluster. Install sets it.
 const DaemonLink = "/etc/paceline-build/pacelined"
 

@@ -20,20 +20,14 @@ const (
 	NewerDaemon = "/lab/bin/pacelined"
 )
 
-// Releases are the commits of the releases, oldest first.
-var Releases = []string{"218265a", "0a3b7da", "852a561"}
-
-// Previous is the release from which a rolling upgrade is supported.
-func Previous() string { return Releases[len(Releases)-1] }
-
 var allReleases = flag.Bool("all-releases", false, "mix the current build with every release, not only with the previous one; compiles each")
 
 // MixedReleases are the releases that tests run in one cluster with the current build.
 func MixedReleases() []string {
 	if *allReleases {
-		return Releases
+		return cluster.Releases
 	}
-	return []string{Previous()}
+	return []string{cluster.Previous()}
 }
 
 // BuildRelease builds a release where OlderDaemon expects it, below a lab's directory of binaries. It skips the test in a shallow clone.
