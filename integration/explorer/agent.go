@@ -255,7 +255,7 @@ func (op *operation) started(x *instance) {
 	if op.service.flaps > 0 {
 		op.service.flaps--
 		w.after(500*time.Millisecond, func() {
-			if slices.Contains(x.on.instances, x) {
+			if l := w.layout(w.state()).leafOf(x.service); l != nil && l.monitored() && slices.Contains(x.on.instances, x) {
 				w.logf("%s crashes on %s", x.service.name, x.on.name)
 				w.hurt(x, true)
 			}

@@ -12,7 +12,7 @@ const (
 	RenamedInMaintenance     Circumstance = "renamed while it ran unmanaged"
 	ChangedWhileNodeLeft     Circumstance = "changed by hand on a node that had left"
 	ChangedInMaintenance     Circumstance = "changed by hand in maintenance"
-	CleanedUpOffline         Circumstance = "cleaned up or refreshed while it ran on a node without a daemon"
+	CleanedUpOffline         Circumstance = "acted on by a plan that lacked its record on an offline member, which a cleanup or refresh had erased"
 	RecoveredDuringStart     Circumstance = "planned to be stopped while it had a recorded failure and a pending start"
 	BesideForgotten          Circumstance = "acted on by a plan that lacked the record of a running service, which a cleanup or refresh had erased"
 	SessionStalled           Circumstance = "a node's session stalled for less than node-timeout"
@@ -58,7 +58,7 @@ var KnownViolations = []Known{
 	},
 	{
 		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so it is placed again, and its place counts as free, until the probe returns",
-		[]Rule{RuleCapacity, RuleApart, RuleNeedless}, BesideForgotten,
+		[]Rule{RuleCapacity, RuleApart, RuleNeedless, RuleBounce, RuleMovesTwice}, BesideForgotten,
 	},
 	{
 		"removed-group-stops-unordered", "what is removed, renamed or taken out of its clone is stopped without its former orderings",

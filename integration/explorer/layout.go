@@ -40,6 +40,11 @@ type leaf struct {
 
 func (l *leaf) single() bool { return l.clone == nil && l.bundle == nil }
 
+// monitored is false for a promotable service outside a promotable clone, because its monitors are those of roles.
+func (l *leaf) monitored() bool {
+	return l.Agent.Type != promotableAgent || l.bundle != nil || l.clone != nil && l.clone.Promotable()
+}
+
 type ordering struct {
 	id, first, then             string
 	firstPromoted, thenPromoted bool
@@ -83,6 +88,12 @@ func (w *world) layout(c *cib.CIB) *layout {
 			l.ticketFences = l.ticketFences || k.Ticket.LossPolicy == "fence"
 		}
 	}
+	// A constraint may name a role that its resource has lost with its clone.
+	lacks := func(id string, hasRole bool) bool {
+		return hasRole && slices.ContainsFunc(l.under[id], func(x *leaf) bool { return !x.monitored() })
+	}
+	l.orders = slices.DeleteFunc(l.orders, func(o ordering) bool { return lacks(o.first, o.firstPromoted) || lacks(o.then, o.thenPromoted) })
+	l.colocations = slices.DeleteFunc(l.colocations, func(k colocation) bool { return lacks(k.resource, k.role != "") || lacks(k.with, k.withRole != "") })
 	return l
 }
 
@@ -201,7 +212,7 @@ func (l *layout) leafOf(s *service) *leaf {
 // simple reports whether a primitive's instances need no number, container or guest, so that an operator can start one.
 func (l *layout) simple(x *leaf) bool {
 	_, guest := l.Meta(x.Resource, nil, "remote-node")
-	return x.bundle == nil && !guest && (x.clone == nil || !l.MetaTrue(x.clone, nil, "globally-unique", false))
+	return x.monitored() && x.bundle == nil && !guest && (x.clone == nil || !l.MetaTrue(x.clone, nil, "globally-unique", false))
 }
 
 func (l *layout) migrates(x *leaf) bool {

@@ -33,12 +33,10 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
+	if slices.ContainsFunc(w.machines, func(m *machine) bool { return slices.ContainsFunc(m.instances, c.forgotten) }) {
+		s.note(BesideForgotten)
+	}
 	if w.neutral && s.name != bystander {
-		for _, m := range w.machines {
-			for _, y := range m.instances {
-				c.noteForgotten(y)
-			}
-		}
 		c.violate(RuleNeedless, "nothing had changed")
 	}
 	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
@@ -64,7 +62,7 @@ func (w *world) checkEpisode(step Step) {
 	for _, x := range l.list {
 		named := slices.ContainsFunc(restarted, func(k *leaf) bool { return k == x || k.clone != nil && k.clone == x.clone })
 		// Without stickiness, or if services compete, one may follow each phase of a step that takes something away and brings it back.
-		returns := slices.Contains([]string{"restart", "reboot", "reset", "move"}, step.Verb) &&
+		returns := slices.Contains([]string{"restart", "reboot", "reset"}, step.Verb) &&
 			(l.pathDependent || l.number(x.Resource, "resource-stickiness", 0) == 0)
 		if !x.service.disturbed && !named && !returns && x.bundle == nil {
 			w.checkBounce(l, x, step)

@@ -34,17 +34,9 @@ func (c *check) checkNeighbors() {
 	for _, k := range c.old.colocations {
 		for _, y := range partners(k.resource, k.with) {
 			if k.score == "-INFINITY" && y.on == c.m && slices.Contains(c.cur.colocations, k) {
-				c.noteForgotten(y)
 				c.violate(RuleApart, "%s: %s still runs there", k.id, y.resource)
 			}
 		}
-	}
-}
-
-// noteForgotten notes if the plan was made without the record of a neighbor that ran already.
-func (c *check) noteForgotten(y *instance) {
-	if len(historyOf(c.then, baseID(y), y.on.name)) == 0 && y.ordered < c.Revision {
-		c.service.note(BesideForgotten)
 	}
 }
 

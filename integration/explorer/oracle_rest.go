@@ -66,7 +66,7 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 		}
 		for _, item := range m.executor.Inventory() {
 			x := l.leaves[cib.BaseID(item.Resource)]
-			if x == nil || x.Agent.Type == promotableAgent && x.bundle == nil && (x.clone == nil || !x.clone.Promotable()) {
+			if x == nil || !x.monitored() {
 				continue
 			}
 			has := func(interval time.Duration) bool {

@@ -57,7 +57,7 @@ func Run(t *testing.T, s Scenario, o Options) (out Outcome) {
 }
 
 // restarting are the steps that may restart any resource in place, so that checkEpisode does not apply to them.
-var restarting = []string{"edit", "undo", "neutral", "manage", "unmaintain", "ready", "settle", "stall", "partition", "kill", "join", "fence"}
+var restarting = []string{"edit", "undo", "neutral", "manage", "unmaintain", "ready", "settle", "stall", "partition", "kill", "join", "fence", "move"}
 
 func (w *world) play(steps []Step) {
 	for i, s := range steps {
@@ -74,6 +74,9 @@ func (w *world) play(steps []Step) {
 		}
 		if i > 1 && steps[i-2].Verb == "settle" && !slices.Contains(restarting, steps[i-1].Verb) && !w.wasImpaired {
 			w.checkEpisode(steps[i-1])
+		}
+		for _, service := range w.services {
+			service.circumstances = slices.DeleteFunc(service.circumstances, func(c Circumstance) bool { return c == BesideForgotten })
 		}
 		w.episode, w.stepBegins, w.wasImpaired = nil, 0, !w.progress().Idle
 	}

@@ -81,6 +81,7 @@ type instance struct {
 	sick      bool // its monitor fails
 	crashed   bool // it has ended, and no stop or probe has followed
 	tainted   bool // it has had a fault, so the cluster may be wrong about it
+	cleanedUp bool // a cleanup or refresh has happened since its start
 	byHand    bool // an operator has started it or changed its role
 }
 

@@ -102,7 +102,7 @@ func (w *world) heal() {
 	w.endFaults() // a daemon that was leaving may have stopped meanwhile
 	w.endModes()
 	failed := ""
-	for range 4 {
+	for range 5 {
 		if w.unwatched { // monitors find what was changed by hand
 			w.expectReaction(monitorInterval + 2*time.Second)
 			w.unwatched = false
@@ -115,6 +115,9 @@ func (w *world) heal() {
 		}
 		if slices.ContainsFunc(w.members, func(m *machine) bool { return !m.wanted }) {
 			w.endFaults()
+		} else if w.resolveBlocked() {
+			w.perform(Step{Verb: "refresh"})
+			w.expectReaction(monitorInterval + 2*time.Second)
 		} else if failed = failedResource(w.state()); failed != "" {
 			w.perform(Step{Verb: "cleanup"})
 			w.expectReaction(monitorInterval + 2*time.Second)
@@ -124,7 +127,7 @@ func (w *world) heal() {
 		}
 	}
 	if !w.layout(w.state()).freezes {
-		w.violate(RuleFailuresRecur, serviceOf(failed), w.state(), "%s still fails after three cleanups", failed)
+		w.violate(RuleFailuresRecur, serviceOf(failed), w.state(), "%s still fails after several cleanups", failed)
 	}
 }
 
@@ -145,6 +148,23 @@ func (w *world) endFaults() {
 			w.expectReaction(bootTime + 2*time.Second)
 		}
 	}
+}
+
+// resolveBlocked stops the surplus copies that multiple-active=block leaves to an operator. It reports whether there were any.
+func (w *world) resolveBlocked() (found bool) {
+	l := w.layout(w.state())
+	for _, x := range l.list {
+		if policy, _ := l.Meta(x.Resource, x.ancestors, "multiple-active"); policy != "block" || !x.single() {
+			continue
+		}
+		for i, y := range w.running(x.service) {
+			if i > 0 || y.sick {
+				w.hurt(y, true)
+				found = true
+			}
+		}
+	}
+	return found
 }
 
 // endModes ends maintenance at every level, and manages every resource again.

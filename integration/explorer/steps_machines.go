@@ -144,7 +144,7 @@ func (m *machine) leave(s Step) error {
 			}
 		}
 	}
-	m.leaving = m.executor != nil
+	m.leaving, w.lastActivity = m.executor != nil, time.Now()
 	poll()
 	return nil
 }

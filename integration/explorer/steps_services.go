@@ -24,7 +24,7 @@ func (w *world) slowDown(s Step) error {
 // hurtService crashes an instance or makes it fail its monitor. The count selects the instance.
 func (w *world) hurtService(s Step) error {
 	list := w.running(w.service(s.arg(0)))
-	if len(list) == 0 {
+	if l := w.layout(w.state()).leafOf(w.service(s.arg(0))); len(list) == 0 || l == nil || !l.monitored() {
 		return errNotNow
 	}
 	x := list[s.count(1)%len(list)]
