@@ -15,6 +15,7 @@ const (
 	CleanedUpOffline         Circumstance = "acted on by a plan that lacked its record on an offline member, which a cleanup or refresh had erased"
 	RecoveredDuringStart     Circumstance = "planned to be stopped while it had a recorded failure and a pending start"
 	BesideForgotten          Circumstance = "acted on by a plan that lacked the record of a running service, which a cleanup or refresh had erased"
+	BesideRenamed            Circumstance = "started on a node where a renamed service still ran under its old name"
 	SessionStalled           Circumstance = "a node's session stalled for less than node-timeout"
 )
 
@@ -63,6 +64,10 @@ var KnownViolations = []Known{
 	{
 		"removed-group-stops-unordered", "what is removed, renamed or taken out of its clone is stopped without its former orderings",
 		[]Rule{RuleRemovedOrder}, "",
+	},
+	{
+		"removed-frees-capacity", "a removed or renamed resource loses its utilization, so its capacity counts as free before it has stopped",
+		[]Rule{RuleCapacity}, BesideRenamed,
 	},
 	{
 		"stall-stops-dependents", "a node without a session counts as pending before node-timeout ends, which stops the dependents of its resources",

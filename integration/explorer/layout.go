@@ -219,11 +219,11 @@ func (l *layout) migrates(x *leaf) bool {
 	return l.MetaTrue(x.Resource, x.ancestors, "allow-migrate", false)
 }
 
-// historyOf returns the records of a primitive's instances on a node.
+// historyOf returns the records of an instance, or of all instances of a primitive, on a node.
 func historyOf(c *cib.CIB, id, node string) (records []*cib.OpRecord) {
 	if st := c.NodeState(node); st != nil {
 		for _, h := range st.Resources {
-			if cib.BaseID(h.ID) == id {
+			if h.ID == id || cib.BaseID(h.ID) == id {
 				records = append(records, h.Ops...)
 			}
 		}

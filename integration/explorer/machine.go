@@ -20,14 +20,15 @@ type machine struct {
 	member bool
 	host   *machine // of a guest
 
-	powered   bool
-	unplugged bool // it stays off until a step powers it on
-	timerOn   bool // it will boot without a step
-	boots     int
-	bootedAt  time.Time
-	instances []*instance // what runs here, or has crashed unnoticed
-	unfenced  bool        // a device has enabled its access since it was last fenced
-	fenceable bool        // it has given the cluster a reason to fence it in this boot
+	powered    bool
+	unplugged  bool // it stays off until a step powers it on
+	timerOn    bool // it will boot without a step
+	boots      int
+	bootedAt   time.Time
+	instances  []*instance // what runs here, or has crashed unnoticed
+	unfenced   bool        // a device has enabled its access since it was last fenced
+	fenceAsked bool        // an operator has asked for its fencing
+	fenceable  bool        // it has given the cluster a reason to fence it in this boot
 
 	executor   *executor.Executor // nil while no daemon runs
 	daemons    int                // how many have started

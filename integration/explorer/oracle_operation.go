@@ -63,7 +63,11 @@ func (c *check) others() []*instance {
 
 // forgotten reports whether the plan was made without the record of an instance, because a cleanup or refresh had erased it.
 func (c *check) forgotten(y *instance) bool {
-	return y.cleanedUp && len(historyOf(c.then, baseID(y), y.on.name)) == 0
+	id := baseID(y)
+	if y.number != "" {
+		id = y.resource
+	}
+	return y.cleanedUp && len(historyOf(c.then, id, y.on.name)) == 0
 }
 
 func (c *check) noteOffline(y *instance) {
@@ -146,6 +150,9 @@ func (c *check) checkCapacity() {
 	for _, y := range c.m.instances {
 		if l := c.old.leafOf(y.service); l != nil && !y.tainted && !unmanagedAnywhere(c.now, l.ID) {
 			free -= c.old.cpu(l.Utilization)
+			if l.ID != baseID(y) {
+				c.service.note(BesideRenamed)
+			}
 		}
 	}
 	if need > free {
@@ -175,6 +182,10 @@ func (w *world) checkFencing(m *machine) {
 		}
 	}
 	if w.layout(c).ticketFences && w.ticketLost {
+		return
+	}
+	if m.fenceAsked {
+		m.fenceAsked = false
 		return
 	}
 	justLost := slices.ContainsFunc(w.ghosts, func(g ghost) bool { return g.on == m && time.Since(g.at) < 10*time.Second })

@@ -65,7 +65,7 @@ func (w *world) askFence(s Step) error {
 	if m == nil || !m.member || m.powered && !w.othersCanCoordinate(m) {
 		return errNotNow
 	}
-	m.fenceable, w.faulted = true, true
+	m.fenceable, m.fenceAsked, w.faulted = true, true, true
 	m.disturbAll()
 	w.expectReaction(3 * time.Second)
 	return post(w, "/v1/nodes/"+m.name+"/fence", api.FenceRequest{Node: m.name, Confirmed: !m.powered && m.unplugged && !m.timerOn, Yes: true})
