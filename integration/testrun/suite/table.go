@@ -35,7 +35,8 @@ var All = []Suite{
 	{Name: "fuzz", About: "run each fuzzer for N seconds; failing inputs are saved in testdata", Count: 60,
 		Command: `grep -rn --include='*_test.go' -o '^func Fuzz[A-Za-z]*' agent ctl fencing resources integration | sed 's#/[^/]*_test.go:[0-9]*:func # #' |
 			while read -r pkg name; do echo "== $name in $pkg"; go test ./$pkg -run '^$' -fuzz "^$name\$" -fuzztime ${N}s -fuzzminimizetime 1s -parallel 2; done`},
-	{Name: "race", About: "run all tests with the race detector (a C compiler)",
+	{Name: "race-short", About: "run make check: the short tests with the race detector", Nightly: true, Command: "make check"},
+	{Name: "race", About: "run all tests with the race detector",
 		Command: "CGO_ENABLED=1 go run ./integration/testrun installed -race"},
 
 	// Beside other products.
