@@ -15,9 +15,9 @@ import (
 var jobRehearseCommand = command{
 	path: "job rehearse", short: "test a backup by restoring it on this machine", run: runRehearse,
 	long: "Runs the --restore command to fill the empty directory $DIR, starts a server from it in an isolated network, reads all\n" +
-		"data, and reports the age of the newest data. The rest of the file system is read-only, except that the command can\n" +
-		"write temporary files, logs, caches and locks in their usual places. The directory is removed afterwards. Fails if any\n" +
-		"step fails; when run as a job, the cluster reports the failure as a problem. Does not need the daemon.",
+		"data, and reports the age of the newest data. The rest of the file system is read-only to both the command and the\n" +
+		"server, and the directory is removed afterwards. Fails if any step fails; when run as a job, the cluster reports the\n" +
+		"failure as a problem. Does not need the daemon.",
 	args: []arg{{name: "KIND", kind: argChoice, values: rehearsal.Kinds}},
 	flags: []flag{
 		{name: "restore", kind: flagText, usage: "`COMMAND` for /bin/sh that restores into $DIR"},

@@ -179,11 +179,11 @@ func (r *run) restoreAndCheck() (Report, error) {
 	var out Report
 	began := time.Now()
 	restore := r.command("/bin/sh", "-c", r.Restore)
-	r.confine(restore, scratchDirectories...)
+	r.confine(restore)
 	if err := r.runCommand("restore", nil, restore); err != nil {
 		if strings.Contains(err.Error(), "ead-only file system") {
-			err = fmt.Errorf("%w; a restore can write only to $DIR, $TABLESPACES, %s and the directories given with --writable",
-				err, strings.Join(scratchDirectories, ", "))
+			err = fmt.Errorf("%w; a restore test can write only to $DIR, $TABLESPACES, $TMPDIR and the directories given with --writable",
+				err)
 		}
 		return out, err
 	}

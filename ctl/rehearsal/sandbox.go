@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,18 +38,9 @@ func init() {
 	os.Exit(1)
 }
 
-// scratchDirectories are where restore tools keep temporary files, logs, caches and locks, and where no database keeps its data.
-var scratchDirectories = []string{"/tmp", "/var/tmp", "/var/log", "/var/cache", "/run/lock"}
-
-// confine makes a command run in the sandbox, with more writable directories if they exist. Without root it needs a user namespace.
-func (r *run) confine(cmd *exec.Cmd, more ...string) {
-	writable := maps.Clone(r.writable)
-	for _, dir := range more {
-		if at, err := filepath.EvalSymlinks(dir); err == nil {
-			writable[at] = at
-		}
-	}
-	text, _ := json.Marshal(sandbox{writable, r.cred}) // strings and numbers always encode
+// confine makes a command run in the sandbox. Without root it needs a user namespace.
+func (r *run) confine(cmd *exec.Cmd) {
+	text, _ := json.Marshal(sandbox{r.writable, r.cred}) // strings and numbers always encode
 	cmd.Path, cmd.Args = "/proc/self/exe", append([]string{sandboxName, string(text), cmd.Path}, cmd.Args[1:]...)
 	a := cmd.SysProcAttr
 	a.Credential = nil
@@ -73,7 +63,7 @@ func (s sandbox) enter(args []string) error {
 		return fmt.Errorf("detach the mounts: %w", err)
 	}
 	for at, source := range s.Writable {
-		if err := unix.Mount(source, at, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
+		if err := unix.Mount(source, at, "", unix.MS_BIND, ""); err != nil {
 			return fmt.Errorf("mount %s: %w", at, err)
 		}
 		if at != source { // the backup chose the path, which a set-user-ID program may trust

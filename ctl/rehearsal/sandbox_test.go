@@ -10,12 +10,6 @@ import (
 func TestRestoreWritesOnlyToItsDirectory(t *testing.T) {
 	b := newFixture(t, "root")
 	other := t.TempDir()
-	staging := Options{Kind: "files", Restore: "f=$(mktemp -p /tmp) && echo x >$f && mv $f $DIR/a"}
-	if _, err := b.rehearse(staging); err != nil {
-		t.Errorf("a restore through /tmp: %v", err)
-	}
-	defer func(dirs []string) { scratchDirectories = dirs }(scratchDirectories)
-	scratchDirectories = []string{t.TempDir(), "/missing"} // other is below the real ones
 	o := Options{Kind: "files", Restore: "echo x >$DIR/a; echo x >$TMPDIR/a; echo x >" + other + "/a"}
 	if _, err := b.rehearse(o); err == nil || !strings.Contains(err.Error(), "--writable") || isFile(other+"/a") {
 		t.Errorf("a write elsewhere: %v", err)
