@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -16,9 +17,13 @@ func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 		return words, nil
 	}
 	has := flagNames(row.flags)
-	if p.dashN && !p.dryRun && slices.Contains(has, flagDryRun.name) && !slices.Contains(rest, "--"+flagDryRun.name) {
-		return nil, usagef("paceline: -n before %q is ambiguous, so nothing was done", row.path).
-			withHint("use --dry-run to preview the change, or --no to apply it only if it needs no confirmation")
+	if p.dashN && !p.dryRun {
+		if slices.Contains(has, flagDryRun.name) {
+			return nil, usagef("paceline: -n before %q is ambiguous, so nothing was done", row.path).withHint(dashNHint)
+		}
+		if err := p.acceptDashN(); err != nil {
+			return nil, err
+		}
 	}
 	var add []string
 	if p.dryRun { // a command without that flag refuses it
@@ -33,6 +38,18 @@ func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 		}
 	}
 	return slices.Concat(words[:len(words)-len(rest)], add, rest), nil
+}
+
+const dashNHint = "use --dry-run to preview the change, or --no to apply it only if it needs no confirmation"
+
+// acceptDashN lets -n mean --no, as in the crm shell, and says so. With --yes it can only have been meant as a dry run.
+func (p *program) acceptDashN() error {
+	if p.yes {
+		return usagef("paceline: -n means --no, which contradicts --yes, so nothing was done").withHint(dashNHint)
+	}
+	p.dashN = false
+	fmt.Fprintln(p.Err, "note: -n is treated as --no, which only answers confirmation prompts; it is not a dry run")
+	return nil
 }
 
 // refuseRedirection keeps the program, when it is called as crm, from applying to the live cluster what crmsh would apply to a file.

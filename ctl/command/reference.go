@@ -12,7 +12,7 @@ var programFlags = []struct{ name, usage string }{
 	{"-f, --file FILE", "run the commands in FILE, one per line; - means standard input"},
 	{"-w, --wait", "after each change, wait for the cluster to settle"},
 	{"-y, --yes", "answer yes to confirmation prompts; -F and --force are aliases for older scripts"},
-	{"-n, --no", "answer no to confirmation prompts; -n alone is refused before a command that has --dry-run"},
+	{"-n, --no", "answer no to confirmation prompts; -n is refused before a command that has --dry-run"},
 	{"--dry-run, --json", "same as when given after the command"},
 	{"-c, --cib NAME", "apply configure commands to shadow copy NAME; live means the cluster"},
 	{"-D, --display MODE", "output mode: plain, color, or color-always (color in pipes too)"},

@@ -119,9 +119,10 @@ func Run(ctx context.Context, args []string, s Streams) int {
 		p.Streams = s
 	}
 	level, rest := levelAt(newApp(s), args)
-	if p.dashN && (p.wait || len(rest) == 0) { // as the crm shell's scripts use it
-		p.dashN = false
-		fmt.Fprintln(s.Err, "note: -n is treated as --no, which only answers confirmation prompts; it is not a dry run")
+	if p.dashN && len(rest) == 0 {
+		if err := p.acceptDashN(); err != nil {
+			return report(s, err)
+		}
 	}
 	switch {
 	case p.dryRun && (file != "" || len(rest) == 0):

@@ -101,7 +101,7 @@ func (b *knownBreak) covers(release, line, fact string) bool {
 
 var knownBreaks = []*knownBreak{
 	{"0a3b7da", `^columns: paceline resource locate web$`, `4:node1`, "`resource locate` prints the node in column 5"},
-	{"0a3b7da", `^paceline -n configure`, `^exit 0`, "`-n` directly before a command that has `--dry-run` is rejected"},
+	{"0a3b7da", `^paceline -n (-w )?configure`, `^exit 0`, "`-n` before a command that has `--dry-run` is rejected"},
 	{"0a3b7da", `^paceline job rehearse .*/var/tmp/staged`, `^exit 0`, "`job rehearse` needs `--writable`"},
 	{"0a3b7da", `^printf 'primitive homeless`, `^exit 0`, "`--wait` exits with 0 only when the result is there"},
 	{"0a3b7da", `^POST /v1/resources/dbs/stop`, ``, "`node` for a stop if the resource is also active elsewhere"},
