@@ -76,9 +76,12 @@ func (c Commit) NotOptedIn() (ids []string) {
 		return nil
 	}
 	known := c.Old.Configuration.ResourcesByID()
-	for _, r := range c.Next.Configuration.Primitives() {
-		if known[r.ID] != nil {
-			continue
+	located := func(r *cib.Resource) bool {
+		return slices.ContainsFunc(c.Next.Configuration.Constraints, func(k *cib.Constraint) bool { return k.Location != nil && k.Location.Resource == r.ID })
+	}
+	settings.Of(&c.Next.Configuration).Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		if known[r.ID] != nil || located(r) || slices.ContainsFunc(ancestors, located) {
+			return
 		}
 		excluded := map[string]bool{}
 		for _, why := range c.After.Why(r.ID) {
@@ -89,7 +92,7 @@ func (c Commit) NotOptedIn() (ids []string) {
 		if len(excluded) == len(c.After.Nodes) {
 			ids = append(ids, r.ID)
 		}
-	}
+	})
 	return ids
 }
 

@@ -38,8 +38,10 @@ func TestExpectations(t *testing.T) {
 		commit    Commit
 		want      string
 	}{
-		"added":                      {old: empty, want: "web"},
-		"added, with no place":       {old: empty, next: explained{constraints: banned}, want: "web"},
+		"added":                {old: empty, want: "web"},
+		"added, with no place": {old: empty, next: explained{constraints: banned}, want: "web"},
+		"added for a node that does not exist": {old: empty, next: explained{
+			options: nowhere, constraints: `<rsc_location id="l" rsc="web" node="typo" score="1"/>`}, want: "web"},
 		"added to an opt-in cluster": {old: empty, next: explained{options: nowhere}},
 		"added after one that is not opted in": {old: empty, next: explained{
 			resources: plainWeb + shop, options: nowhere, constraints: onlyN1 + `<rsc_order id="o" first="shop" then="web"/>`}},
