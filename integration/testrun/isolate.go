@@ -100,6 +100,20 @@ func declaredEnvironment(ctx context.Context) (map[string]string, error) {
 	return env, err
 }
 
+// withLinkTargets adds what the paths lead to, and sorts a directory before its contents. Debian links parts of GOROOT to /usr/share.
+func withLinkTargets(paths []string, goroot string) []string {
+	parts, _ := filepath.Glob(goroot + "/*") // the pattern is valid
+	packages, _ := filepath.Glob(goroot + "/pkg/*")
+	all := slices.Clone(paths)
+	for _, path := range slices.Concat(paths, parts, packages) {
+		if target, err := filepath.EvalSymlinks(path); err == nil && target != path && filepath.IsAbs(target) {
+			all = append(all, target)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
 // mountView builds the view below stage, and mounts it over the directories that packages install into.
 func mountView(ctx context.Context, stage string, env map[string]string) error {
 	if err := unix.Mount("tmpfs", stage, "tmpfs", 0, "mode=755"); err != nil {
@@ -113,7 +127,7 @@ func mountView(ctx context.Context, stage string, env map[string]string) error {
 			paths = append(paths, value)
 		}
 	}
-	slices.Sort(paths) // a directory before its contents
+	paths = withLinkTargets(paths, env["GOROOT"])
 	if err := errors.Join(v.addPrograms(ctx), v.addAccounts()); err != nil {
 		return err
 	}

@@ -4,10 +4,23 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
 )
+
+func TestTargetsOfLinksStayVisible(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err := errors.Join(err, os.MkdirAll(dir+"/share/src", 0o755), os.MkdirAll(dir+"/go/bin", 0o755), os.Mkdir(dir+"/data", 0o755),
+		os.Symlink("../share/src", dir+"/go/src"), os.Symlink("data", dir+"/home")); err != nil {
+		t.Fatal(err)
+	}
+	got := withLinkTargets([]string{dir + "/home", dir + "/go"}, dir+"/go")
+	if want := []string{dir + "/data", dir + "/go", dir + "/home", dir + "/share/src"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
 
 // A view has the declared programs, which run, and no others.
 func TestViewHasOnlyWhatIsDeclared(t *testing.T) {
