@@ -7,8 +7,8 @@ import (
 	"paceline/agent/cib"
 )
 
-// This file applies safety rule 1 to all types of resources. It does not rely on the marks of collections, which order nothing when they are
-// blocked. holdExcess blocks what cannot become safe in this transition, and orderExclusion orders the rest.
+// This file applies safety rule 1 to all types of resources. holdExcess blocks what cannot become safe in this transition, and
+// orderExclusion orders the rest.
 
 // activates reports whether an action of the transition makes a primitive active or promoted on a node.
 func (a *action) activates() bool {
@@ -87,6 +87,16 @@ func (w *world) excess(a *action) (why string) {
 	return why
 }
 
+// keepEndMarks puts the blocked marks around the stops and demotions of collections back into the transition, once they have blocked what they must.
+// The members that do stop, while others cannot, are ordered through them.
+func (w *world) keepEndMarks() {
+	for _, a := range w.actions {
+		if task := beginning(a.task); a.rsc != nil && collective(a.rsc) && (task == taskStop || task == taskDemote) {
+			a.runnable = true
+		}
+	}
+}
+
 // orderExclusion makes each start, promotion and migration wait for the probes, stops and demotions of its rivals.
 func (w *world) orderExclusion() {
 	remotes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.conn == nil })
@@ -95,8 +105,8 @@ func (w *world) orderExclusion() {
 			continue
 		}
 		rivals, _ := a.rivals()
-		if c := a.rsc.inClone(); a.task == taskStart && c != nil && w.existing(c, taskStopped, nil).runnable && len(w.fences) == 0 {
-			rivals = []*rsc{a.rsc} // the clone's start follows all probes and stops, with fewer edges
+		if a.task == taskStart && len(w.fences) == 0 {
+			rivals = []*rsc{a.rsc} // a clone's start follows all probes and stops, with fewer edges
 		}
 		migrates := a.task == taskMigrateTo || a.task == taskMigrateFrom
 		for _, l := range rivals {

@@ -13,7 +13,15 @@ func (w *world) orderAll() {
 	}
 }
 
+// repromote makes an instance that restarts be promoted again in the same transition. What is ordered after the promotion would not wait for the next.
+func (w *world) repromote(l *rsc) {
+	w.order(w.existing(l, taskDemote, l.assigned), w.existing(l, taskPromote, l.assigned), forcesThen)
+}
+
 func (w *world) expandOrdering(o *ordering) {
+	if o.firstTask == taskPromote && o.first != nil && o.flags&needsFirst != 0 && !o.inverse {
+		o.first.leaves(w.repromote)
+	}
 	switch {
 	case o.gateThen != nil:
 		for _, a := range w.endsOf(o.first, o.firstTask) {

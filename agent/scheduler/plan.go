@@ -119,6 +119,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.keepMonitors()
 	w.actMigrations()
 	w.actNotifications()
+	w.keepEndMarks()
 	w.orderRestartsAfterProbes()
 	w.orderInstances()
 	w.orderExclusion()

@@ -99,6 +99,7 @@ func (w *world) update(e *edge, push func(*action)) {
 		}
 		if e.flags&upward == 0 && (f.stuck() || f.need && !f.runnable) && t.runnable {
 			w.blockAction(t, f.blockedText(), push)
+			w.keepMembers(t, f.rsc, push)
 		}
 	}
 	if e.flags&forcesThen != 0 && f.need && !f.dead && (e.flags&upward != 0 || f.forces(t)) {
@@ -299,6 +300,18 @@ func (w *world) blockAction(a *action, why string, push func(*action)) {
 	for _, k := range a.rsc.kids {
 		for _, b := range k.acting(a.task) {
 			w.blockAction(b, why, push)
+		}
+	}
+}
+
+// keepMembers keeps a healthy group running, like a primitive, if a dependent blocks its stop. Another site may be waiting for one with a ticket,
+// and the other instances of a dependent clone would stop for nothing.
+func (w *world) keepMembers(stop *action, dependent *rsc, push func(*action)) {
+	if g := stop.rsc; g != nil && g.kind == cib.KindGroup && stop.task == taskStop && !anyFailed(g) && len(g.uber().tickets) == 0 && dependent != nil && !dependent.hasInstances() {
+		for _, b := range leafActions(g, taskStop) {
+			if !b.pseudo && len(b.rsc.tickets) == 0 {
+				w.blockAction(b, stop.blocked, push)
+			}
 		}
 	}
 }

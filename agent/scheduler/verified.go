@@ -46,6 +46,7 @@ func (w *world) facts() verify.State {
 		}
 		s.Nodes[n.name] = f
 	}
+	var unknown, shared []string // neighbors are mostly unknown on the same nodes
 	for _, r := range w.all {
 		if !r.primitive() {
 			continue
@@ -60,11 +61,16 @@ func (w *world) facts() verify.State {
 		for _, n := range r.copies() {
 			in.Active = append(in.Active, n.name)
 		}
+		unknown = unknown[:0]
 		for _, n := range w.nodes {
 			if w.mayBeOn(r, n) {
-				in.Unknown = append(in.Unknown, n.name)
+				unknown = append(unknown, n.name)
 			}
 		}
+		if !slices.Equal(unknown, shared) {
+			shared = slices.Clone(unknown)
+		}
+		in.Unknown = shared
 		s.Instances = append(s.Instances, in)
 	}
 	return s

@@ -178,9 +178,6 @@ func TestRegressions(t *testing.T) {
 // An entry of the list must not outlive its fault.
 func TestKnownViolationsStillOccur(t *testing.T) {
 	for i, k := range KnownViolations {
-		if k.Name == "" {
-			continue
-		}
 		t.Run(k.Name, func(t *testing.T) {
 			out := Run(t, readScenario(t, "testdata/known/"+k.Name+".txt"), Options{})
 			must(t, out.Refusal)

@@ -259,3 +259,54 @@ monitor inside every 30000ms on a: inside starts
 # vm restarts on a: it failed: monitor on a: error
 # web restarts on inside: vm stops
 # inside restarts on a: vm stops
+
+# A group stops after the instances that depend on it, although one of them is in maintenance and stays.
+anew
+node a b
+primitive fs
+group g fs
+primitive app
+clone c app
+order g c
+locate g a 10
+run
+maintenance b on
+param fs size=2
+plan
+----
+stop fs on a: its parameters changed
+    after stop app:0 on a
+start fs on a: it is the only eligible node
+    after stop app:0 on a
+    after stop fs on a
+stop app:0 on a: g stops
+start app:0 on a: g starts
+    after start fs on a
+    after stop app:0 on a
+    after stop fs on a
+# no resources are placed on b: it is in maintenance, so its resources are left as they are
+# fs restarts on a: its parameters changed
+# app:0 restarts on a: g stops
+# app:1 is left as it is on b: it is not managed
+
+# A healthy group does not stop under a dependent that cannot.
+anew
+node a b
+primitive fs
+group g fs
+primitive app
+order g app
+locate g a 10
+locate app b 10
+run
+pending b
+meta g target-role=Stopped
+plan
+----
+nothing to do
+blocked: stop fs on a: app stop is blocked: b is still joining
+blocked: stop app on b: b is still joining
+blocked: start app on a: g start is blocked: fs cannot run
+# no resources are placed on b: it is still joining
+# fs stops on a: its target-role is Stopped
+# app should move from b to a (b is unavailable: it is still joining) but cannot start there: g start is blocked: fs cannot run

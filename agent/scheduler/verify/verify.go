@@ -53,7 +53,7 @@ type Held struct {
 func Check(g *transition.Graph, s State) []Held {
 	c := newChecker(g, s)
 	var held []Held
-	for _, a := range g.Actions {
+	for _, a := range c.changes {
 		if why := c.check(a); why != "" {
 			held = append(held, Held{a, why})
 		}
@@ -83,8 +83,15 @@ func Check(g *transition.Graph, s State) []Held {
 // instance is an Instance with its actions. Pseudo actions count: they stand for operations that are in flight, or implied.
 type instance struct {
 	*Instance
-	probes, changes []*transition.Action
-	visiting        bool // a damaged history may place a container in its own guest
+	probes   []probe
+	changes  []*transition.Action
+	visiting bool // a damaged history may place a container in its own guest
+}
+
+// probe has what is read of a probe. Most actions of a large graph are probes, and those of one instance are far apart in memory.
+type probe struct {
+	id   int
+	node string
 }
 
 type checker struct {
@@ -92,29 +99,35 @@ type checker struct {
 	instances map[string]*instance
 	clones    map[string][]*instance
 	fencings  map[string]*transition.Action
+	changes   []*transition.Action // the operations other than monitors
 	order     ancestry
-	probed    map[string]bool // by node, for the action being checked: all probes there precede it
+	probed    map[string]*transition.Action // by node: the action being checked, if it follows all probes there
 }
 
 func newChecker(g *transition.Graph, s State) *checker {
 	c := &checker{
 		nodes: s.Nodes, instances: make(map[string]*instance, len(s.Instances)), clones: map[string][]*instance{},
-		fencings: map[string]*transition.Action{}, order: newAncestry(g), probed: map[string]bool{},
+		fencings: map[string]*transition.Action{}, probed: map[string]*transition.Action{},
 	}
+	c.order.actions, c.order.seen = make([]*transition.Action, len(g.Actions)+1), make([]int, len(g.Actions)+1)
 	for i := range s.Instances {
-		in := &instance{Instance: &s.Instances[i]}
+		in := &instance{Instance: &s.Instances[i], probes: make([]probe, 0, len(s.Instances[i].Unknown))}
 		c.instances[in.Name] = in
 		if in.Clone != "" {
 			c.clones[in.Clone] = append(c.clones[in.Clone], in)
 		}
 	}
 	for _, a := range g.Actions {
+		c.order.add(a)
+		if a.Kind == transition.KindResource && a.Operation != resources.Monitor {
+			c.changes = append(c.changes, a)
+		}
 		switch in := c.instances[a.Resource]; {
 		case a.Kind == transition.KindFence && a.Operation != "on":
 			c.fencings[a.Node] = a
 		case in == nil || a.IntervalMS > 0:
 		case a.Operation == resources.Monitor:
-			in.probes = append(in.probes, a)
+			in.probes = append(in.probes, probe{a.ID, a.Node})
 		default:
 			in.changes = append(in.changes, a)
 		}
@@ -124,8 +137,9 @@ func newChecker(g *transition.Graph, s State) *checker {
 
 // check returns why an action must not run, or "".
 func (c *checker) check(a *transition.Action) string {
-	activates := slices.Contains([]string{resources.Start, resources.Promote, resources.MigrateTo, resources.MigrateFrom}, a.Operation)
-	if a.Kind != transition.KindResource || !activates && !slices.Contains([]string{resources.Stop, resources.Demote, resources.ReloadAgent}, a.Operation) {
+	op := a.Operation
+	activates := op == resources.Start || op == resources.Promote || op == resources.MigrateTo || op == resources.MigrateFrom
+	if !activates && op != resources.Stop && op != resources.Demote && op != resources.ReloadAgent {
 		return ""
 	}
 	switch self := c.instances[a.Resource]; {
@@ -157,7 +171,7 @@ func (c *checker) checkExclusion(a *transition.Action, self *instance) string {
 		rivals, limit = c.clones[self.Clone], self.Max
 	}
 	c.order.from(a)
-	c.noteProbes(rivals)
+	c.noteProbes(a, rivals)
 	taken, why := 0, ""
 	for _, r := range rivals {
 		occupies := r != self && r.has(begins, "")
@@ -180,10 +194,10 @@ func (c *checker) checkExclusion(a *transition.Action, self *instance) string {
 			continue // anonymous instances are unknown on the same nodes
 		}
 		for _, node := range r.Unknown {
-			if c.probed[node] || c.vacated(node) {
+			if c.probed[node] == a || c.vacated(node) {
 				continue
 			}
-			c.probed[node] = true // it counts once
+			c.probed[node] = a // it counts once
 			taken, why = taken+1, fmt.Sprintf("%s may be %s on %s, where it has not been probed", r.Name, role, node)
 			if node == target {
 				return why
@@ -196,13 +210,17 @@ func (c *checker) checkExclusion(a *transition.Action, self *instance) string {
 	return cmp.Or(why, "no instance may be "+role)
 }
 
-func (c *checker) noteProbes(rivals []*instance) {
-	clear(c.probed)
+func (c *checker) noteProbes(self *transition.Action, rivals []*instance) {
+	var late []string
 	for _, r := range rivals {
 		for _, p := range r.probes {
-			all, seen := c.probed[p.Node]
-			c.probed[p.Node] = (all || !seen) && c.order.follows(p)
+			if c.probed[p.node] = self; !c.order.follows(p.id) {
+				late = append(late, p.node)
+			}
 		}
+	}
+	for _, node := range late {
+		delete(c.probed, node)
 	}
 }
 
@@ -214,14 +232,14 @@ func (in *instance) has(operation, node string) bool {
 // ended reports whether an instance has stopped on a node by then. A demotion is enough if demoted is set.
 func (c *checker) ended(in *instance, node string, demoted bool) bool {
 	return !c.nodes[node].Lost && slices.ContainsFunc(in.changes, func(a *transition.Action) bool {
-		return a.Node == node && (a.Operation == resources.Stop || demoted && a.Operation == resources.Demote) && c.order.follows(a)
+		return a.Node == node && (a.Operation == resources.Stop || demoted && a.Operation == resources.Demote) && c.order.follows(a.ID)
 	}) || c.off(node)
 }
 
 // off reports whether a node has been fenced by then, or its container has stopped without migrating.
 func (c *checker) off(node string) bool {
 	if f := c.fencings[node]; f != nil {
-		return c.order.follows(f)
+		return c.order.follows(f.ID)
 	}
 	in := c.instances[c.nodes[node].Container]
 	if in == nil || in.visiting {
@@ -240,5 +258,5 @@ func (c *checker) vacated(node string) bool {
 
 // found reports whether all probes of an instance have returned by then.
 func (c *checker) found(in *instance) bool {
-	return !slices.ContainsFunc(in.probes, func(p *transition.Action) bool { return !c.order.follows(p) })
+	return !slices.ContainsFunc(in.probes, func(p probe) bool { return !c.order.follows(p.id) })
 }
