@@ -32,7 +32,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		n.shutdown = true
 	}
 	host := c.current()
-	if host != nil && host.maintenance {
+	if host != nil && host.maintenance || c.container != nil && slices.ContainsFunc(c.container.running, func(h *node) bool { return h.maintenance }) {
 		n.maintenance = true // hands off what hangs on it, too
 	}
 	switch {

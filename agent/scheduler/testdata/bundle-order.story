@@ -59,3 +59,26 @@ primitive vm remote-node=guest
 run
 locate box guest INFINITY
 run
+
+# What runs in a container is left alone when its host is in maintenance, wherever the connection runs.
+anew
+node a
+option fencing-enabled false
+remote far
+primitive db
+bundle box 1 db
+locate box far INFINITY
+run
+maintenance far on
+meta db target-role=Stopped
+plan
+----
+cancel box-podman-0 every 60000ms on far: it is in maintenance
+# no resources are placed on far: it is in maintenance, so its resources are left as they are
+# no resources are placed on box-0: it is in maintenance, so its resources are left as they are
+# far stays on a: it is the only eligible node
+# db:0 is left as it is on box-0: it is not managed
+# box-podman-0 is left as it is on far: it is not managed
+# box-0 stays on a: it is the only eligible node
+# box-0 cannot run on far: the connection to far, which hosts box-podman-0, runs on another node
+# box-0 cannot run on box-0: the connection to far, which hosts box-podman-0, runs on another node

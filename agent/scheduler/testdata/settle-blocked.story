@@ -92,3 +92,22 @@ nothing to do
 blocked: demote db:0 on a: web:0 is not managed
 # db:0 is demoted on a
 # web:0 is left as it is on a: it is not managed
+
+# Like a primitive, a group does not stop under a resource that cannot stop.
+anew
+node a b
+option fencing-enabled false
+group store disk fs
+primitive web
+order store web
+run
+meta web is-managed=false
+meta store target-role=Stopped
+plan
+----
+nothing to do
+blocked: stop disk on a: web still runs there, and cannot be stopped
+blocked: stop fs on a: web still runs there, and cannot be stopped
+# disk stops on a: its target-role is Stopped
+# fs stops on a: its target-role is Stopped
+# web is left as it is on b: it is not managed
