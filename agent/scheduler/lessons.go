@@ -9,7 +9,7 @@ import (
 // consecutive plans would undo each other.
 type lessons struct {
 	circular map[string]bool    // resources whose live migration would close a loop of orderings
-	pinned   map[string]string  // resources that cannot leave their node, and why
+	pinned   map[string]string  // resources that stay on their node if they may, and why
 	futile   map[string]bool    // the keys of blocked starts and promotions, which are no reason to restart anything
 	starved  map[string]bool    // top-level resources that may have taken the capacity of what they are ordered after
 	crowding map[[2]string]bool // stopped primitives, and the nodes on which their start would stop another
@@ -59,20 +59,22 @@ func (w *world) learnFromEvictions() {
 	}
 }
 
-// learnFromChases finds the optional colocations whose primary moves, or is promoted elsewhere, in vain: the dependent leaves the node that they were
-// to share, or follows to the node that they were not to share.
+// learnFromChases finds the colocations whose primary moves, or is promoted elsewhere, in vain. The dependent leaves the node that they were to share,
+// follows to the node that they were not to share, or has another instance there already.
 func (w *world) learnFromChases() {
 	for _, c := range w.colocations {
-		if c.mandatory() || !c.influence {
-			continue
-		}
 		c.pri.leaves(func(p *rsc) {
-			if !p.current().usable() || p.assigned == nil || p.isRunningOn(p.assigned) && (p.next != rolePromoted || p.role == rolePromoted) {
+			moves := !p.isRunningOn(p.assigned)
+			if !c.influence || !p.current().usable() || p.assigned == nil || !moves && (p.next != rolePromoted || p.role == rolePromoted) {
 				return
 			}
-			n, before, after := hostOf(p.assigned), false, false
+			n, before, after, served := hostOf(p.assigned), false, false, false
 			c.dep.leaves(func(d *rsc) { before, after = before || d.isRunningOn(n), after || d.assigned == n })
-			if before != after && before == (c.score > 0) && c.dep.active(false) {
+			c.pri.leaves(func(l *rsc) { served = served || l.base == p.base && l.assigned == n && l.isRunningOn(n) })
+			switch {
+			case moves && served && before && c.score > 0:
+				w.pinned[p.id] = "another instance is on " + n.name + " already"
+			case !c.mandatory() && before != after && before == (c.score > 0) && c.dep.active(false):
 				w.chased[[2]string{c.id, c.dep.id}] = true
 			}
 		})

@@ -316,7 +316,7 @@ func movesAlong(a *action) bool {
 	all := true
 	a.rsc.leaves(func(l *rsc) {
 		for _, b := range l.acting(beginning(a.task)) {
-			if b.need && !l.migrating {
+			if b.need && !l.migrating && !b.isRemainder() {
 				all = false
 			}
 		}

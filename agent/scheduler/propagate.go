@@ -126,8 +126,8 @@ func (a *action) forces(other *action) bool {
 	if a.rsc == nil || a.imposed {
 		return true
 	}
-	if a.task == taskStop && slices.Contains(a.rsc.dangling, a.node) && !a.rsc.isRunningOn(a.node) {
-		return false // the remainder of a migration: it goes on elsewhere
+	if a.isRemainder() {
+		return false
 	}
 	if a.rsc.guest != nil && a.rsc.container.migrating && !a.rsc.migrating {
 		return other.interval > 0 // what runs in the guest goes along; only its monitors went by the old connection
@@ -150,6 +150,11 @@ func (a *action) forces(other *action) bool {
 		}
 	}
 	return true
+}
+
+// isRemainder reports whether an action only stops what a migration has left behind, while the resource goes on elsewhere.
+func (a *action) isRemainder() bool {
+	return a.task == taskStop && slices.Contains(a.rsc.dangling, a.node) && !a.rsc.isRunningOn(a.node)
 }
 
 // arrivalFor returns the start or promotion of an instance by which the mark of a clone or bundle concerns another action; nil if there is none.
@@ -256,6 +261,9 @@ func (w *world) requireAction(a *action, why string, because *action, push func(
 	}
 	if a.rsc != nil && a.rsc.primitive() && !a.rsc.managed && a.interval == 0 {
 		return
+	}
+	if a.task == taskStop && a.node != nil && a.node == a.rsc.partialTo {
+		w.migrationStops(a.rsc, why, push)
 	}
 	changed := a.require(why)
 	if a.again {
