@@ -3,6 +3,7 @@ package coordinator
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -96,7 +97,8 @@ func (y *cycle) unmanage(list []*cib.Resource) (out []*cib.Resource) {
 	for _, configured := range list {
 		r := *configured
 		r.Children = y.unmanage(r.Children)
-		if y.kept[r.ID] {
+		isPart := func(id string) bool { return strings.HasPrefix(id, r.ID+"-") } // a container, address or connection
+		if y.kept[r.ID] || r.Bundle != nil && slices.ContainsFunc(y.keptIDs(), isPart) {
 			r.Meta = append([]cib.NVSet{{ID: r.ID + "-kept", Score: "INFINITY", Pairs: []cib.NVPair{{Name: "is-managed", Value: "false"}}}}, r.Meta...)
 		}
 		out = append(out, &r)

@@ -372,6 +372,9 @@ func (w *world) actReplica(r *rsc, p *replica) {
 			}
 		}
 	}
+	if p.ip != nil {
+		w.orderEach([]*action{start}, p.ip.acting(taskStart))
+	}
 	for _, a := range p.container.acting(taskStop) {
 		w.order(stop, a, forcesFirst|upward)
 		w.order(a, stopped, forcesThen|upward)

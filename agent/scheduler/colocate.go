@@ -327,7 +327,7 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 		}
 		delta := scale(have, factor)
 		sum := add(s, delta)
-		if positive && sum < 0 && s > 0 {
+		if positive && sum < 1 && s > 0 {
 			sum = 1
 		} else if positive && sum < 0 && s == 0 {
 			sum = 0

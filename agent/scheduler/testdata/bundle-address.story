@@ -52,6 +52,8 @@ stop pod-ip-192.0.2.1 on a: it moves to b
     after stop pod-podman-0 on a
 start pod-ip-192.0.2.1 on b: it is the only eligible node
     after stop pod-ip-192.0.2.1 on a
+    after stop pod-podman-0 on a
+    after stop web:0 on pod-0
 monitor pod-ip-192.0.2.1 every 60000ms on b: it is not monitored yet
     after start pod-ip-192.0.2.1 on b
     after stop pod-ip-192.0.2.1 on a
@@ -73,6 +75,8 @@ monitor pod-0 every 30000ms on b: it is not monitored yet
     after start pod-0 on b
     after stop pod-0 on a
 start pod-ip-192.0.2.2 on a: it is the only eligible node
+    after stop pod-podman-0 on a
+    after stop web:0 on pod-0
 monitor pod-ip-192.0.2.2 every 60000ms on a: it is not monitored yet
     after start pod-ip-192.0.2.2 on a
 start pod-podman-1 on a: it is the only eligible node
