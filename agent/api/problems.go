@@ -107,7 +107,7 @@ var ProblemKinds = []ProblemKind{
 	{ProblemTicketStop, "The resources of a ticket may take longer to stop than the quiet time allows: a watchdog would reset their node.", false},
 	{"two-voters", "The cluster has two voters and no witness.", true},
 	{"unmanaged", "A resource is unmanaged: it is monitored, but never started or stopped.", true},
-	{"unsafe-plan", "A plan had an action that would have broken a safety rule, which is a bug in paceline. The action was held back.", false},
+	{"unsafe-plan", "A plan had an action that would have broken a safety rule, which is a bug in paceline, so the action was held back.", false},
 	{"unsafe-to-duplicate", "A resource is declared safe-to-duplicate, but its agent or its dependencies do not allow that.", false},
 	{"versions-differ", "The nodes run different versions of paceline: an upgrade is not finished.", false},
 	{"watchdog-gap", "A node would not be fenced by its watchdog if it failed.", true},

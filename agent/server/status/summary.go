@@ -88,7 +88,7 @@ func nodes(c *cib.CIB, live Live, p Plan) []api.Node {
 		}
 		fillNode(&node, m)
 		judgeNode(&node, s, c.NodeState(n.ID), m, known, n, live, p.Nodes[n.Uname])
-		if lost[n.Uname] && slices.Contains([]api.NodeState{api.NodeOnline, api.NodeStandby, api.NodeMaintenance}, node.State) {
+		if lost[n.Uname] && slices.Contains([]api.NodeState{api.NodeOnline, api.NodeStandby, api.NodeMaintenance, api.NodeOffline}, node.State) {
 			node.State, node.Online, node.Session, node.Cause = api.NodeUnclean, false, false, connectionLost
 		}
 		out = append(out, node)
