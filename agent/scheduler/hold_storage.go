@@ -2,12 +2,13 @@ package scheduler
 
 import "slices"
 
-// holdStorage blocks the stop of a group, or of an instance on the same node, under a resource that is ordered after it and cannot stop, as in
-// maintenance. The ordering alone does that only for a primitive. Nor does a resource start where the instance that it must be with cannot.
+// holdStorage blocks the stop of an instance under a resource that is ordered after its clone or bundle and cannot stop, as in maintenance. The
+// ordering alone would not, because other instances keep running. Nor does a resource start where the instance that it must be with cannot.
 // It reports whether it blocked anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
-		if o.firstTask != taskStop || o.thenTask != taskStop || o.flags&forcesFirst == 0 || o.first == nil || o.then == nil || o.then.primitive() {
+		if o.firstTask != taskStop || o.thenTask != taskStop || o.flags&forcesFirst == 0 || o.first == nil || !o.then.hasInstances() ||
+			slices.ContainsFunc(o.then.tickets, func(t *rscTicket) bool { return !t.ticket.granted || t.ticket.standby }) { // another site may be waiting
 			continue
 		}
 		for _, stop := range leafActions(o.first, taskStop) {
@@ -15,7 +16,7 @@ func (w *world) holdStorage() (held bool) {
 				continue
 			}
 			for _, under := range leafActions(o.then, taskStop) {
-				if under.done() && !under.pseudo && (under.place() == stop.place() || !o.then.hasInstances()) {
+				if under.done() && !under.pseudo && under.place() == stop.place() {
 					under.block(stop.rsc.id + " still runs there, and cannot be stopped")
 					held = true
 				}

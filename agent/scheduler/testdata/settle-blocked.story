@@ -93,21 +93,35 @@ blocked: demote db:0 on a: web:0 is not managed
 # db:0 is demoted on a
 # web:0 is left as it is on a: it is not managed
 
-# Like a primitive, a group does not stop under a resource that cannot stop.
+# An instance does not stop under a resource that cannot stop, unless its ticket is lost.
 anew
 node a b
 option fencing-enabled false
-group store disk fs
+primitive disk
+clone disks disk
+ticket disks t stop
+granted t yes
 primitive web
-order store web
+locate web a 1
+order disks web
 run
 meta web is-managed=false
-meta store target-role=Stopped
+standby a on
 plan
 ----
 nothing to do
-blocked: stop disk on a: web still runs there, and cannot be stopped
-blocked: stop fs on a: web still runs there, and cannot be stopped
-# disk stops on a: its target-role is Stopped
-# fs stops on a: its target-role is Stopped
-# web is left as it is on b: it is not managed
+blocked: stop disk:0 on a: web still runs there, and cannot be stopped
+# no resources are placed on a: it is in standby
+# disk:0 stops on a: no node can run it (a: it is in standby; b: another instance is already placed there)
+# disk:1 stays on b: it is the only eligible node
+# web is left as it is on a: it is not managed
+
+granted t no
+plan
+----
+stop disk:0 on a: ticket t is not granted here
+stop disk:1 on b: ticket t is not granted here
+# no resources are placed on a: it is in standby
+# disk:0 stops on a: ticket t is not granted here
+# disk:1 stops on b: ticket t is not granted here
+# web is left as it is on a: it is not managed
