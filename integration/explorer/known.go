@@ -8,6 +8,7 @@ type Circumstance string
 // The circumstances by which known violations are recognized.
 const (
 	DemotedWithOldParameters Circumstance = "demoted while its parameters were outdated"
+	ArrivedWithOldParameters Circumstance = "its parameters changed between the halves of a migration"
 	ReplicaMonitorOnPrimary  Circumstance = "the monitor of the unpromoted role ran on its primary"
 	RenamedInMaintenance     Circumstance = "renamed while it ran unmanaged"
 	ChangedWhileNodeLeft     Circumstance = "changed by hand on a node that had left"
@@ -32,6 +33,10 @@ var KnownViolations = []Known{
 	{
 		"demotion-hides-new-parameters", "a demotion runs with the old parameters but is recorded with the new digest, so the restart is forgotten",
 		[]Rule{RuleEndless, RuleParameters}, DemotedWithOldParameters,
+	},
+	{
+		"parameters-change-in-migration", "the target of a migration does not know the parameters with which the service runs, and uses the new ones",
+		[]Rule{RuleFalseFailure, RuleTwice, RuleLeak, RuleParameters}, ArrivedWithOldParameters,
 	},
 	{
 		"monitor-outlives-promotion", "a promotion that is planned during the first monitor of the replica does not cancel that monitor",

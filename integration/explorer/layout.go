@@ -112,6 +112,7 @@ func (l *layout) addLeaf(x *leaf) {
 			l.needs[x.service] = append(l.needs[x.service], x.previous)
 		}
 	}
+	l.pathDependent = l.pathDependent || !l.MetaTrue(x.Resource, x.ancestors, "critical", true)
 	l.list, l.leaves[x.ID], l.under[x.ID] = append(l.list, x), x, []*leaf{x}
 }
 
@@ -175,7 +176,7 @@ func (l *layout) addColocation(k *cib.Colocation) {
 	backward := slices.Clone(k.Sets) // each set depends on the next one
 	slices.Reverse(backward)
 	l.tieSets(backward)
-	l.pathDependent = l.pathDependent || strings.HasPrefix(k.Score, "-")
+	l.pathDependent = l.pathDependent || strings.HasPrefix(k.Score, "-") || k.Influence == "false"
 	if k.Resource != "" {
 		l.colocations = append(l.colocations, colocation{k.ID, k.Score, k.NodeAttribute, k.Resource, k.Role, k.With, k.WithRole})
 	}

@@ -106,6 +106,9 @@ func (w *world) checkOperation(op *operation, x *instance) {
 	if op.Operation == resources.Demote && op.place != c.old.Params(c.leaf.Resource)["place"] {
 		op.service.note(DemotedWithOldParameters)
 	}
+	if arrived := op.m.runningOn(op.service); op.Operation == resources.MigrateFrom && arrived != nil && arrived.place != op.place {
+		op.service.note(ArrivedWithOldParameters)
+	}
 	c.checkCount()
 	if c.starts() {
 		c.checkCapacity()

@@ -27,7 +27,9 @@ func (w *world) checkRest() {
 	for _, x := range l.list {
 		w.checkInstances(c, l, x)
 	}
-	w.checkConstraints(c, l)
+	if !l.freezes { // what is frozen stays where it is
+		w.checkConstraints(c, l)
+	}
 	if w.violation == nil && !l.pathDependent {
 		w.compareWithNewCluster(c, l)
 	}
@@ -92,7 +94,7 @@ func (w *world) checkInstances(c *cib.CIB, l *layout, x *leaf) {
 		if y.place != l.Params(x.Resource)["place"] && !l.freezes {
 			w.violate(RuleParameters, name, c, "%s runs on %s with place=%s", x.ID, y.on.name, y.place)
 		}
-		if l.Stopped(x.Resource, x.ancestors) {
+		if l.Stopped(x.Resource, x.ancestors) && !l.freezes {
 			w.violate(RulePlacement, name, c, "%s is to be stopped, and runs on %s", x.ID, y.on.name)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 const (
 	repeatMax = 8                       // how often one operation may repeat without a new cause
 	quietTime = 1500 * time.Millisecond // without activity, before the cluster counts as at rest
-	settleMax = 5 * time.Minute
+	settleMax = 12 * time.Minute        // the migration of a virtual machine may time out twice
 )
 
 // expectReaction keeps settle from returning before the cluster has had time to notice something.
