@@ -67,7 +67,7 @@ func (in *invocation) session() (s *draft.Session, keep func() error, commit boo
 		return s, func() error { return d.write(name, s, time.Now()) }, false, nil
 	}
 	if s, err = in.editing(); err != nil || s != nil {
-		return s, func() error { return nil }, false, err
+		return s, func() error { in.desk.previewed = false; return nil }, false, err
 	}
 	base, err := in.api.Configuration(in.ctx, 0)
 	if err != nil {
@@ -120,6 +120,9 @@ func (in *invocation) reconfigure(message string, make func(base *cib.Configurat
 			in.printNotes(append(notes, s.Set(next)...))
 			return keep()
 		}
+		if !commit { // a dry run leaves the session as it is
+			s = draft.Restore(s.Save())
+		}
 		s.Set(next)
 		err = in.commit(s, message, notes)
 		if errors.Is(err, &api.Error{Code: api.CodeConflict}) && commit && try < commitTries {
@@ -147,6 +150,9 @@ func (in *invocation) commit(s *draft.Session, message string, notes []string) e
 		})
 		if err != nil {
 			return err
+		}
+		if in.desk != nil && in.desk.session == s {
+			in.desk.previewed = r.DryRun
 		}
 		if !r.DryRun {
 			s.Committed(r.ConfigRevision, s.Configuration())

@@ -34,7 +34,8 @@ type program struct {
 	node string // for the prompt
 
 	dryRun, json bool // given before the command
-	dashN        bool // -n before a single command, where it means --no and not --dry-run
+	dashN        bool // -n before the command, where it means --no and not --dry-run
+	scripted     bool // the commands come from a file, a pipe or the shell
 }
 
 // globals takes the program's own flags from before the command. Those of the crm shell are taken as far as they mean something

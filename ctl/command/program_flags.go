@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,13 +18,14 @@ func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 		return words, nil
 	}
 	has := flagNames(row.flags)
-	if p.dashN && !p.dryRun {
-		if slices.Contains(has, flagDryRun.name) {
-			return nil, usagef("paceline: -n before %q is ambiguous, so nothing was done", row.path).withHint(dashNHint)
-		}
-		if err := p.acceptDashN(); err != nil {
-			return nil, err
-		}
+	switch {
+	case !p.dashN || p.dryRun:
+	case !p.scripted && slices.Contains(has, flagDryRun.name):
+		return nil, usagef("paceline: -n before %q is ambiguous, so nothing was done", row.path).withHint(dashNHint)
+	case slices.Contains(has, flagYes.name) && (p.yes || slices.ContainsFunc(rest, isYes)):
+		return nil, usagef("paceline: -n means --no, which contradicts --yes, so %q was not run", row.path).withHint(dashNHint)
+	case !p.scripted:
+		fmt.Fprintln(p.Err, dashNNote)
 	}
 	var add []string
 	if p.dryRun { // a command without that flag refuses it
@@ -40,16 +42,15 @@ func (p *program) withGlobals(app *cli.App, words []string) ([]string, error) {
 	return slices.Concat(words[:len(words)-len(rest)], add, rest), nil
 }
 
-const dashNHint = "use --dry-run to preview the change, or --no to apply it only if it needs no confirmation"
+const (
+	dashNHint = "use --dry-run to preview the change, or --no to apply it only if it needs no confirmation"
+	dashNNote = "note: -n is treated as --no, which only answers confirmation prompts; it is not a dry run"
+)
 
-// acceptDashN lets -n mean --no, as in the crm shell, and says so. With --yes it can only have been meant as a dry run.
-func (p *program) acceptDashN() error {
-	if p.yes {
-		return usagef("paceline: -n means --no, which contradicts --yes, so nothing was done").withHint(dashNHint)
-	}
-	p.dashN = false
-	fmt.Fprintln(p.Err, "note: -n is treated as --no, which only answers confirmation prompts; it is not a dry run")
-	return nil
+// isYes reports whether a word is the flag --yes, in any spelling.
+func isYes(word string) bool {
+	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	return strings.HasPrefix(word, "-") && (name == flagYes.name || name == flagYes.alias)
 }
 
 // refuseRedirection keeps the program, when it is called as crm, from applying to the live cluster what crmsh would apply to a file.

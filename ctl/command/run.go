@@ -119,10 +119,8 @@ func Run(ctx context.Context, args []string, s Streams) int {
 		p.Streams = s
 	}
 	level, rest := levelAt(newApp(s), args)
-	if p.dashN && len(rest) == 0 {
-		if err := p.acceptDashN(); err != nil {
-			return report(s, err)
-		}
+	if p.scripted = len(rest) == 0; p.dashN && p.scripted {
+		fmt.Fprintln(s.Err, dashNNote)
 	}
 	switch {
 	case p.dryRun && (file != "" || len(rest) == 0):

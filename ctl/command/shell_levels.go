@@ -188,6 +188,11 @@ func (p *program) leave(ctx context.Context, s Streams) error {
 		d.session = nil
 		return nil
 	}
+	if d.previewed && !s.Terminal {
+		fmt.Fprintf(s.Err, "note: %s not committed, because the last commit was a dry run\n", changesWaiting(d))
+		d.session = nil
+		return nil
+	}
 	if s.Terminal {
 		fmt.Fprintf(s.Err, "%s not committed. Commit now? [y]es, [n]o (discard), [c]ancel: ", changesWaiting(d))
 		answer, err := bufio.NewReader(s.In).ReadString('\n')

@@ -6,6 +6,8 @@ import "paceline/ctl/crm/draft"
 type desk struct {
 	level   string         // where the person is; "" is the root
 	session *draft.Session // what is being edited in the configure level; nil before the first edit
+
+	previewed bool // the last thing done with the session was `commit --dry-run`
 }
 
 // editing returns the session that a command of the configure level works on, or nil if the command stands alone and commits
