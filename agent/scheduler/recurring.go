@@ -47,7 +47,7 @@ func (w *world) keepMonitors() {
 			continue
 		}
 		n := r.current()
-		if start := w.existing(r, taskStart, n); start != nil && start.runnable && r.role == r.next {
+		if n == r.assigned && r.role == r.next && !slices.ContainsFunc(r.acts, func(a *action) bool { return a.interval > 0 && !a.runnable }) {
 			continue // actRecurring has seen to it
 		}
 		if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && needsAny(n.conn, taskStop, nil) ||

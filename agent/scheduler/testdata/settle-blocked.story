@@ -125,3 +125,20 @@ stop disk:1 on b: ticket t is not granted here
 # disk:0 stops on a: ticket t is not granted here
 # disk:1 stops on b: ticket t is not granted here
 # web is left as it is on a: it is not managed
+
+# A primary that could not be promoted now is monitored all the same.
+anew
+node a
+option fencing-enabled false
+primitive base target-role=Stopped
+primitive db op.monitor=9s//Promoted
+clone dbs db promotable=true
+order base dbs:promote
+score a db 10
+history base a monitor 7
+history db a promote 0
+plan
+----
+monitor db:0 every 9000ms on a: it is not monitored yet
+# base is not running: its target-role is Stopped
+# db:0 stays on a: it is the only eligible node
