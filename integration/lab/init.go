@@ -50,10 +50,17 @@ type report struct {
 	Error   string `json:"error,omitempty"`
 }
 
+// A node's first process executes itself again while the lab plugs its cables in, by its PID. If any thread but the first one did that,
+// the PID would have no network namespace for a moment. Only an init function is sure to run on the first thread.
+func init() {
+	if os.Getenv(roleEnv) == "outer" {
+		runtime.LockOSThread()
+	}
+}
+
 // runOuter is the first life of a node's first process: it leaves the cgroup namespace of the lab, which the process
 // was born in, for one whose root is the node's cgroup, and goes on as runInit.
 func runOuter(args []string) error {
-	runtime.LockOSThread() // unshare is the thread's; exec makes that thread the process
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil && !InUserNamespace() {
 		return fmt.Errorf("unshare the cgroup namespace: %w", err)
 	}
