@@ -31,7 +31,13 @@ func (d *drawer) configuration() {
 		d.nodes = append(d.nodes, remoteNode)
 	}
 	resources, constraints := 2+d.IntN(4), 1+d.IntN(4)
-	if d.has("vms") {
+	if d.has("database") { // a promotable clone that most steps are about, and perhaps a guest that uses it
+		d.tops = append(d.tops, d.clone("p", true))
+		if d.oneIn(2) {
+			d.tops = append(d.tops, d.guest("q"))
+		}
+		resources, constraints = d.IntN(2), d.IntN(2)
+	} else if d.has("vms") {
 		d.virtualMachines()
 		resources, constraints = d.IntN(2), 0
 	}
@@ -159,20 +165,25 @@ func (d *drawer) resource(name string) {
 	case d.with("bundle", .35):
 		t = d.bundle(name)
 	case !slices.Contains(d.nodes, guestNode) && d.with("guest", .5):
-		d.primitive(name, "S", " remote-node="+guestNode+" remote-addr=10.0.0.8"+d.word("tuning", .8, "remote-port=3122", "remote-connect-timeout=30s", "remote-allow-migrate=false"), false)
-		for _, earlier := range d.tops { // the guest may depend on them
-			d.conf("location %s%s %[2]s%s -inf: %s", outsidePrefix, earlier.id, d.of("", " resource-discovery=never"), guestNode)
-			if earlier.kind == promotableTop && d.oneIn(2) {
-				d.conf("order %s Mandatory: %s:promote %s:start", d.constraintID(), earlier.id, name)
-			}
-		}
-		t, d.nodes = &top{name, guestTop, []string{name}}, append(d.nodes, guestNode)
+		t = d.guest(name)
 	default:
 		if t.id, t.services = d.primitiveOrGroup(name, "S", false, d.with("group", .4)); len(t.services) > 1 {
 			t.kind = groupTop
 		}
 	}
 	d.tops = append(d.tops, t)
+}
+
+func (d *drawer) guest(name string) *top {
+	d.primitive(name, "S", " remote-node="+guestNode+" remote-addr=10.0.0.8"+d.word("tuning", .8, "remote-port=3122", "remote-connect-timeout=30s", "remote-allow-migrate=false"), false)
+	for _, earlier := range d.tops { // the guest may depend on them
+		d.conf("location %s%s %[2]s%s -inf: %s", outsidePrefix, earlier.id, d.of("", " resource-discovery=never"), guestNode)
+		if earlier.kind == promotableTop && d.oneIn(2) {
+			d.conf("order %s Mandatory: %s:promote %s:start", d.constraintID(), earlier.id, name)
+		}
+	}
+	d.nodes = append(d.nodes, guestNode)
+	return &top{name, guestTop, []string{name}}
 }
 
 func (d *drawer) clone(name string, promotable bool) *top {

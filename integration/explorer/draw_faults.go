@@ -66,14 +66,35 @@ func (s subject) workByHand() {
 	s.do(on, "settle")
 	switch {
 	case s.top.kind == promotableTop && !s.oneIn(4):
-		replica := s.member()
-		s.do(byHand("demote", holder), byHand("promote", replica), words("slow", s.service, "monitor", "4s", replica))
+		s.switchRoles()
 	case s.oneIn(2):
 		s.do(byHand("start", other), byHand("stop", holder))
 	default:
 		s.do(s.of(byHand("start", other), byHand("stop", holder)))
 	}
 	s.do(off)
+}
+
+// switchRoles promotes another instance by hand. Its monitor is slow, so the cluster learns of the demotion first.
+func (s subject) switchRoles() {
+	replica := s.member()
+	s.do(words("byhand demote", s.service, "on:"+s.service), words("byhand promote", s.service, replica), words("slow", s.service, "monitor 4s", replica))
+}
+
+// primary leaves the cluster in doubt about where the first resource is promoted.
+func (s subject) primary() {
+	s.top = s.tops[0]
+	s.id, s.service = s.top.id, s.top.services[0]
+	switch s.do("settle"); s.IntN(3) {
+	case 0:
+		s.do("refresh")
+	case 1:
+		s.do("maintenance on:"+s.service, "settle", words("refresh", s.id, "same"), "settle", "ready same")
+	default:
+		s.do("maintain "+s.id, "settle")
+		s.switchRoles()
+		s.do("unmaintain " + s.id)
+	}
 }
 
 // offlineNode cleans up while a service runs on a node whose daemon is gone.

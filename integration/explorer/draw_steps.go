@@ -53,6 +53,7 @@ func (d *drawer) sequence() {
 		{"fails", s.failure}, {"crashes", s.crash}, {"slow", s.slowOperation}, {"flapping", s.flappingNeighbor}, {"byhand", s.workByHand},
 		{"power", s.power}, {"daemons", s.daemon}, {"offline", s.offlineNode}, {"network", s.network}, {"devices", s.device}, {"levels", s.device},
 		{"ticket", s.ticket}, {"health", s.health}, {"rules", s.attribute}, {"vms", s.migration}, {"vms", s.migration}, {"migrate", s.migration},
+		{"database", s.primary}, {"database", s.primary}, {"database", s.primary},
 	} {
 		if d.has(c.feature) {
 			choices = append(choices, c.draw)
