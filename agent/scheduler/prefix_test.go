@@ -2,12 +2,10 @@ package scheduler
 
 import (
 	"fmt"
-	"testing"
 
 	"pgregory.net/rapid"
 
 	"paceline/agent/cib"
-	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 )
 
@@ -109,45 +107,6 @@ func (w *truth) play(a *transition.Action) string {
 		w.add(id, a.Meta["migrate_target"], 1)
 	}
 	return ""
-}
-
-// TestAfterAnyPrefix cuts transitions short anywhere, plans again, and checks the new plan against what really runs.
-func TestAfterAnyPrefix(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		c := randomCluster(t, false)
-		for range rapid.IntRange(1, 3).Draw(t, "events") {
-			if rapid.Bool().Draw(t, "at rest before") {
-				settle(t, c, false)
-			}
-			disturb(t, c)
-			p := Plan(c, propertyTime)
-			w := truthOf(c, p.Initial)
-			for range rapid.IntRange(1, 3).Draw(t, "cuts") {
-				done := prefix(t, p.Graph)
-				for _, a := range done.Actions {
-					if why := w.play(a); why != "" {
-						t.Fatalf("%s: %s", why, bytesOf(p))
-					}
-				}
-				next, _, err := outcome.Execute(c, done, propertyTime, nil)
-				if err != nil {
-					t.Fatal(err)
-				}
-				*c = *owned(next)
-				p = Plan(c, propertyTime)
-			}
-			order := inOrder(p.Graph)
-			if order == nil && len(p.Graph.Actions) > 0 {
-				t.Fatalf("the graph has a cycle: %s", bytesOf(p))
-			}
-			for _, a := range order {
-				if why := w.play(a); why != "" {
-					t.Fatalf("after a part of a transition: %s: %s", why, bytesOf(p))
-				}
-			}
-			applyAll(c, p, propertyTime)
-		}
-	})
 }
 
 // prefix draws some of the actions of a graph that can be complete while the others are not, in an order that the graph
