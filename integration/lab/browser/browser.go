@@ -231,7 +231,14 @@ func (p *Page) Type(selector, text string) error {
 }
 
 // Keys presses keys where the focus is.
-func (p *Page) Keys(keys string) error { return p.do(chromedp.KeyEvent(keys)) }
+func (p *Page) Keys(keys string) error {
+	for _, key := range keys { // each is a step: on a busy machine, a long text takes longer than stepMax
+		if err := p.do(chromedp.KeyEvent(string(key))); err != nil {
+			return fmt.Errorf("press the key %q: %w", key, err)
+		}
+	}
+	return nil
+}
 
 // Screenshot saves a PNG of the window or of the whole page.
 func (p *Page) Screenshot(file string, whole bool) error {
