@@ -197,6 +197,33 @@ func TestOneOfTwoNetworksDies(t *testing.T) {
 	}
 }
 
+// The networks fail in turn, so that the coordinator falls back on a link whose idle connections were closed during its last outage.
+func TestNetworksFailInTurn(t *testing.T) {
+	tell(t, 2, 2, func(w *whole) {
+		for round := range 6 {
+			number := round % 2
+			what := fmt.Sprintf("network %d is cut in round %d", number, round)
+			// Calls that overlap leave several idle connections.
+			for _, a := range []string{"10.0.0.", "10.1.0."} {
+				w.wires.late.Store([2]string{a + "1", a + "2"}, 30*time.Millisecond)
+			}
+			for i := range 10 {
+				w.apply("a change", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: "n1", Name: "count", Value: text(fmt.Sprint(i))}})
+			}
+			w.wires.late.Clear()
+			time.Sleep(3 * time.Second) // idle mode leaves the least time
+			w.network(number, "both", true, w.nodes[0])
+			if !w.watch(2*time.Second, what) {
+				return
+			}
+			w.network(number, "both", false, w.nodes[0])
+			if !w.watch(2*time.Second, "it is healed") {
+				return
+			}
+		}
+	})
+}
+
 // Both networks of a node are cut: it is lost, fenced and comes back, as with one.
 func TestBothNetworksDie(t *testing.T) {
 	tell(t, 3, 2, func(w *whole) {

@@ -2,7 +2,10 @@ package store
 
 import (
 	"errors"
+	"io"
+	"net"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +30,29 @@ func (t *transport) answeredOver(id raft.ServerID, at raft.ServerAddress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.links[id] = at
+}
+
+// pastClosed makes a call that may arrive twice, and repeats it while it fails at once on a closed connection. raft's pool keeps the idle
+// connections of a standby link even after an outage of that link, or a restart of the peer, has closed them. To find that out at one
+// connection per heartbeat would take longer than the leader's lease.
+func (t *transport) pastClosed(ways []raft.ServerAddress, do func() error) error {
+	began := time.Now()
+	err := do()
+	for range connectionsPerPeer {
+		if len(ways) < 2 || !isClosed(err) || time.Since(began) > t.rules.hedge() {
+			break
+		}
+		err = do()
+	}
+	return err
+}
+
+func isClosed(err error) bool {
+	var wrapped interface{ Cause() error } // the errors of raft's codec have no Unwrap
+	if errors.As(err, &wrapped) {
+		err = wrapped.Cause()
+	}
+	return errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // answer is what came of a call over one link.
@@ -60,7 +86,7 @@ func call[R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, do f
 		started++
 		t.spawn(func() {
 			a := answer[R]{at: at, resp: new(R)}
-			a.err = do(at, a.resp)
+			a.err = t.pastClosed(ways, func() error { return do(at, a.resp) })
 			answers <- a
 		})
 		if hedge = nil; started < len(ways) {
@@ -122,13 +148,18 @@ func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 	return err
 }
 
+// appendOver makes one attempt over one link.
+func (t *transport) appendOver(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	err := t.NetworkTransport.AppendEntries(id, at, req, resp)
+	if err != nil {
+		t.forgetCommitted(id)
+	}
+	return err
+}
+
 func (t *transport) append(id raft.ServerID, addr raft.ServerAddress, sent *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return call(t, id, t.ways(id, addr), func(at raft.ServerAddress, r *raft.AppendEntriesResponse) error {
-		err := t.NetworkTransport.AppendEntries(id, at, sent, r)
-		if err != nil {
-			t.forgetCommitted(id)
-		}
-		return err
+		return t.appendOver(id, at, sent, r)
 	}, resp, func(r *raft.AppendEntriesResponse) {
 		*r = raft.AppendEntriesResponse{RPCHeader: sent.RPCHeader, Term: sent.Term, LastLog: sent.PrevLogEntry + uint64(len(sent.Entries)), Success: true}
 	})

@@ -153,10 +153,8 @@ func (t *transport) sendHeartbeat(p *heartbeater) {
 		ways := t.ways(p.id, addr)
 		at := t.chooseLink(p, ways)
 		b := heartbeatResult{sentAt: left}
-		b.err = t.NetworkTransport.AppendEntries(p.id, at, &req, &b.resp)
-		if b.err != nil {
-			t.forgetCommitted(p.id)
-		} else if len(ways) > 1 {
+		b.err = t.pastClosed(ways, func() error { return t.appendOver(p.id, at, &req, &b.resp) })
+		if b.err == nil && len(ways) > 1 {
 			t.answeredOver(p.id, at)
 		}
 		t.finishHeartbeat(p, at, number, b)
