@@ -180,7 +180,8 @@ func (s *site) ctx() context.Context {
 	return ctx
 }
 
-// form makes a cluster of the nodes given, the first founds it.
+// form makes a cluster of the nodes given, the first founds it. It returns when the cluster can lose a node: votes are assigned
+// a moment after the join.
 func (s *site) form(names ...string) {
 	s.t.Helper()
 	ports := func() (int, int) { return 7946, 7947 }
@@ -202,6 +203,9 @@ func (s *site) form(names ...string) {
 		}
 		token = next.Token
 	}
+	s.await(first.name, "all nodes to be online, and to have their votes", func(st *api.Status) bool {
+		return !st.Stale && online(st) == len(names) && st.Quorum.Total == min(len(names), 3) && !st.Quorum.Changing
+	})
 }
 
 // load configures fencing and one resource.
@@ -263,6 +267,13 @@ func online(st *api.Status) int {
 	return n
 }
 
+// settled is true of the coordinator's status once that many nodes are online and vote, web runs, and nothing is left to do.
+func settled(nodes int) func(*api.Status) bool {
+	return func(st *api.Status) bool {
+		return st.Transition.Idle && where(st, "web") != "" && online(st) == nodes && st.Quorum.Total == nodes && !st.Quorum.Changing
+	}
+}
+
 func (s *site) other(names ...string) string {
 	for name := range s.nodes {
 		found := false
@@ -290,7 +301,7 @@ func TestThreeNodesOutliveAPowerCut(t *testing.T) {
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
 	s.load("b")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 })
+	st := s.await("a", "web to run", settled(3))
 	victim := where(st, "web")
 	s.cut(victim)
 	eye := s.other(victim)
@@ -342,15 +353,29 @@ func TestAnAnonymousClonesInstancesAreFoundUnderAnyNumber(t *testing.T) {
 		}
 		return n == want
 	}
+	// The agents are ahead of a status that is already on its way, and a node that has just started reports its own old state.
+	copies := func(want int) func(*api.Status) bool {
+		return func(st *api.Status) bool {
+			reported := 0
+			for _, n := range st.Nodes {
+				for _, id := range n.Resources {
+					if base, _, _ := strings.Cut(id, ":"); base == "one" || base == "two" {
+						reported++
+					}
+				}
+			}
+			return st.Transition.Idle && reported == 2*want && running("one", want) && running("two", want)
+		}
+	}
 	var st *api.Status
 	for range 2 { // a plan numbers what it starts otherwise than the next one, which finds it
 		role = "Stopped"
 		clone("a")
-		s.await("a", "all copies to be stopped", func(st *api.Status) bool { return running("one", 0) && running("two", 0) && !st.Transition.Running })
+		s.await("a", "all copies to be stopped", copies(0))
 		role = "Started"
 		clone("a")
 		st = s.await("a", "three copies of each", func(st *api.Status) bool {
-			return running("one", 3) && running("two", 3) && !st.Transition.Running && online(st) == 3 && st.Quorum.Total == 3
+			return copies(3)(st) && online(st) == 3 && st.Quorum.Total == 3
 		})
 	}
 	victim := ""
@@ -362,18 +387,16 @@ func TestAnAnonymousClonesInstancesAreFoundUnderAnyNumber(t *testing.T) {
 	s.cut(victim)
 	eye := s.other(victim)
 	s.await(eye, "the node to be fenced", func(st *api.Status) bool {
-		return !st.Stale && online(st) == 2 && len(st.Fencing.Pending) == 0 && !st.Transition.Running
+		return !st.Stale && online(st) == 2 && len(st.Fencing.Pending) == 0 && st.Transition.Idle
 	})
 	role = "Stopped"
 	clone(eye)
-	s.await(eye, "all copies to be stopped", func(st *api.Status) bool {
-		return !st.Stale && !st.Transition.Running && where(st, "one") == "" && running("one", 0) && running("two", 0)
-	})
+	s.await(eye, "all copies to be stopped", copies(0))
 	role = "Started"
 	clone(eye)
-	s.await(eye, "two copies of each", func(st *api.Status) bool { return running("one", 2) && running("two", 2) && !st.Transition.Running })
+	s.await(eye, "two copies of each", copies(2))
 	s.start(victim)
-	st = s.await(victim, "three copies again", func(st *api.Status) bool { return running("one", 3) && running("two", 3) && !st.Transition.Running })
+	st = s.await(victim, "three copies again", copies(3))
 	if len(st.Failures) != 0 {
 		t.Fatalf("failures: %+v", st.Failures)
 	}
@@ -390,7 +413,7 @@ func TestRecoveryWaitsForFencing(t *testing.T) {
 	s.broken = true
 	s.form("a", "b", "c")
 	s.load("a")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 })
+	st := s.await("a", "web to run", settled(3))
 	victim := where(st, "web")
 	s.cut(victim)
 	eye := s.other(victim)
@@ -418,13 +441,13 @@ func TestOneOfTwoGoesOnAfterFencing(t *testing.T) {
 	s := newSite(t, "a", "b")
 	s.form("a", "b")
 	s.load("a")
-	st := s.await("b", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 2 && st.Quorum.Total == 2 })
+	st := s.await("b", "web to run", settled(2))
 	victim := where(st, "web")
 	eye := s.other(victim)
 	s.cut(victim)
 	s.await(eye, "web to run on the survivor", func(st *api.Status) bool { return where(st, "web") == eye && st.Coordinator == eye })
 	s.start(victim)
-	s.await(victim, "the peer to be back", func(st *api.Status) bool { return online(st) == 2 && st.Quorum.Total == 2 })
+	s.await(victim, "the peer to be back", settled(2))
 	// All of them off; one alone waits, and says for what.
 	s.cut(eye)
 	s.cut(victim)
@@ -440,7 +463,7 @@ func TestADaemonsRestartTouchesNothing(t *testing.T) {
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
 	s.load("a")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 })
+	st := s.await("a", "web to run", settled(3))
 	on := where(st, "web")
 	s.crash(on) // comes back before it is missed
 	s.start(on)
@@ -457,7 +480,7 @@ func TestLeavingInGoodOrderMovesTheResourcesFirst(t *testing.T) {
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
 	s.load("a")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 })
+	st := s.await("a", "web to run", settled(3))
 	on := where(st, "web")
 	close(s.nodes[on].leave)
 	err := <-s.nodes[on].ended
@@ -480,7 +503,7 @@ func TestLeavingForGood(t *testing.T) {
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
 	s.load("a")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 && st.Quorum.Total == 3 })
+	st := s.await("a", "web to run", settled(3))
 	goes := s.other(st.Coordinator)
 	began := time.Now()
 	if _, err := s.nodes[goes].client.Leave(s.ctx(), api.LeaveRequest{Yes: true}); err != nil {
@@ -502,9 +525,8 @@ func TestLeavingForGood(t *testing.T) {
 	if _, err := n.client.Join(s.ctx(), api.JoinRequest{Token: token.Token, Node: goes, Address: n.address}); err != nil {
 		t.Fatal(err)
 	}
-	s.await(goes, "three again", func(st *api.Status) bool { return online(st) == 3 && st.Quorum.Total == 3 })
+	st = s.await(goes, "three again", settled(3))
 	// The coordinator may leave, too.
-	st = s.await("a", "anybody's view", func(*api.Status) bool { return true })
 	if _, err := s.nodes[st.Coordinator].client.Leave(s.ctx(), api.LeaveRequest{Yes: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -561,7 +583,6 @@ func TestAWordThatGivesNoQuorumIsRefused(t *testing.T) {
 	canListen(t)
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
-	s.await("a", "three voters", func(st *api.Status) bool { return online(st) == 3 && st.Quorum.Total == 3 })
 	s.cut("b")
 	s.cut("c")
 	s.await("a", "the lone one to say that it has no quorum", func(st *api.Status) bool {

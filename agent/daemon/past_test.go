@@ -19,18 +19,16 @@ func TestTransitionsArePlannedAgainByteForByte(t *testing.T) {
 	s := newSite(t, "a", "b", "c")
 	s.form("a", "b", "c")
 	s.load("b")
-	st := s.await("a", "web to run", func(st *api.Status) bool { return where(st, "web") != "" && online(st) == 3 })
+	st := s.await("a", "web to run", settled(3))
 	first := st.Coordinator
 	eye := s.other(first)
 	old := s.replayed(eye, first)
 	if len(old) == 0 {
 		t.Fatal("the first coordinator kept nothing")
 	}
-	// One of two that are becoming three does not take over: all must vote before one is lost.
-	s.await(eye, "three voters", func(st *api.Status) bool { return st.Quorum.Total == 3 })
 	s.cut(first)
 	s.await(eye, "another coordinator to have fenced the first", func(st *api.Status) bool {
-		return st.Coordinator != first && state(st, first) == api.NodeOffline && where(st, "web") != "" && !st.Transition.Running
+		return st.Coordinator != first && state(st, first) == api.NodeOffline && where(st, "web") != "" && st.Transition.Idle
 	})
 	line := s.timeline(eye)
 	if !strings.Contains(strings.Join(line.Notes, "\n"), first+" is unreachable") {
@@ -49,7 +47,7 @@ func TestTransitionsArePlannedAgainByteForByte(t *testing.T) {
 		t.Errorf("an input on a node that is not there: %v", err)
 	}
 	s.start(first)
-	st = s.await(eye, "the first to be back", func(st *api.Status) bool { return online(st) == 3 && !st.Transition.Running })
+	st = s.await(eye, "the first to be back", settled(3))
 	second := st.Coordinator
 	s.replayed(eye, first)
 	if len(s.replayed(eye, second)) == 0 {
