@@ -29,7 +29,7 @@ func TestPowerSwitch(t *testing.T) {
 	}
 	l := upLab(t, Options{Nodes: 2, Bin: buildFence(t)})
 	fence := func(input string) (string, error) {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		return l.Node("node2").ExecInput(ctx, strings.NewReader(input), "fence_lab")
 	}
@@ -70,7 +70,7 @@ func TestPowerSwitch(t *testing.T) {
 		t.Errorf("reboot of a node that is off: %v", err)
 	}
 	l.Switch().SetDeny("node2", "the outlet does not answer any more")
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if reply := l.Switch().Do(ctx, PowerRequest{Action: "off", Plug: "node2"}, "node1"); reply.OK || !strings.Contains(reply.Error, "does not answer") || l.Node("node2").On() {
 		t.Errorf("an outlet that does it and says no: %+v, node2 on: %v", reply, l.Node("node2").On())

@@ -156,8 +156,7 @@ func TestIdleConnections(t *testing.T) {
 		}
 	}
 	// The others' connections to it are new ones: a daemon that starts dials everybody.
-	must(t, c.KillDaemon(t.Context(), "node2"))
-	must(t, c.StartDaemon(t.Context(), "node2"))
+	restartDaemon(t, c, "node2")
 	await(t, c, "three nodes, whole", three)
 	must(t, committed(t.Context(), c, "node2", "beside-the-idle"))
 	if now := handles(t, pid); now > before+50 {

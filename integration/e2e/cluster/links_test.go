@@ -41,6 +41,15 @@ func cutLink(t *testing.T, c *cluster.Cluster, node, link string, outOnly bool) 
 	}
 }
 
+// awaitReply waits for the next reply to a ping. Only losses between two replies are counted.
+func awaitReply(t *testing.T, ping *lab.Pinger) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), storyMax)
+	defer cancel()
+	_, err := ping.Await(ctx, time.Now(), func(lab.Reply) bool { return true })
+	must(t, err)
+}
+
 // Three nodes on two networks. One network of a node dies, comes back, and the other dies, in both directions and in one: the
 // services stay, the coordinator stays, nobody is fenced, and status says which link it is. Then both die: the node is fenced, and its
 // services come up elsewhere.
@@ -59,8 +68,8 @@ func TestTwoNetworks(t *testing.T) {
 	ping, err := c.Client().Ping(t.Context(), netip.MustParseAddr(vip), 10*time.Millisecond)
 	must(t, err)
 	defer ping.Stop()
+	awaitReply(t, ping)
 
-	began := time.Now()
 	for i, c1 := range []struct {
 		node, link string
 		one        bool
@@ -94,8 +103,9 @@ func TestTwoNetworks(t *testing.T) {
 	if s.Coordinator != coordinator || cluster.Where(s, "ip") != other {
 		t.Errorf("%s coordinates and the shop is on %s; it was %s and %s", s.Coordinator, cluster.Where(s, "ip"), coordinator, other)
 	}
-	if out := ping.Report().Within(began, time.Now()).Outages(200 * time.Millisecond); len(out) > 0 {
-		t.Errorf("the shop's address was silent: %+v", out)
+	awaitReply(t, ping)
+	if out := ping.Report().LongestLoss(); out > 200*time.Millisecond {
+		t.Errorf("the shop's address was silent for %v", out)
 	}
 	must(t, c.Proof())
 

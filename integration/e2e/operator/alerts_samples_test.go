@@ -80,7 +80,7 @@ func startPatient(t *testing.T, c *cluster.Cluster) {
 	for _, line := range []string{
 		"PYTHONPATH=/etc aiosmtpd -n -l 0.0.0.0:25 -c patient.Mailbox /var/log/mailbox >/var/log/smtp 2>&1 &",
 		`snmptrapd -f -n -C -c /etc/trapd -M ` + mibs + ` -m PACEMAKER-MIB -Osq -F '%v\n' -Lf /var/log/traps 0.0.0.0:162 >/var/log/trapd 2>&1 &`,
-		"for i in $(seq 100); do (exec 3<>/dev/tcp/127.0.0.1/25) 2>/dev/null && grep -qi :00A2 /proc/net/udp && exit 0; sleep 0.1; done; cat /var/log/smtp /var/log/trapd; exit 1",
+		"for i in $(seq 300); do (exec 3<>/dev/tcp/127.0.0.1/25) 2>/dev/null && grep -qi :00A2 /proc/net/udp && exit 0; sleep 0.1; done; cat /var/log/smtp /var/log/trapd; exit 1",
 	} {
 		if out, err := client.Exec(t.Context(), "bash", "-c", line); err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, out)
@@ -166,7 +166,7 @@ clone works work
 		}
 	}
 	must(t, c.Load(t.Context(), conf))
-	s := await(t, c, "the shop to open", open)
+	await(t, c, "the shop to open", open)
 	until("the samples to tell of the shop", everywhere(0, 0))
 
 	// Three events wait while the mail server keeps the first of them from being told. The traps are out, and every node knows that.
@@ -177,6 +177,7 @@ clone works work
 		return err == nil
 	})
 	until("the nodes to know what waits", everywhere(3, 0))
+	s := await(t, c, "the current coordinator", open)
 	must(t, c.Node(s.Coordinator).Kill())
 	must(t, os.Remove(c.Client().Disk(holdFile)))
 

@@ -106,15 +106,19 @@ func TestAlertAgents(t *testing.T) {
 	}
 	must(t, c.Load(t.Context(), conf))
 	s := await(t, c, "the shop to open", open)
-	first := s.Coordinator
 	must(t, c.Load(t.Context(), strings.ReplaceAll(conf, "Stopped", "Started")))
 	awaitTold(t, c, "|work")
-	must(t, write(c.Node(first), toldFile+".hold", ""))
-	await(t, c, "an event to be underway", func(*api.Status) bool {
-		_, err := os.Stat(c.Node(first).Disk(toldFile + ".held"))
-		return err == nil
-	})
+	for _, n := range c.Nodes() {
+		must(t, write(n, toldFile+".hold", ""))
+	}
+	first := await(t, c, "an event to be underway on the coordinator", func(s *api.Status) bool {
+		_, err := os.Stat(c.Node(s.Node).Disk(toldFile + ".held"))
+		return err == nil && cluster.Quiet(s)
+	}).Coordinator
 	must(t, c.Node(first).Kill())
+	for _, n := range c.Nodes() {
+		must(t, os.Remove(n.Disk(toldFile+".hold")))
+	}
 	want := []string{"node|" + first + "||||lost", "fencing|" + first + "||off|"}
 	for _, name := range names {
 		want = append(want, "|"+name+"|start|0|ok")

@@ -42,6 +42,7 @@ var (
 	open          = labtest.Open
 	parallel      = labtest.Parallel
 	simulateBMCs  = labtest.SimulateBMCs
+	restartDaemon = labtest.RestartDaemon
 	start         = labtest.Start
 	storyLab      = labtest.StoryLab
 	survivesCrash = labtest.SurvivesCrash

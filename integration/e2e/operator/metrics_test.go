@@ -251,8 +251,7 @@ func TestPrometheus(t *testing.T) {
 		text, err := os.ReadFile(file)
 		must(t, err)
 		must(t, os.WriteFile(file, []byte(strings.Replace(string(text), "{", `{"metrics": ":7948",`, 1)), 0o644))
-		must(t, c.KillDaemon(t.Context(), n.Name))
-		must(t, c.StartDaemon(t.Context(), n.Name))
+		restartDaemon(t, c, n.Name)
 		await(t, c, n.Name+" to be back", func(s *api.Status) bool { return cluster.Online(s, "node1", "node2", "node3") })
 	}
 	must(t, c.Load(t.Context(), shop))

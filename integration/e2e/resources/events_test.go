@@ -126,7 +126,7 @@ func TestFailuresByEvent(t *testing.T) {
 	node = cluster.Together(s, "disk", "ip", "web")
 	// The cluster mounts it again within a tenth of a second, and makes the directory for it: this has to be quicker once.
 	_, err = c.Node(node).Exec(t.Context(), "timeout", "20", "sh", "-c",
-		"until umount /srv/shop && rmdir /srv/shop && touch /srv/shop && test -f /srv/shop; do :; done")
+		"until test -f /srv/shop; do umount /srv/shop; rmdir /srv/shop; touch /srv/shop; done")
 	must(t, err)
 	s = await(t, c, "the group to run elsewhere, without its mount's node", func(s *api.Status) bool {
 		w := cluster.Together(s, "disk", "ip", "web")

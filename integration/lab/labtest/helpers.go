@@ -80,7 +80,9 @@ func ClusterWithSpares(t *testing.T, nodes int) *cluster.Cluster {
 	for _, n := range []string{"node2", "node3"} {
 		Must(t, c.Join(t.Context(), n))
 	}
-	Await(t, c, "three nodes to be online", func(s *api.Status) bool { return cluster.Online(s, "node1", "node2", "node3") })
+	Await(t, c, "three nodes to be online, and to have their votes", func(s *api.Status) bool {
+		return cluster.Online(s, "node1", "node2", "node3") && s.Quorum.Total == 3
+	})
 	return c
 }
 
@@ -214,6 +216,16 @@ func Incarnation(s *api.Status, node string) string {
 		}
 	}
 	return ""
+}
+
+// RestartDaemon kills a node's daemon, starts it again, and returns when the new one is online. Until the coordinator notices the
+// restart, it reports the old one as online.
+func RestartDaemon(t *testing.T, c *cluster.Cluster, node string) {
+	t.Helper()
+	was := Incarnation(Await(t, c, node+" to be online", func(s *api.Status) bool { return cluster.Online(s, node) }), node)
+	Must(t, c.KillDaemon(t.Context(), node))
+	Must(t, c.StartDaemon(t.Context(), node))
+	Await(t, c, "the new daemon of "+node, func(s *api.Status) bool { return cluster.Online(s, node) && Incarnation(s, node) != was })
 }
 
 // NotFenced fails the test if any node was fenced.
