@@ -128,7 +128,7 @@ func mountView(ctx context.Context, stage string, env map[string]string) error {
 		}
 	}
 	paths = withLinkTargets(paths, env["GOROOT"])
-	if err := errors.Join(v.addPrograms(ctx), v.addAccounts()); err != nil {
+	if err := errors.Join(v.addPrograms(ctx), v.addAccounts(), v.addHosts("/etc/hosts")); err != nil {
 		return err
 	}
 	for _, path := range paths {

@@ -22,7 +22,7 @@ var declaredPrograms = strings.Fields(`git make sh bash awk sed grep find xargs 
 
 // declaredFiles are needed to download modules, and to find shared libraries.
 var declaredFiles = []string{
-	"/etc/ld.so.cache", "/etc/resolv.conf", "/etc/hosts", "/etc/gitconfig", "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
+	"/etc/ld.so.cache", "/etc/resolv.conf", "/etc/gitconfig", "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
 }
 
 // hidden are the directories that the view replaces.
@@ -110,6 +110,15 @@ func (v view) addAccounts() error {
 	}
 	return errors.Join(os.MkdirAll(v.root+"/etc", 0o755),
 		os.WriteFile(v.root+"/etc/passwd", []byte(passwd), 0o644), os.WriteFile(v.root+"/etc/group", []byte(group), 0o644))
+}
+
+// addHosts copies a hosts file, and adds localhost. A minimal Debian has no such file.
+func (v view) addHosts(path string) error {
+	hosts, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return errors.Join(os.MkdirAll(v.root+"/etc", 0o755), os.WriteFile(v.root+"/etc/hosts", append(hosts, "\n127.0.0.1 localhost\n"...), 0o644))
 }
 
 // mount replaces the hidden directories. Where /bin is not a link to /usr/bin, it gets the same contents.

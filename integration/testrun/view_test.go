@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -19,6 +20,16 @@ func TestTargetsOfLinksStayVisible(t *testing.T) {
 	got := withLinkTargets([]string{dir + "/home", dir + "/go"}, dir+"/go")
 	if want := []string{dir + "/data", dir + "/go", dir + "/home", dir + "/share/src"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestViewHasLocalhostWithoutAHostsFile(t *testing.T) {
+	v := view{t.TempDir()}
+	if err := v.addHosts(v.root + "/missing"); err != nil {
+		t.Fatal(err)
+	}
+	if hosts, err := os.ReadFile(v.root + "/etc/hosts"); err != nil || !strings.Contains(string(hosts), "127.0.0.1 localhost\n") {
+		t.Errorf("got %q, %v", hosts, err)
 	}
 }
 
