@@ -102,7 +102,7 @@ func (c *CIB) forgetOps(ch *ForgetOps) (*CIB, error) {
 		return c, nil
 	}
 	return c.replaceState(ch.NodeID, "clear operation history", func(n *NodeState) {
-		var kept []*ResourceHistory
+		kept := make([]*ResourceHistory, 0, len(n.Resources))
 		for _, h := range n.Resources {
 			if affected(h) {
 				if ch.Operation == "" {
@@ -116,7 +116,9 @@ func (c *CIB) forgetOps(ch *ForgetOps) (*CIB, error) {
 			}
 			kept = append(kept, h)
 		}
-		n.Resources = kept
+		if n.Resources = kept; len(kept) == 0 {
+			n.Resources = nil
+		}
 	})
 }
 

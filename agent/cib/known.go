@@ -311,8 +311,8 @@ const MaskedAttribute = "paceline-masked"
 // its history was forgotten. A node repeats results until they are acknowledged; up to that one they are known.
 const KnownCallAttribute = "#known-call-"
 
-// UnprobedAttribute begins the name of a transient attribute of a node: a record, as the JSON of a RecordOp, for a resource that may have been
-// active when its history was forgotten. It lasts until the node reports of the resource again.
+// UnprobedAttribute begins the name of a transient attribute that releases up to 852a561 store: the JSON of a RecordOp for a resource that may
+// have been active when its history was erased. A new coordinator converts it.
 const UnprobedAttribute = "#unprobed-"
 
 // PillAttribute is the transient attribute of a node to which poison pills reach over shared disks: its boot, a space, and the

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// refusalsAttribute lists, in the record of a failed migrate_to that left the resource running, the nodes that rejected it.
-const refusalsAttribute = "paceline-refused"
+// RefusalsAttribute lists, in the record of a failed migrate_to that left the resource running, the nodes that rejected it.
+const RefusalsAttribute = "paceline-refused"
 
 // Refusal is a node that rejected a live migration.
 type Refusal struct {
@@ -22,7 +22,7 @@ const refusalsMax = 32
 func (r *OpRecord) Refusals() []Refusal {
 	var out []Refusal
 	for _, a := range r.Extra {
-		if a.Name != refusalsAttribute {
+		if a.Name != RefusalsAttribute {
 			continue
 		}
 		for entry := range strings.FieldsSeq(a.Value) {
@@ -48,5 +48,5 @@ func (r *OpRecord) SetRefusals(list []Refusal) {
 	for i, x := range list {
 		words[i] = strconv.Itoa(x.Count) + "@" + strconv.FormatInt(x.At, 10) + "@" + x.Node
 	}
-	r.Extra = append(r.Extra, Attr{Name: refusalsAttribute, Value: strings.Join(words, " ")})
+	r.Extra = append(r.Extra, Attr{Name: RefusalsAttribute, Value: strings.Join(words, " ")})
 }

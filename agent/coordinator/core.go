@@ -67,6 +67,7 @@ type Core struct {
 	issued     time.Time            // when the last order was handed out
 	looked     uint64               // revision that lookAhead has seen
 	plan       *scheduler.Result
+	unwatched  scheduler.Unwatched // see probeResumed
 	unsafe     UnsafePlan
 	graphs     uint64    // number of the newest transition of this term
 	dirty      string    // why a new plan is needed; empty if none is
@@ -149,6 +150,7 @@ type fenced struct {
 func NewCore(cfg Config) *Core {
 	return &Core{
 		cfg:       cfg,
+		unwatched: new(scheduler.Result).Unwatched(),
 		voters:    map[string]bool{},
 		sessions:  map[string]*session{},
 		commits:   map[uint64]func(time.Time, error){},
@@ -276,6 +278,9 @@ func (c *Core) elected(now time.Time, e Elected) {
 	batch := []cib.Change{{SetQuorum: &cib.SetQuorum{HaveQuorum: true, DC: c.cfg.SelfID}}}
 	if c.snap.CIB != nil {
 		batch = append(batch, c.inheritLeftAlone()...)
+		for _, st := range c.snap.CIB.Status.Nodes {
+			batch = append(batch, outcome.ConvertNotes(st)...)
+		}
 	}
 	for _, f := range e.Fenced {
 		batch = append(batch, cib.Change{RecordFence: &cib.RecordFence{Event: f}})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
@@ -547,13 +548,13 @@ func TestIntentsThatNeverArrivedAreForgotten(t *testing.T) {
 	w.next(op(1, "start", "web", "b"))
 	w.step(SessionDown{Node: "b", Why: "reset"})
 	w.up("b", "boot1", "inc1")
-	if n := len(w.state("b").Resources); n != 0 {
+	if f := instance.On(w.state("b"), "web"); f.Pending != nil || !f.Stale {
 		t.Fatal("an intent that the node does not know of was kept")
 	}
 	w.next(op(1, "start", "web", "b"))
 	w.step(SessionDown{Node: "b", Why: "reset"})
 	w.step(SessionUp{Node: "b", ID: "id-b", Boot: "boot1", Incarnation: "inc1", Running: []string{"web"}})
-	if n := len(w.state("b").Resources); n != 1 {
+	if instance.On(w.state("b"), "web").Pending == nil {
 		t.Fatal("an operation that runs was forgotten")
 	}
 }
@@ -594,7 +595,7 @@ func TestAnOrderThatNeverRanIsNoFailure(t *testing.T) {
 	w.next(op(1, "start", "web", "b"))
 	w.log, w.plans = nil, 0
 	w.answer("web", 4, 1, cib.OpCancelled)
-	w.expectLog("commit forget web")
+	w.expectLog("commit record web_last_0+record web_stale_0")
 	w.next(op(1, "stop", "web", "b"))
 	w.log = nil
 	w.answer("web", 5, 1, cib.OpCancelled)

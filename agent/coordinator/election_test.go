@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
@@ -117,8 +118,8 @@ func TestAResultThatWasForgottenIsKnownToTheNextCoordinator(t *testing.T) {
 	lost := w.sent[len(w.sent)-1].Order.Numbers
 	w.electedAgain([]string{"id-a"}, nil)
 	w.up("a", "boot1", "inc1")
-	w.up("b", "boot1", "inc1") // it does not know of the start: what is known of the resource is forgotten
-	if h := w.state("b").Resources; len(h) != 0 {
+	w.up("b", "boot1", "inc1") // it does not know of the start: the resource is to be probed
+	if h := w.state("b").Resources; !instance.Of(h[0]).Stale {
 		t.Fatalf("not forgotten: %+v", h[0].Ops[0])
 	}
 	w.electedAgain([]string{"id-a"}, nil)
@@ -126,7 +127,7 @@ func TestAResultThatWasForgottenIsKnownToTheNextCoordinator(t *testing.T) {
 	w.up("b", "boot1", "inc1")
 	w.acks = nil
 	w.step(Reported{Result: transition.Result{Node: "b", Incarnation: "inc1", Resource: "web", Operation: "monitor", CallID: 8, RC: 7}})
-	if h := w.state("b").Resources; len(h) != 0 || len(w.acks) != 1 {
+	if h := w.state("b").Resources; !instance.Of(h[0]).Stale || len(w.acks) != 1 {
 		t.Fatalf("recorded again, %d acknowledged: %+v", len(w.acks), h)
 	}
 	w.step(Reported{Result: transition.Result{Numbers: lost, Node: "b", Incarnation: "inc1", Resource: "web", Operation: "start", CallID: 9}})

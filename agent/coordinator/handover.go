@@ -2,11 +2,12 @@ package coordinator
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -39,22 +40,14 @@ func addressOperation(a cib.Agent) string {
 	return ""
 }
 
-// lastOperation returns the newest record of a resource that is not of a recurring operation; nil if there is none.
-func lastOperation(h *cib.ResourceHistory) *cib.OpRecord {
-	if at := slices.IndexFunc(h.Ops, func(op *cib.OpRecord) bool { return op.ID == h.ID+"_last_0" }); at >= 0 {
-		return h.Ops[at]
-	}
-	return nil
-}
-
 // ownsAddress reports whether the history shows the resource holding a virtual IP, and returns the digest of its parameters.
 func ownsAddress(h *cib.ResourceHistory) (digest string, owns bool) {
 	takes := addressOperation(h.Agent)
 	if takes == "" {
 		return "", false
 	}
-	op, found := lastOperation(h), "0"
-	if op == nil {
+	op, found := instance.Of(h).Last, "0"
+	if op == nil || outcome.IsAssumed(op) {
 		return "", false
 	}
 	if takes == resources.Promote {
@@ -103,7 +96,7 @@ func (c *Core) trackHandover(a *transition.Action) {
 			a.Meta[resources.HandoverMeta] = "true"
 		}
 	case a.Operation == resources.Stop || a.Operation == resources.Demote:
-		if h := historyOf(c.stateByName(a.Node), a.Resource); h != nil {
+		if h := instance.History(c.stateByName(a.Node), a.Resource); h != nil {
 			if digest, owns := ownsAddress(h); owns {
 				c.noteHandover(a.Resource, handover{digest: digest, stopping: a.Node})
 			}
@@ -117,21 +110,8 @@ func (c *Core) hasReleased(node string, a *transition.Action) bool {
 	if node == a.Node && settings.Online(st) {
 		return true // the record is already that of the action itself
 	}
-	h := historyOf(st, a.Resource)
-	if h == nil {
-		return false
-	}
-	op := lastOperation(h)
+	op := instance.On(st, a.Resource).Last
 	return op != nil && op.RC == "0" && op.OpStatus == "0" && (op.Operation == resources.Stop || op.Operation == resources.Demote)
-}
-
-func historyOf(st *cib.NodeState, resource string) *cib.ResourceHistory {
-	if st != nil {
-		if at := slices.IndexFunc(st.Resources, func(h *cib.ResourceHistory) bool { return h.ID == resource }); at >= 0 {
-			return st.Resources[at]
-		}
-	}
-	return nil
 }
 
 func (c *Core) expireHandovers(now time.Time) {

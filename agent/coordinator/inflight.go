@@ -3,10 +3,10 @@ package coordinator
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/resources"
@@ -70,15 +70,8 @@ func (c *Core) inherited() []scheduler.Operation {
 
 // pendingPeer returns the other node of a live migration that is recorded as pending; empty if there is none.
 func pendingPeer(st *cib.NodeState, resource string) string {
-	if st == nil {
-		return ""
-	}
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID == resource && op.OpStatus == strconv.Itoa(cib.OpPending) {
-				return peerOf(op.Operation, op.MigrateSource, op.MigrateTarget)
-			}
-		}
+	if op := instance.On(st, resource).Pending; op != nil {
+		return peerOf(op.Operation, op.MigrateSource, op.MigrateTarget)
 	}
 	return ""
 }

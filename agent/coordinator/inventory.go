@@ -1,13 +1,10 @@
 package coordinator
 
 import (
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/outcome"
-	"paceline/agent/transition"
-	"paceline/resources"
 )
 
 // The status can drift from what nodes run. Each node sends its inventory when a session starts and periodically, ordered with its results,
@@ -63,49 +60,4 @@ func (c *Core) reconcileInventories(now time.Time) {
 func (c *Core) isServing(st *cib.NodeState) bool {
 	s := c.sessions[st.Uname]
 	return s != nil && s.up && s.id == st.ID && s.boot == st.Boot && s.incarnation == st.Incarnation && st.InCCM == "true"
-}
-
-// leavesUnprobed reports whether a member that asked to leave has no session, and a resource whose history was cleaned up since. A plan
-// would release the node without the probe that shows whether the resource still runs, so plans wait until the node has a session or is
-// lost.
-func (c *Core) leavesUnprobed() bool {
-	state := c.snap.CIB
-	return slices.ContainsFunc(c.otherMembers(), func(st *cib.NodeState) bool {
-		if st.InCCM != "true" || st.Expected != "member" || c.isUp(st.Uname) || !shuttingDown(state, st) {
-			return false
-		}
-		return slices.ContainsFunc(state.Configuration.Primitives(), func(r *cib.Resource) bool { return outcome.Forgotten(st, r.ID) })
-	})
-}
-
-// recallUnprobed commits as running every resource that may be active on a node but that the plan does not probe (an instance beyond
-// clone-max, resource-discovery, enable-startup-probes). It reports whether that invalidates the plan.
-func (c *Core) recallUnprobed(g *transition.Graph) bool {
-	var probes map[[2]string]bool // by node and resource
-	var batch []cib.Change
-	for _, st := range c.snap.CIB.Status.Nodes {
-		if !c.isServing(st) {
-			continue
-		}
-		batch = append(batch, outcome.RecallUnless(st, func(kept *cib.RecordOp) bool {
-			if probes == nil {
-				probes = probesOf(g)
-			}
-			return probes[[2]string{st.Uname, kept.Resource}]
-		})...)
-	}
-	if len(batch) > 0 {
-		c.commit(cib.Change{Batch: batch}, nil)
-	}
-	return len(batch) > 0
-}
-
-func probesOf(g *transition.Graph) map[[2]string]bool {
-	out := map[[2]string]bool{}
-	for _, a := range g.Actions {
-		if a.Kind == transition.KindResource && a.Operation == resources.Monitor && a.IntervalMS == 0 {
-			out[[2]string{a.Node, outcome.HistoryName(a)}] = true
-		}
-	}
-	return out
 }

@@ -17,6 +17,7 @@ import (
 // policies tracks the partition policy that is sent to the nodes.
 type policies struct {
 	number uint64            // of the newest Inform
+	since  uint64            // its revision
 	config uint64            // its configuration revision
 	modes  string            // its status inputs: transient maintenance, graces and automatic tickets
 	alone  map[string]string // by node: the resources that it leaves alone
@@ -45,6 +46,8 @@ func (c *Core) broadcastPolicy() {
 		return
 	}
 	p.number, p.config, p.modes, p.alone = p.number+1, c.snap.ConfigRevision, modes, map[string]string{}
+	p.since = c.snap.Revision
+	c.recallUnwatched()
 	c.effects = append(c.effects, Inform{Number: p.number, CIB: c.snap.CIB})
 }
 
@@ -85,7 +88,7 @@ func (c *Core) recordLeftAlone() {
 		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) && (!s.remote || !c.isServing(st)) || c.busy[key] {
 			continue
 		}
-		if ch := c.leftAloneChange(st, s.told == c.policies.number); ch != nil {
+		if ch := c.leftAloneChange(st, s.told == c.policies.number && c.planned >= c.policies.since); ch != nil {
 			c.busy[key] = true
 			c.commit(*ch, func(time.Time, error) { delete(c.busy, key) })
 		}

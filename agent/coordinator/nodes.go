@@ -134,7 +134,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		}},
 		cib.Change{SetTransient: &cib.SetTransient{NodeID: m.ID, Name: "shutdown"}},
 	)
-	batch = slices.Concat(batch, announcements(c.snap.CIB, s, m.ID, st), s.takeAttributes(m.ID))
+	batch = slices.Concat(batch, c.rejoined(st, s), announcements(c.snap.CIB, s, m.ID, st), s.takeAttributes(m.ID))
 	if st != nil && st.Incarnation != s.incarnation && attribute(c.snap.CIB, st, cib.RestartAttribute) != "" {
 		batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: m.ID, Name: cib.RestartAttribute}})
 	}
@@ -485,11 +485,8 @@ func (c *Core) dropStalePending(e SessionUp) {
 	}
 	var batch []cib.Change
 	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if op.OpStatus == "-1" && !running[h.ID] {
-				batch = append(batch, outcome.ForgetUntilProbed(c.snap.CIB, st, h.ID)...)
-				break
-			}
+		if !running[h.ID] {
+			batch = append(batch, outcome.Abandon(c.snap.CIB, st, h)...)
 		}
 	}
 	if len(batch) > 0 {

@@ -26,9 +26,9 @@ type flight struct {
 // gate ties an operation to a plan that was made while it was in flight.
 type gate struct {
 	flight
-	opens    *transition.Machine // nil: all of the plan had to wait, so no transition was started
-	number   int
-	foreseen bool
+	opens   *transition.Machine // nil: all of the plan had to wait, so no transition was started
+	number  int
+	assumed bool
 }
 
 // machines returns the transitions that have not ended, oldest first.
@@ -54,7 +54,7 @@ func (c *Core) flights() []flight {
 	var out []flight
 	for _, m := range c.machines() {
 		for _, a := range m.Outstanding() {
-			op := scheduler.Operation{Node: a.Node, Resource: outcome.HistoryName(a), Task: a.Operation, IntervalMS: a.IntervalMS, Digest: a.Digest}
+			op := scheduler.Operation{Node: a.Node, Resource: outcome.HistoryName(a), Task: a.Operation, IntervalMS: a.IntervalMS, Digest: a.Digest, TargetRC: a.TargetRC}
 			op.Peer = peerOf(a.Operation, a.Meta["migrate_source"], a.Meta["migrate_target"])
 			out = append(out, flight{op, m, a.ID})
 		}
@@ -78,7 +78,7 @@ func (c *Core) supersede(m *transition.Machine, flights []flight, o scheduler.Ov
 	c.draining, c.machine, c.held = c.machines(), m, nil
 	c.gates = slices.DeleteFunc(c.gates, func(g gate) bool { return !slices.Contains(c.draining, g.opens) })
 	for i, f := range flights {
-		c.gates = append(c.gates, gate{flight: f, opens: m, number: i, foreseen: o.Foreseen[i]})
+		c.gates = append(c.gates, gate{flight: f, opens: m, number: i, assumed: o.Assumed[i]})
 	}
 	if m == nil {
 		c.held = slices.DeleteFunc(slices.Clone(o.Graph.Actions), func(a *transition.Action) bool { return a.Kind == transition.KindPseudo })
@@ -94,7 +94,7 @@ func (c *Core) openGates() bool {
 		if !ended {
 			return false
 		}
-		if g.opens == c.machine && (g.opens == nil || !succeeded || !g.foreseen) {
+		if g.opens == c.machine && (g.opens == nil || !succeeded || !g.assumed) {
 			c.resume(g.endReason())
 		}
 		if g.opens != nil {

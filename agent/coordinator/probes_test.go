@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -117,13 +118,12 @@ func TestARefreshLeavesNothingBehind(t *testing.T) {
 	w := probingWorld(t, true)
 	w.next(probe(1, "x", "a"), probe(2, "y", "a"))
 	w.stopped(1, 2)
-	w.put(slices.Concat(outcome.Forget(w.state("a"), "x"), outcome.Forget(w.state("a"), "y"))...)
-	if !outcome.Forgotten(w.state("a"), "x") {
-		t.Fatal("the cleanup is not noted")
-	}
+	attributes := w.state("a").Attributes
+	w.put(outcome.Resumed(w.state("a"), nil)...)
+	w.expectCalls("a")
 	w.next(probe(1, "x", "a"), probe(2, "y", "a"))
 	w.stopped(1)
-	if w.expectCalls("a", "x 1"); attribute(w.snap.CIB, w.state("a"), cib.KnownCallAttribute+"x") != "" || !outcome.Forgotten(w.state("a"), "y") {
+	if w.expectCalls("a", "x 1"); !reflect.DeepEqual(w.state("a").Attributes, attributes) {
 		t.Errorf("attributes: %+v", w.state("a").Attributes)
 	}
 }

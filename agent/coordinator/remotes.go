@@ -139,11 +139,11 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		c.reportFalseFencing(now, r)
 		return
 	}
-	var batch []cib.Change
+	batch := c.rejoined(st, s)
+	cause, fresh := "connected", len(batch) == 0
 	if c.snap.CIB.NodeByName(r.Name) == nil {
 		batch = append(batch, cib.Change{PutNode: &cib.PutNode{ID: r.ID, Uname: r.Name, Type: cib.NodeRemote}})
 	}
-	cause, fresh := "connected", true
 	if st != nil && st.Boot != "" && st.Boot != s.boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
 		cause, fresh = "connected after a reboot", len(st.Resources) == 0

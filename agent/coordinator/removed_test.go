@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 func TestARemovedResourceKeepsARaisedStopTimeout(t *testing.T) {
@@ -23,7 +24,7 @@ func TestARemovedResourceKeepsARaisedStopTimeout(t *testing.T) {
 	})
 	configure()
 	for node, want := range map[string]int64{"a": 120_000, "b": 0} {
-		op := historyOf(w.state(node), "db").Ops[0]
+		op := instance.History(w.state(node), "db").Ops[0]
 		if stop, _ := op.EndTimeouts(); stop != want || len(op.Extra) > 1 {
 			t.Errorf("%s: the stop timeout is %d ms, want %d; attributes: %v", node, stop, want, op.Extra)
 		}

@@ -2,10 +2,10 @@ package coordinator
 
 import (
 	"fmt"
-	"strconv"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -71,13 +71,9 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
 		c.replan(text)
 	}
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID == r.Resource && op.OpStatus == "-1" {
-				c.commit(cib.Change{Batch: outcome.ForgetUntilProbed(c.snap.CIB, st, h.ID)}, done)
-				return
-			}
-		}
+	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource)); len(batch) > 0 {
+		c.commit(cib.Change{Batch: batch}, done)
+		return
 	}
 	done(time.Time{}, nil)
 }
@@ -115,20 +111,12 @@ func known(st *cib.NodeState, r transition.Result) bool {
 // looks by itself, and may say so late. In the place of the intent it would hide that a start or promotion can still succeed, and the next
 // coordinator might do the same elsewhere.
 func outdated(st *cib.NodeState, r transition.Result) bool {
-	if !outcome.Probe(r) || r.Operation != resources.Monitor {
-		return false
-	}
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID != r.Resource || op.OpStatus != strconv.Itoa(cib.OpPending) {
-				continue
-			}
-			switch op.Operation {
-			case resources.Start, resources.MigrateFrom:
-				return r.RC == int(resources.NotRunning)
-			case resources.Promote:
-				return r.RC == int(resources.OK)
-			}
+	if op := instance.On(st, r.Resource).Pending; op != nil && outcome.Probe(r) {
+		switch op.Operation {
+		case resources.Start, resources.MigrateFrom:
+			return r.RC == int(resources.NotRunning)
+		case resources.Promote:
+			return r.RC == int(resources.OK)
 		}
 	}
 	return false
@@ -188,8 +176,10 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
 		case good:
 			c.say("debug", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "took", r.TookMS)
-		case outcome.Probe(r) && r.Status == cib.OpDone && (r.RC == int(resources.OK) || r.RC == int(resources.RunningPromoted)):
+		case !outcome.IsFailure(r) && r.RC != int(resources.NotRunning):
 			c.say("info", r.Resource+" was found running on "+r.Node)
+		case !outcome.IsFailure(r) && !r.Unasked:
+			c.say("info", r.Resource+" was found stopped on "+r.Node)
 		default:
 			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "rc", r.RC, "reason", r.ExitReason)
 			c.happened(HappenedFailure, now, r.Node, r.Resource, text)

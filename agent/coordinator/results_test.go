@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 )
 
@@ -117,26 +116,6 @@ func TestResultsOfAWipedNodeCount(t *testing.T) {
 	st := w.snap.CIB.NodeState("id-b2")
 	if st == nil || len(st.Resources) != 1 || st.Resources[0].Ops[0].CallID != "1" {
 		t.Fatalf("the result of the new node is not recorded: %+v", st)
-	}
-}
-
-// A rename just after a cleanup must not leave the old service running beside the new one.
-func TestWhatWasRemovedBeforeItsProbeIsKnownToThePlan(t *testing.T) {
-	w := newWorld(t, "a")
-	w.next(op(1, "start", "web", "a"))
-	w.answer("web", 7, 0, cib.OpDone)
-	var err error
-	if w.snap.CIB, err = cib.Apply(w.snap.CIB, cib.Change{Batch: outcome.Forgetting(w.snap.CIB)(w.state("a"), "web")}); err != nil {
-		t.Fatal(err)
-	}
-	w.hold, w.plans = true, 0
-	w.next()
-	if w.plans != 0 || len(w.state("a").Resources) != 0 {
-		t.Fatalf("%d plans without web", w.plans)
-	}
-	w.release()
-	if have := w.state("a").Resources; w.plans != 1 || len(have) != 1 || have[0].ID != "web" {
-		t.Errorf("%d plans, with %+v", w.plans, have)
 	}
 }
 

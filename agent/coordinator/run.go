@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
@@ -45,7 +46,7 @@ func (c *Core) advance(now time.Time) {
 		c.wakeAt(c.recheck)
 		return
 	}
-	if len(c.commits) > 0 || !c.sessionsSettled(now) || c.awaitsResends(now) || c.leavesUnprobed() || c.settling(now) {
+	if len(c.commits) > 0 || !c.sessionsSettled(now) || c.awaitsResends(now) || c.settling(now) {
 		return // what is on its way will decide about the plan
 	}
 	if !c.syncFenceAgents(now) {
@@ -55,22 +56,10 @@ func (c *Core) advance(now time.Time) {
 		c.wakeAt(c.calmTill)
 		return
 	}
-	if c.gathering(now) || c.recall() {
+	if c.gathering(now) {
 		return
 	}
 	c.schedule(now)
-}
-
-// recall commits what is known of resources that were removed before they could be probed again, and reports whether the plan has to wait for that.
-func (c *Core) recall() bool {
-	var batch []cib.Change
-	for _, st := range c.snap.CIB.Status.Nodes {
-		batch = append(batch, outcome.Recall(c.snap.CIB, st)...)
-	}
-	if len(batch) > 0 {
-		c.commit(cib.Change{Batch: batch}, nil)
-	}
-	return len(batch) > 0
 }
 
 // schedule plans for the newest state and starts the transition.
@@ -97,11 +86,12 @@ func (c *Core) schedule(now time.Time) {
 		c.wakeAt(c.calmTill)
 		return
 	}
-	if c.recallUnprobed(plan.Graph) {
+	if c.probeResumed(plan) {
 		c.dirty = why
 		return
 	}
 	c.plan, c.planned, c.looked = plan, c.snap.Revision, c.snap.Revision
+	c.recordLeftAlone()
 	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
 	c.dropUnwanted()
@@ -291,6 +281,7 @@ func (c *Core) intent(now time.Time, o transition.Order) []cib.Change {
 		MigrateSource: a.Meta["migrate_source"], MigrateTarget: a.Meta["migrate_target"],
 	}
 	rec.SetEndTimeouts(a.StopTimeoutMS, a.DemoteTimeoutMS)
+	instance.On(st, name).Carry(&rec)
 	outcome.NoteDisks(c.snap.CIB, st, name, a.Agent, &rec)
 	return []cib.Change{{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: name, Agent: a.Agent, Record: rec}}}
 }

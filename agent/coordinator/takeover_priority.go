@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
@@ -65,7 +66,7 @@ func nodePriority(c *cib.CIB, node string, weigh func(h *cib.ResourceHistory, pr
 
 // activePriority returns the priority of an active instance, plus one if it is promoted.
 func activePriority(h *cib.ResourceHistory, priorities map[string]int) int {
-	op, priority := lastOperation(h), priorities[cib.BaseID(h.ID)]
+	op, priority := instance.Of(h).Latest(), priorities[cib.BaseID(h.ID)]
 	if op == nil || op.Operation == resources.Stop {
 		return 0
 	}

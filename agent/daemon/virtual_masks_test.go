@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/outcome"
 	"paceline/resources"
 )
@@ -91,7 +92,7 @@ func failsWithoutPassword(t *testing.T, password string) {
 		}
 		time.Sleep(10 * time.Second) // a fencing would fail the story
 		w.ban("never")
-		w.apply("clean db up", cib.Change{Batch: outcome.ForgetUntilProbed(state(), state().NodeState("far"), "db")})
+		w.apply("clean db up", cib.Change{Batch: outcome.Cleanup(state(), state().NodeState("far"), instance.History(state().NodeState("far"), "db"))})
 		time.Sleep(70 * time.Second) // inventories are compared meanwhile
 		w.mu.Lock()
 		copies := len(w.active["db"])

@@ -45,7 +45,7 @@ func TestRemoteNodeWithAnUnmanagedConnection(t *testing.T) {
 		time.Sleep(time.Minute)
 		far.on()
 		time.Sleep(5 * time.Second)
-		batch, _ := status.ForgetFailures(w.coordinator().current().State(), "", map[string]bool{"far": true})
+		batch, _, _ := status.ForgetFailures(w.coordinator().current().State(), "", map[string]bool{"far": true})
 		w.apply("cleanup", cib.Change{Batch: batch})
 		time.Sleep(20 * time.Second)
 		if !w.must(time.Second, "show that the node is back", shows(api.NodeOnline)) {

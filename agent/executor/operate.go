@@ -125,7 +125,6 @@ func (e *Executor) begin(j *job) (note string, ok bool) {
 func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note string) {
 	began := time.Now()
 	req := e.request(j)
-	migrated := e.migratedAway(r)
 	told := e.reloading(runner, j)
 	if req.Operation == resources.ReloadAgent {
 		req.Operation = told(metaDataMax).operation
@@ -157,8 +156,8 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 		res.ExitReason = joinReason(res.ExitReason, note)
 	}
 	e.settle(j, res, began)
-	if migrated && res.Operation == resources.Monitor && res.IntervalMS == 0 && res.Status == cib.OpDone && out.Code == resources.NotRunning {
-		e.dropMigratedMonitors(r)
+	if res.Operation == resources.Monitor && res.IntervalMS == 0 && res.Status == cib.OpDone && out.Code == resources.NotRunning {
+		e.dropWatchers(r)
 	}
 	if role, ok := activeAs(j.action, res); ok {
 		e.mu.Lock()

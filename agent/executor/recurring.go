@@ -161,6 +161,18 @@ func (e *Executor) dropMonitor(r *resource, key monitorKey) {
 	}
 }
 
+// dropWatchers ends the monitors that expect a resource to be active, after a probe has found it stopped. No stop follows that would end them.
+func (e *Executor) dropWatchers(r *resource) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for key, m := range r.monitors {
+		if m.watches() {
+			e.dropMonitor(r, key)
+		}
+	}
+	e.tendWatch(r)
+}
+
 // recur makes a recurring monitor of an order whose first run has ended. The second run comes after half to one interval,
 // so that many monitors ordered at once do not stay in step; from then on the interval counts from begin to begin.
 func (e *Executor) recur(r *resource, j *job, res transition.Result) {

@@ -421,9 +421,9 @@ func (s *State) learnMonitor(e Entry, x *Active, action *transition.Action, r tr
 			role = RolePromoted
 		case resources.NotRunning:
 			if e.IntervalMS == 0 {
-				if x != nil && x.Ended == resources.MigrateTo {
+				if x != nil && action != nil {
 					s.Recurring = slices.DeleteFunc(s.Recurring, func(m Recurring) bool {
-						return m.Action.Resource == e.Resource && endsMonitoredState(resources.MigrateTo, m.Action)
+						return m.Action.Resource == e.Resource && endsMonitoredState(resources.Stop, m.Action)
 					})
 				}
 				s.remove(e.Resource) // probed as not running

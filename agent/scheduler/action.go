@@ -235,6 +235,14 @@ func (w *world) order(first, then *action, flags edgeFlag) {
 	then.in = append(then.in, e)
 }
 
+func (w *world) orderEach(firsts, thens []*action) {
+	for _, first := range firsts {
+		for _, then := range thens {
+			w.order(first, then, 0)
+		}
+	}
+}
+
 // acting lists the actions of a resource of one task, on every node.
 func (r *rsc) acting(task string) []*action {
 	var out []*action

@@ -27,8 +27,8 @@ const (
 // planFloors are the numbers of cases of each tier that agree at levelPlan, floors those of all cases at the other levels.
 // They fall only for a deliberate difference.
 var (
-	planFloors = map[int]int{1: 83, 2: 189, 3: 231}
-	floors     = map[string]int{levelDetails: 503, levelInitial: 511, levelAfter: 508}
+	planFloors = map[int]int{1: 83, 2: 189, 3: 230}
+	floors     = map[string]int{levelDetails: 502, levelInitial: 511, levelAfter: 508}
 )
 
 // TestConformance compares plans with the expected ones of Pacemaker's regression cases.

@@ -158,7 +158,7 @@ func TestVMWaitsForADiskThatAnotherVMStillUses(t *testing.T) {
 		"nothing":   func(*cib.CIB) {},
 		"migration": func(c *cib.CIB) { reconfigured(t, c, x+"/b\nlocation home x inf: n2") },
 		"refresh": func(c *cib.CIB) {
-			next, err := cib.Apply(c, cib.Change{Batch: outcome.Forgetting(c)(c.NodeState("n1"), "x")})
+			next, err := cib.Apply(c, cib.Change{Batch: refresh(c, "x", "n1")})
 			if err != nil {
 				t.Fatal(err)
 			}

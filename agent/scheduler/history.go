@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // record is one entry of the history of an instance on a node, interpreted.
@@ -123,16 +124,23 @@ func (w *world) unpackResourceHistory(n *node, h *cib.ResourceHistory) {
 	r.noteName(n, h.ID, records)
 	r.hist.add(n, records, len(w.nodes))
 	w.replay(r, n, records)
+	if slices.ContainsFunc(h.Ops, instance.IsStaleMark) && (r.isRunningOn(n) || r.historyName() == h.ID) {
+		r.markStale(n)
+	}
 	r.noteAgent(n, h.Agent)
+}
+
+// historyName is the name under which a node would record an instance today.
+func (r *rsc) historyName() string {
+	if r.exchangeable() {
+		return r.base
+	}
+	return r.id
 }
 
 // noteName notes that an instance is active on a node under another name than it would get there today.
 func (r *rsc) noteName(n *node, name string, records []*record) {
-	now := r.id
-	if c := r.inClone(); c != nil && !c.clone.unique {
-		now = r.base
-	}
-	if name == now || !everActive(records) {
+	if name == r.historyName() || !everActive(records) {
 		return
 	}
 	if r.knownAs == nil {
@@ -151,10 +159,13 @@ func (w *world) lockHistory(r *rsc, n *node, h *cib.ResourceHistory) {
 
 // interpret reads the records of one resource and puts them into the order in which they happened.
 func interpret(n *node, h *cib.ResourceHistory) []*record {
-	all, out := make([]record, len(h.Ops)), make([]*record, len(h.Ops))
+	all, out := make([]record, len(h.Ops)), make([]*record, 0, len(h.Ops))
 	for i, op := range h.Ops {
+		if instance.IsStaleMark(op) {
+			continue
+		}
 		k := &all[i]
-		out[i] = k
+		out = append(out, k)
 		*k = record{op: op, node: n, task: canonicalTask(op.Operation), target: targetOf(op.TransitionKey)}
 		k.interval, _ = strconv.ParseInt(op.IntervalMS, 10, 64)
 		k.call, _ = strconv.Atoi(op.CallID)
@@ -448,7 +459,7 @@ func (w *world) orderFormer() {
 					continue
 				}
 				for _, a := range r.acts {
-					if a.interval == 0 && (a.task == taskStart || a.task == taskMonitor && a.node == stop.node && !r.wasActiveOn(a.node)) {
+					if a.interval == 0 && (a.task == taskStart || a.task == taskMonitor && a.node == stop.node && !r.isRunningOn(a.node)) {
 						w.order(stop, a, 0)
 					}
 				}

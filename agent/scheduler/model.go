@@ -204,6 +204,7 @@ type rsc struct {
 	pendingT string // operation in flight: "start", "stop", ...
 	running  []*node
 	known    nodeSet // nodes whose history has been probed or run
+	stale    nodeSet // nodes whose history needs a probe all the same
 
 	scores    []int // per node; absent where the node is not considered
 	discover  map[*node]string

@@ -215,6 +215,9 @@ func (w *world) onlineFenced(n *node, inCluster, process, member bool) {
 	n.online = process
 	switch {
 	case n.shutdown:
+		if s.Expected == "member" && !inCluster && !process {
+			w.mark(n, "it was lost before its shutdown was complete")
+		}
 	case s.InCCM == "":
 		// It was never seen: whatever it does, it does on its own.
 		n.online = false

@@ -15,6 +15,7 @@ type Operation struct {
 	Task       string // empty if it is not known
 	IntervalMS int64
 	Digest     string
+	TargetRC   int
 	Peer       string // the other node of a live migration
 }
 
@@ -22,9 +23,10 @@ type Operation struct {
 type Overlap struct {
 	// Graph has the actions of the plan under the same IDs. One that is in flight already is a pseudo action here.
 	Graph *transition.Graph
-	// Gates has one entry for each operation, and so has Foreseen: whether the plan still holds after the operation has succeeded.
-	Gates    []transition.Gate
-	Foreseen []bool
+	// Gates has one entry for each operation, and so has Assumed: whether the plan has the operation among its actions, or it changes no fact.
+	// The end of any other operation calls for a new plan.
+	Gates   []transition.Gate
+	Assumed []bool
 	// Free are the real actions that wait for no gate, directly or through others.
 	Free []*transition.Action
 	// Relieved are those of Free that would wait but for an ordering that was waived.
@@ -33,11 +35,11 @@ type Overlap struct {
 
 // Beside works out which actions of the plan have to wait for which operations. Fencings wait for none.
 //
-// If the plan contains an operation, or builds on its pending record, the plan's own orderings say what waits. Otherwise the plan is
+// If the plan contains an operation, the plan's own orderings say what waits. Otherwise the plan is
 // wrong about that resource, and everything that is tied to the resource waits until the operation has ended and the next plan is made.
 // A Result that Plan did not make knows no ties, so all of it waits.
 func (r *Result) Beside(ops []Operation) Overlap {
-	out := Overlap{Graph: r.Graph, Gates: make([]transition.Gate, len(ops)), Foreseen: make([]bool, len(ops))}
+	out := Overlap{Graph: r.Graph, Gates: make([]transition.Gate, len(ops)), Assumed: make([]bool, len(ops))}
 	if len(ops) > 0 && r.world != nil {
 		o := newOverlap(r.world, &out)
 		o.fill(ops)
@@ -156,9 +158,10 @@ func (o *overlap) fill(ops []Operation) {
 		if n := o.w.byName[op.Node]; op.Resource == "" {
 			o.holdNode(h, n)
 		} else {
-			same, o.out.Foreseen[i] = o.holdOperation(h, op, n)
+			same = o.holdOperation(h, op, n)
 		}
 		o.holdForcers(h, same)
+		o.out.Assumed[i] = same != nil || op.Task == taskNotify
 		for a := range h {
 			o.out.Gates[i].Holds = append(o.out.Gates[i].Holds, a.id)
 		}
@@ -194,7 +197,7 @@ func (o *overlap) holdNode(h hold, n *node) {
 }
 
 // holdOperation holds what depends on one operation. It returns the action of the plan that is this very operation, if there is one.
-func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action, foreseen bool) {
+func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	instances := o.instances(op.Resource, n)
 	watches := op.IntervalMS > 0
 	var here []*action
@@ -206,20 +209,10 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action, fo
 		}
 	}
 	h.addFrom(here, anyAction)
-	same, foreseen = o.match(op, here)
+	same = o.match(op, here)
+	unplanned := same == nil && !watches // a recurring monitor changes no role
 	for _, r := range instances {
-		c := r.inClone()
-		notifies := c != nil && c.clone.notify
-		switch {
-		case watches:
-		case op.Task == taskNotify:
-			o.holdTied(h, r)
-		case op.Task != taskMonitor && (notifies || r.isRemote || len(r.fills) > 0 || inBundle(r)):
-			same, foreseen = nil, false // what the plan does around such an operation would be done twice
-		}
-	}
-	for _, r := range instances {
-		if !foreseen {
+		if unplanned {
 			o.holdTied(h, r)
 			o.holdCapacity(h, r, n)
 			o.holdCapacity(h, r, o.w.byName[op.Peer])
@@ -232,7 +225,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action, fo
 			o.waiveOptional(r)
 		}
 	}
-	if !foreseen && (len(instances) == 0 || instances[0].removed) {
+	if unplanned && (len(instances) == 0 || instances[0].removed) {
 		h.addFrom(o.onNode[n], (*action).isProbe) // a new resource may be the same thing under another name; see orderFormer
 	}
 	if op.Task != taskMonitor && !watches && slices.ContainsFunc(instances, untied) {
@@ -240,7 +233,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action, fo
 	}
 	o.holdDeparture(h, n)
 	o.holdDeparture(h, o.w.byName[op.Peer])
-	return same, foreseen
+	return same
 }
 
 // untied reports whether a resource was removed from the configuration, and its constraints and its group with it.
@@ -254,37 +247,27 @@ func (o *overlap) instances(name string, n *node) []*rsc {
 	})
 }
 
-// match looks for an operation among the actions that the plan has for its instance on its node.
-func (o *overlap) match(op Operation, here []*action) (same *action, foreseen bool) {
-	find := func(want func(*action) bool) *action {
-		if i := slices.IndexFunc(here, want); i >= 0 {
-			return here[i]
+// match returns the action that is an operation in flight, among those that the plan has for its instance on its node; nil if there is none.
+// It must be the first of them.
+func (o *overlap) match(op Operation, here []*action) *action {
+	for _, a := range here {
+		t, r := o.out.Graph.Actions[a.id-1], a.rsc
+		switch c := r.inClone(); {
+		case t.Operation != op.Task || t.IntervalMS != op.IntervalMS || t.TargetRC != op.TargetRC:
+		case slices.ContainsFunc(here, func(b *action) bool { return b != a && b.precedes(a) }):
+		case a.isProbe(), a.interval > 0 && t.Digest == op.Digest:
+			return a
+		case c != nil && c.clone.notify || r.isRemote || len(r.fills) > 0 || inBundle(r): // what the plan does around it would be done twice
+		case a.again, a.task == taskStop, a.task == taskDemote:
+			return a
 		}
-		return nil
 	}
-	task := func(task string) *action {
-		return find(func(a *action) bool { return a.task == task && a.interval == 0 })
-	}
-	switch {
-	case op.IntervalMS > 0: // a recurring monitor is started or cancelled, which changes no role
-		if find(func(a *action) bool { return a.interval == 0 }) != nil {
-			return nil, true
-		}
-		return find(func(a *action) bool {
-			t := o.out.Graph.Actions[a.id-1]
-			return t.Operation == op.Task && t.IntervalMS == op.IntervalMS && t.Digest == op.Digest
-		}), true
-	case op.Task == taskNotify:
-		return nil, true
-	case op.Task == taskStart:
-		if stop := task(taskStop); stop != nil {
-			return nil, stop.rsc.startPending
-		}
-		same = find(func(a *action) bool { return a.task == taskStart && a.again })
-	case op.Task == taskStop && task(taskDemote) == nil && task(taskMigrateTo) == nil, op.Task == taskDemote, op.Task == taskMonitor:
-		same = task(op.Task)
-	}
-	return same, same != nil
+	return nil
+}
+
+// precedes reports whether a comes before another action of the same instance on the same node.
+func (a *action) precedes(b *action) bool {
+	return a.task == taskMigrateTo && b.task == taskStop || slices.ContainsFunc(b.in, func(e *edge) bool { return e.first == a })
 }
 
 // holdDeparture keeps a node, and the way to it, until the operation there has ended. A node that has failed is not waited for.
@@ -292,7 +275,7 @@ func (o *overlap) holdDeparture(h hold, n *node) {
 	if n == nil {
 		return
 	}
-	if leave := o.w.byKey[actionKey{nil, "do_shutdown", n, 0, "shutdown"}]; leave != nil && leave.holdable() {
+	if leave := o.w.shutdownOf(n); leave != nil && leave.holdable() {
 		h[leave] = true
 	}
 	if n.conn == nil || n.unclean || n.conn.failed || n.conn.container != nil && n.conn.container.failed {

@@ -123,7 +123,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderRestartsAfterProbes()
 	w.orderInstances()
 	w.orderExclusion()
-	w.orderAfterReprobes()
+	w.orderAfterStale()
 	g, unsafe := w.verified(w.emit())
 	res := &Result{Graph: g, Unsafe: unsafe, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
 	res.InitialInside, res.PlacementsInside = inside, w.inside(true)

@@ -1,14 +1,15 @@
 package scheduler
 
-import "paceline/agent/cib"
+import (
+	"slices"
+
+	"paceline/agent/cib"
+)
 
 // actProbes makes a probe for every instance on every node whose state of it is not known.
 func (w *world) actProbes() {
-	if !w.opts.probes {
-		return
-	}
 	for _, n := range w.nodes {
-		if n.unclean || !n.online || n.kind == kindPing || !n.discovery || n.conn != nil && n.conn.removed {
+		if n.unclean || !n.online || n.kind == kindPing || n.conn != nil && n.conn.removed {
 			continue
 		}
 		if guestIsNew(n) && (n.needsReset || n.conn.container == nil || !n.conn.container.active(false)) {
@@ -55,7 +56,7 @@ func (w *world) probe(r *rsc, n *node) bool {
 
 // probeAnonymous probes once per node: by the instance that is there or shall be, else by the first.
 func (w *world) probeAnonymous(r *rsc, n *node) bool {
-	if r.exclusive && r.discover[n] != "exclusive" {
+	if r.exclusive && r.discover[n] != "exclusive" && !slices.ContainsFunc(r.kids, func(k *rsc) bool { return k.claimed == n }) {
 		return false
 	}
 	if len(r.kids) == 0 {
@@ -88,11 +89,13 @@ func placedOn(r *rsc, n *node) bool {
 }
 
 func (w *world) probePrimitive(r *rsc, n *node) bool {
-	if !w.unsearched(r, n) || guestIsNew(n) && !w.mayBeOn(r, n) { // a guest may migrate with its services, or fail to stop
+	switch {
+	case r.stale.has(n) && r.isRunningOn(n) && !r.removed: // where it was active, it can be probed whatever the configuration says
+	case !w.opts.probes, !n.discovery, !w.unsearched(r, n), guestIsNew(n) && !w.mayBeOn(r, n): // a guest may migrate with its services, or fail to stop
 		return false
 	}
 	a := w.action(r, taskMonitor, n, 0)
-	a.targetRC = rcNotRunning
+	a.targetRC = r.expectedCode(n)
 	a.require("its state there is unknown")
 	r.probed.add(n)
 	return true

@@ -435,7 +435,7 @@ func (w *world) orderWithConnection(a *action) {
 // A bundle's container never waits for its content, which is probed early only if it was active.
 func (w *world) isEarly(a *action) bool {
 	n := a.node
-	return (a.cancelOf != "" || a.isProbe() && (!n.bundle || a.rsc.wasActiveOn(n))) && n.reached() && w.stateOf(n) == connectionAlive && !n.conn.startPending
+	return (a.cancelOf != "" || a.isProbe() && (!n.bundle || a.rsc.stale.has(n))) && n.reached() && w.stateOf(n) == connectionAlive && !n.conn.startPending
 }
 
 // actGuestFences stands the loss of containers for the fencing of the guests in them.

@@ -2,9 +2,11 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 )
 
@@ -23,6 +25,10 @@ func (w *world) replay(r *rsc, n *node, records []*record) {
 	}
 	for _, k := range records {
 		s.step(k)
+		if k.failed && slices.ContainsFunc(records, func(later *record) bool { return instance.NotesRecovery(later.op, k.op) }) {
+			s.role, s.also, s.refused = roleStopped, nil, nil
+			s.clear()
+		}
 	}
 	s.finish()
 }

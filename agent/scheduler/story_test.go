@@ -41,7 +41,7 @@ var update = flag.Bool("update", false, "rewrite the outcomes in testdata")
 //	                      or source=NODE (of a migration), unstarted=true (of a stop), refused=NODE,... (of a migration that
 //	                      left it running: each node once more often than the one before, at the time given before), transition=N and call=N may follow
 //	count R NODE OP N     the fail count of an operation, OP as in monitor_10000
-//	refresh R NODE        discards the history of R there
+//	forget R NODE         discards the history of R there
 //	coordinator NODE      coordinates the cluster
 //	lock R NODE           R is locked to a node that was shut down
 //	lose NODE             the node is gone; leave NODE: it wants to shut down; standby NODE on|off; pending NODE
@@ -210,8 +210,8 @@ func (s *story) event(f []string) error {
 		s.transient(f[2], "fail-count-"+f[1]+"#"+f[3], f[4])
 	case "history":
 		recorded(s.history(f[1], f[2], f[3], f[4]), f[5:])
-	case "refresh":
-		next, err := cib.Apply(s.c, cib.Change{Batch: outcome.ForgetUntilProbed(s.c, s.c.NodeState(f[2]), f[1])})
+	case "forget":
+		next, err := cib.Apply(s.c, cib.Change{Batch: outcome.Forget(s.c.NodeState(f[2]), f[1])})
 		if err != nil {
 			return err
 		}

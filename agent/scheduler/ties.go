@@ -1,10 +1,13 @@
 package scheduler
 
+import "slices"
+
 // ties are the dependencies between top-level resources, whether or not the plan has actions for them.
 type ties struct {
 	dependents    map[*rsc][]*rsc // come after it, or are placed by it
 	prerequisites map[*rsc][]*rsc // the reverse
 	serial        map[*rsc][]*rsc
+	behind        map[*rsc][]*action // by connection: the actions on its remote node
 }
 
 func (o *overlap) tied() *ties {
@@ -15,7 +18,12 @@ func (o *overlap) tied() *ties {
 }
 
 func (w *world) ties() *ties {
-	t := &ties{dependents: map[*rsc][]*rsc{}, prerequisites: map[*rsc][]*rsc{}, serial: map[*rsc][]*rsc{}}
+	t := &ties{dependents: map[*rsc][]*rsc{}, prerequisites: map[*rsc][]*rsc{}, serial: map[*rsc][]*rsc{}, behind: map[*rsc][]*action{}}
+	for _, a := range w.actions {
+		if a.rsc != nil && a.node != nil && a.node.conn != nil {
+			t.behind[a.node.conn] = append(t.behind[a.node.conn], a)
+		}
+	}
 	tie := func(first, then *rsc) {
 		if first, then = first.uber(), then.uber(); first != then {
 			t.dependents[first] = append(t.dependents[first], then)
@@ -53,20 +61,34 @@ func (w *world) ties() *ties {
 	return t
 }
 
-// holdTied holds all that is done to a resource and to what depends on it, and what would take away something that it depends on.
-func (o *overlap) holdTied(h hold, r *rsc) {
-	t := o.tied()
+// eachTied visits the actions that rely on the state of a resource: all of its own and of its dependents, including those on their remote nodes, and
+// those that would take away something that it depends on.
+func (t *ties) eachTied(r *rsc, visit func(*action)) {
 	for _, then := range reachable(r.uber(), t.dependents) {
-		h.add(then, anyAction)
 		then.leaves(func(l *rsc) {
-			if n := o.w.byName[l.id]; n != nil && n.conn == l {
-				h.addFrom(o.onNode[n], anyAction)
+			for _, a := range slices.Concat(l.acts, t.behind[l]) {
+				visit(a)
 			}
 		})
 	}
 	for _, first := range reachable(r.uber(), t.prerequisites) {
-		h.add(first, endsRole)
+		first.leaves(func(l *rsc) {
+			for _, a := range l.acts {
+				if endsRole(a) {
+					visit(a)
+				}
+			}
+		})
 	}
+}
+
+// holdTied holds the actions that rely on the state of a resource.
+func (o *overlap) holdTied(h hold, r *rsc) {
+	o.tied().eachTied(r, func(a *action) {
+		if a.holdable() {
+			h[a] = true
+		}
+	})
 }
 
 // reachable returns a resource and all that the links lead to.

@@ -3,7 +3,6 @@ package scheduler
 import (
 	"slices"
 
-	"paceline/agent/cib"
 	"paceline/agent/scheduler/verify"
 	"paceline/agent/transition"
 )
@@ -91,7 +90,7 @@ func (r *rsc) mayBePromoted() bool {
 }
 
 // mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that takes no orders and is not fenced, that
-// takes evidence: the note that a cleanup leaves of an active resource.
+// takes evidence: a stale state.
 func (w *world) mayBeOn(r *rsc, n *node) bool {
 	switch {
 	case !w.unsearched(r, n) || r.filler || n.kind == kindPing || !n.discovery || n.conn != nil && n.conn.removed:
@@ -100,10 +99,5 @@ func (w *world) mayBeOn(r *rsc, n *node) bool {
 		return true
 	}
 	asked := n.reached() && !n.pending && !booting(n) && !(guestIsNew(n) && slices.ContainsFunc(r.likes(), func(l *rsc) bool { return l.active(false) }))
-	return w.opts.probes && !n.unclean && (asked || (n.online || n.conn != nil) && r.wasActiveOn(n))
-}
-
-// wasActiveOn reports whether a primitive was active on a node when its history there was discarded.
-func (r *rsc) wasActiveOn(n *node) bool {
-	return n.attrs[cib.UnprobedAttribute+r.id] != "" || n.attrs[cib.UnprobedAttribute+r.base] != ""
+	return w.opts.probes && !n.unclean && (asked || (n.online || n.conn != nil) && r.stale.has(n))
 }

@@ -86,7 +86,7 @@ func (w *vmWorld) change(what string, changes ...cib.Change) {
 }
 
 func (w *vmWorld) refresh(vm, node string) {
-	w.change("refresh "+vm+" on "+node, outcome.ForgetUntilProbed(w.state, w.state.NodeState(node), vm)...)
+	w.change("refresh "+vm+" on "+node, refresh(w.state, vm, node)...)
 }
 
 func (w *vmWorld) cutOff(node string) {

@@ -2,9 +2,7 @@ package scheduler
 
 import (
 	"slices"
-	"strings"
 
-	"paceline/agent/cib"
 	"paceline/agent/scheduler/verify"
 	"paceline/agent/transition"
 )
@@ -123,11 +121,6 @@ func booting(n *node) bool {
 	}
 	if s := n.stat; s != nil && (s.InCCM == "true" || len(s.Resources) > 0) {
 		return false
-	}
-	for name := range n.attrs {
-		if strings.HasPrefix(name, cib.UnprobedAttribute) {
-			return false
-		}
 	}
 	c := n.conn.container
 	return slices.ContainsFunc(c.hist.on(c.current()), func(k *record) bool { return k.task == taskStart && !k.failed })

@@ -10,7 +10,7 @@ import (
 	"paceline/agent/server/status"
 )
 
-// refresh clears the recorded state of one or all resources on one or all nodes, so that they are probed again. It stops nothing.
+// refresh clears the failures of one or all resources on one or all nodes, and has them probed. It stops nothing.
 func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 	r, snap, wanted, err := s.cleanupAsked(ctx, q)
 	if err != nil {
@@ -28,9 +28,9 @@ func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	word := "cleared for reprobing"
+	word := "marked for reprobing"
 	if r.DryRun {
-		word = "would be cleared for reprobing"
+		word = "would be marked for reprobing"
 	}
 	reply.Notes = append([]string{fmt.Sprintf("%s: %d resource state records", word, forgotten)}, reply.Notes...)
 	return reply, nil

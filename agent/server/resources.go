@@ -125,10 +125,19 @@ func (s *handler) cleanup(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	batch, names := status.ForgetFailures(snap.CIB, r.Node, wanted)
+	batch, names, kept := status.ForgetFailures(snap.CIB, r.Node, wanted)
+	var notes []string
+	if len(batch) > 0 {
+		notes = append(notes, "cleaned up: "+status.List(names))
+	}
+	if len(kept) > 0 {
+		notes = append(notes, "not cleaned up: "+status.List(kept)+"; a failed resource may still be active on an offline node, so its failure stays until the node returns or is fenced")
+	}
 	reply := &api.ChangeReply{Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}}
 	if len(batch) == 0 {
-		reply.Notes = []string{"nothing to clean up: no failure is recorded"}
+		if reply.Notes = notes; notes == nil {
+			reply.Notes = []string{"nothing to clean up: no failure is recorded"}
+		}
 		if r.DryRun {
 			return reply, nil
 		}
@@ -139,7 +148,7 @@ func (s *handler) cleanup(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply.Notes = append([]string{"cleaned up: " + status.List(names)}, reply.Notes...)
+	reply.Notes = append(notes, reply.Notes...)
 	return reply, nil
 }
 

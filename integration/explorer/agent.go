@@ -290,9 +290,6 @@ func (op *operation) monitor(x *instance) (resources.ExitCode, string) {
 		op.m.excuseFailure(false)
 		return 1, keepScore
 	case x.promoted:
-		if op.Interval == monitorInterval && !x.byHand {
-			op.service.note(ReplicaMonitorOnPrimary)
-		}
 		return resources.RunningPromoted, op.score(x)
 	}
 	return resources.OK, op.score(x)

@@ -9,13 +9,7 @@ type Circumstance string
 const (
 	DemotedWithOldParameters Circumstance = "demoted while its parameters were outdated"
 	ArrivedWithOldParameters Circumstance = "its parameters changed between the halves of a migration"
-	ReplicaMonitorOnPrimary  Circumstance = "the monitor of the unpromoted role ran on its primary"
 	RenamedInMaintenance     Circumstance = "renamed while it ran unmanaged"
-	ChangedWhileNodeLeft     Circumstance = "changed by hand on a node that had left"
-	ChangedInMaintenance     Circumstance = "changed by hand in maintenance"
-	CleanedUpOffline         Circumstance = "acted on by a plan that lacked its record on an offline member, which a cleanup or refresh had erased"
-	RecoveredDuringStart     Circumstance = "planned to be stopped while it had a recorded failure and a pending start"
-	BesideForgotten          Circumstance = "acted on by a plan that lacked the record of a running service, which a cleanup or refresh had erased"
 	BesideRenamed            Circumstance = "started on a node where a renamed service still ran under its old name"
 	SessionStalled           Circumstance = "a node's session stalled for less than node-timeout"
 )
@@ -39,32 +33,8 @@ var KnownViolations = []Known{
 		[]Rule{RuleFalseFailure, RuleTwice, RuleLeak, RuleParameters}, ArrivedWithOldParameters,
 	},
 	{
-		"monitor-outlives-promotion", "a promotion that is planned during the first monitor of the replica does not cancel that monitor",
-		[]Rule{RuleFalseFailure, RuleMonitors, RuleEndless, RuleFailuresRecur}, ReplicaMonitorOnPrimary,
-	},
-	{
 		"renamed-in-maintenance", "the stop of the old name ends the service that was found running under the new name",
 		[]Rule{RulePhantom, RuleFalseFailure}, RenamedInMaintenance,
-	},
-	{
-		"no-probe-at-rejoin", "a node that rejoins in the same boot is not probed",
-		[]Rule{RuleLeak, RuleTwice}, ChangedWhileNodeLeft,
-	},
-	{
-		"no-probe-after-maintenance", "the end of maintenance probes nothing, and a promotion does not wait for the first monitors",
-		[]Rule{RuleLeak, RuleTwice, RulePromotedMax}, ChangedInMaintenance,
-	},
-	{
-		"cleanup-on-offline-node", "cleanup erases the only record that a service runs on a node that no probe can reach",
-		[]Rule{RuleTwice, RulePromotedMax}, CleanedUpOffline,
-	},
-	{
-		"restarted-after-recovery", "a pending start replaces the record of the stop that settled a failure, so the next plan recovers again",
-		[]Rule{RuleRestarted, RuleEndless}, RecoveredDuringStart,
-	},
-	{
-		"cleanup-frees-capacity", "cleanup and refresh erase the state of a running service, so it is placed again, and its place counts as free, until the probe returns",
-		[]Rule{RuleCapacity, RuleApart, RuleNeedless, RuleBounce, RuleMovesTwice}, BesideForgotten,
 	},
 	{
 		"removed-group-stops-unordered", "what is removed, renamed or taken out of its clone is stopped without its former orderings",

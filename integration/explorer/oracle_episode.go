@@ -33,9 +33,6 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
-	if slices.ContainsFunc(w.machines, func(m *machine) bool { return slices.ContainsFunc(m.instances, c.forgotten) }) {
-		s.note(BesideForgotten)
-	}
 	if w.neutral && s.name != bystander {
 		c.violate(RuleNeedless, "nothing had changed")
 	}

@@ -61,21 +61,6 @@ func (c *check) others() []*instance {
 	})
 }
 
-// forgotten reports whether the plan was made without the record of an instance, because a cleanup or refresh had erased it.
-func (c *check) forgotten(y *instance) bool {
-	id := baseID(y)
-	if y.number != "" {
-		id = y.resource
-	}
-	return y.cleanedUp && len(historyOf(c.then, id, y.on.name)) == 0
-}
-
-func (c *check) noteOffline(y *instance) {
-	if c.forgotten(y) && y.on.member && !settings.Online(c.then.NodeState(y.on.name)) {
-		c.service.note(CleanedUpOffline)
-	}
-}
-
 // checkOperation is called when an operation begins. x is what runs in its place.
 func (w *world) checkOperation(op *operation, x *instance) {
 	if !op.changes() || op.Agent.Class == "stonith" {
@@ -128,7 +113,6 @@ func (c *check) checkCount() {
 	case c.starts():
 		for _, y := range c.others() {
 			if c.leaf.single() || y.number == c.number && (c.number != "" || y.on == c.m) {
-				c.noteOffline(y)
 				c.violate(RuleTwice, "it runs on %s as %s", y.on.name, y.resource)
 			}
 		}
@@ -138,7 +122,6 @@ func (c *check) checkCount() {
 			most = c.old.number(c.leaf.clone, "promoted-max", 1)
 		}
 		if primaries := slices.DeleteFunc(c.others(), func(y *instance) bool { return !y.promoting }); len(primaries) >= max(most, 1) {
-			c.noteOffline(primaries[0])
 			c.violate(RulePromotedMax, "it is promoted on %s", primaries[0].on.name)
 		}
 	}

@@ -2,7 +2,6 @@ package explorer
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
@@ -17,9 +16,6 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 	layout, actions := w.layout(c), plan.Graph.Actions
 	for _, a := range actions {
 		l := layout.leaves[cib.BaseID(a.Resource)]
-		if l != nil && a.Operation == resources.Stop && startsAfterFailure(historyOf(c, l.ID, a.Node)) {
-			l.service.note(RecoveredDuringStart)
-		}
 		if a.Kind != transition.KindResource || l == nil || a.Operation != resources.Promote && (a.Operation != resources.Start || !l.single()) {
 			continue
 		}
@@ -38,12 +34,6 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 			w.violate(RuleLoop, "", c, "%s", problem)
 		}
 	}
-}
-
-func startsAfterFailure(history []*cib.OpRecord) bool {
-	return slices.ContainsFunc(history, isFailure) && slices.ContainsFunc(history, func(op *cib.OpRecord) bool {
-		return op.Operation == resources.Start && op.OpStatus == strconv.Itoa(cib.OpPending)
-	})
 }
 
 // mustPrecede reports whether b must end before a, which starts or promotes the same primitive.

@@ -34,7 +34,7 @@ func (w *world) checkRest() {
 		w.compareWithNewCluster(c, l)
 	}
 	for _, s := range w.services {
-		s.circumstances = nil
+		s.circumstances, s.byHand = nil, false
 	}
 }
 
@@ -76,9 +76,6 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 			}
 			// The monitor of the promoted role may remain after a demotion, because the executor suspends it.
 			if promoted := item.Role == executor.RolePromoted; has(monitorInterval) == promoted || promoted && !has(promotedMonitorInterval) {
-				if promoted && has(monitorInterval) {
-					x.service.note(ReplicaMonitorOnPrimary)
-				}
 				w.violate(RuleMonitors, x.service.name, c, "%s is %s on %s, and has the monitors %+v", item.Resource, item.Role, m.name, item.Recurring)
 			}
 		}

@@ -75,9 +75,6 @@ func (w *world) play(steps []Step) {
 		if i > 1 && steps[i-2].Verb == "settle" && !slices.Contains(restarting, steps[i-1].Verb) && !w.wasImpaired {
 			w.checkEpisode(steps[i-1])
 		}
-		for _, service := range w.services {
-			service.circumstances = slices.DeleteFunc(service.circumstances, func(c Circumstance) bool { return c == BesideForgotten })
-		}
 		w.episode, w.stepBegins, w.wasImpaired = nil, 0, !w.progress().Idle
 	}
 	w.stepBegins = len(w.episode)

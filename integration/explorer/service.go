@@ -18,6 +18,7 @@ type service struct {
 
 	disturbed     bool // it has had a fault, so a failure is no surprise
 	circumstances []Circumstance
+	byHand        bool      // an operator has changed it since the cluster was last found in order
 	recoveredAt   time.Time // its first start after a power cut
 	lastStop      stopRecord
 }
@@ -54,10 +55,6 @@ func (s *service) note(c Circumstance) {
 	}
 }
 
-func (s *service) changedByHand() bool {
-	return slices.Contains(s.circumstances, ChangedWhileNodeLeft) || slices.Contains(s.circumstances, ChangedInMaintenance)
-}
-
 // identity distinguishes the instances on one machine.
 type identity struct {
 	service *service
@@ -81,7 +78,6 @@ type instance struct {
 	sick      bool // its monitor fails
 	crashed   bool // it has ended, and no stop or probe has followed
 	tainted   bool // it has had a fault, so the cluster may be wrong about it
-	cleanedUp bool // a cleanup or refresh has happened since its start
 	byHand    bool // an operator has started it or changed its role
 }
 

@@ -35,11 +35,6 @@ func nodeCommand(action string) verb {
 
 // cleanup also serves refresh. The resource * stands for all.
 func (w *world) cleanup(s Step) error {
-	for _, m := range w.machines {
-		for _, x := range m.instances {
-			x.cleanedUp = true
-		}
-	}
 	return post(w, "/v1/"+s.Verb, api.CleanupRequest{Resource: strings.Trim(s.arg(0), "*"), Node: w.node(s.arg(1))})
 }
 

@@ -45,6 +45,13 @@ func (w *world) setDevice(s Step) error {
 	return nil
 }
 
+// isUnwatched reports whether maintenance leaves a primitive to the operator on a machine.
+func (w *world) isUnwatched(l *leaf, m *machine) bool {
+	c := w.state()
+	s := w.layout(c)
+	return s.Maintenance() || s.NodeTrue(c.NodeByName(m.name), c.NodeState(m.name), "maintenance") || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
+}
+
 // changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, or in maintenance.
 func (w *world) changeByHand(s Step) error {
 	c, service, m := w.state(), w.service(s.arg(1)), w.findMachine(w.node(s.arg(2)))
@@ -53,10 +60,8 @@ func (w *world) changeByHand(s Step) error {
 	if m == nil || !m.member || !m.powered || l == nil || !layout.simple(l) || w.inFlight > 0 || !w.progress().Idle {
 		return errNotNow
 	}
-	st, circumstance := c.NodeState(m.name), ChangedInMaintenance
-	if m.executor == nil && st != nil && st.Expected == "down" {
-		circumstance = ChangedWhileNodeLeft
-	} else if !settings.Online(st) || !layout.Maintenance() && !layout.NodeTrue(c.NodeByName(m.name), st, "maintenance") && !layout.MetaTrue(l.Resource, l.ancestors, "maintenance", false) {
+	st := c.NodeState(m.name)
+	if left := m.executor == nil && st != nil && st.Expected == "down"; !left && (!settings.Online(st) || !w.isUnwatched(l, m)) {
 		return errNotNow
 	}
 	x := m.runningOn(service)
@@ -76,7 +81,7 @@ func (w *world) changeByHand(s Step) error {
 	w.logf("   on %s", m.name)
 	x.byHand, x.tainted, x.ordered = true, true, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
-	service.note(circumstance)
+	service.byHand = true
 	w.noteCause()
 	return nil
 }

@@ -31,6 +31,7 @@ var cores = []core{
 	{pkg: "agent/coordinator/jobs", reason: "whoever coordinates decides the same"},
 	{pkg: "resources/agents/job/schedule", reason: "a calendar names the same moments on every node"},
 	{pkg: "agent/scheduler", reason: "the same CIB and time give the same plan: simulate, explain and the cluster agree"},
+	{pkg: "agent/cib/instance", reason: "a history means the same to every node"},
 	{pkg: "agent/cib/settings", reason: "a configuration means the same to every node"},
 	{pkg: "agent/server/access", reason: "the same rules give the same rights on every node"},
 	{pkg: "agent/server/status", reason: "the same state reads the same on every node, and in every test"},

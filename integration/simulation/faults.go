@@ -411,7 +411,7 @@ func (w *world) cleanup() []cib.Change {
 		for _, h := range st.Resources {
 			for _, op := range h.Ops {
 				if strings.HasSuffix(op.ID, "_last_failure_0") {
-					out = append(out, outcome.ForgetUntilProbed(w.states[len(w.states)-1].CIB, st, h.ID)...)
+					out = append(out, outcome.Cleanup(w.states[len(w.states)-1].CIB, st, h)...)
 					break
 				}
 			}

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/invariants"
+	"paceline/agent/scheduler/outcome"
 )
 
 // fact tells the auditor what truly happened, at this moment.
@@ -64,7 +66,7 @@ func (w *world) told(c *cib.CIB, ch *cib.Change) {
 			if r.Resource == "power" && r.Record.Operation == "start" && r.Record.RC == "0" {
 				w.after(2*heartbeat, func() { w.takes.measured = w.takes.measured || w.connected() })
 			}
-			if forgets(c, r) {
+			if forgets(c, r) || outcome.IsAssumed(&r.Record) {
 				return
 			}
 			if number > 0 && r.Record.OpStatus != fmt.Sprint(cib.OpTimeout) && !seen[k] {
@@ -84,12 +86,12 @@ func nameless(op cib.OpRecord) cib.OpRecord {
 	return op
 }
 
-// forgets says that a record is only written back as it was, to drop that of a failure beside it or because a node is called otherwise:
+// forgets says that a record is only written back as it was, to drop a failure or a stale mark beside it, or because a node is called otherwise:
 // no result is counted.
 func forgets(c *cib.CIB, r *cib.RecordOp) bool {
 	st := c.NodeState(r.NodeID)
 	renames := r.Record.MigrateSource+r.Record.MigrateTarget != "" && len(r.Drop) == 0
-	if st == nil || !renames && !slices.Contains(r.Drop, r.Resource+"_last_failure_0") {
+	if st == nil || !renames && !slices.Contains(r.Drop, r.Resource+instance.FailureID) && !slices.Contains(r.Drop, r.Resource+instance.StaleID) {
 		return false
 	}
 	for _, h := range st.Resources {

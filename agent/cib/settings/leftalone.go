@@ -7,14 +7,14 @@ import (
 	"paceline/agent/cib"
 )
 
-// everything stands for all primitives in cib.LeftAloneAttribute.
-const everything = "*"
+// Everything stands for all primitives in cib.LeftAloneAttribute.
+const Everything = "*"
 
 // LeftAlone returns Unmanaged as a value of cib.LeftAloneAttribute.
 func LeftAlone(c *cib.CIB, node string) string {
 	list := Unmanaged(c, node)
 	if len(list) > 0 && len(list) == primitiveCount(c) {
-		return everything
+		return Everything
 	}
 	slices.Sort(list)
 	return strings.Join(list, " ")
@@ -31,8 +31,8 @@ func primitiveCount(c *cib.CIB) int {
 
 // BothLeftAlone returns the union of two values of cib.LeftAloneAttribute.
 func BothLeftAlone(a, b string) string {
-	if a == everything || b == everything {
-		return everything
+	if a == Everything || b == Everything {
+		return Everything
 	}
 	list := append(strings.Fields(a), strings.Fields(b)...)
 	slices.Sort(list)
@@ -41,5 +41,5 @@ func BothLeftAlone(a, b string) string {
 
 // IsLeftAlone says whether a value of cib.LeftAloneAttribute names a primitive.
 func IsLeftAlone(value, primitive string) bool {
-	return value == everything || value != "" && slices.Contains(strings.Fields(value), primitive)
+	return value == Everything || value != "" && slices.Contains(strings.Fields(value), primitive)
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 	"paceline/fencing"
-	"paceline/resources"
 )
 
 // Shutdown is the coordinator's own action that lets a node go.
@@ -31,20 +31,12 @@ func Fenced(c *cib.CIB, st *cib.NodeState, action string, now time.Time) []cib.C
 		}})
 }
 
-// Cleared returns what it means that the life of a node has ended of which a state in c tells: nothing of it holds any
-// more. What the targets of its migrations said of the resource before is forgotten as well, so that they are probed:
-// with the history of the source goes the only record that something may have arrived there, and what nobody knows of
-// would be started a second time. A target that has begun its own half of the migration has a record of that.
+// Cleared returns the changes for a node that was powered off: nothing that was known of it holds. The targets of its migrations are probed.
 func Cleared(c *cib.CIB, source *cib.NodeState) []cib.Change {
 	out := []cib.Change{{ClearNode: &cib.ClearNode{ID: source.ID}}}
 	for _, h := range source.Resources {
-		for _, op := range h.Ops {
-			if op.Operation != resources.MigrateTo || op.MigrateTarget == "" || op.MigrateTarget == source.Uname {
-				continue
-			}
-			if target := c.NodeState(op.MigrateTarget); target != nil {
-				out = append(out, forgetArrival(target, h.ID, op)...)
-			}
+		if op := instance.Of(h).Latest(); op != nil && op.MigrateTarget != "" {
+			out = append(out, reprobeTarget(c, source, h.ID)...)
 		}
 	}
 	return out

@@ -2,10 +2,12 @@ package outcome
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 )
 
@@ -68,32 +70,20 @@ func clearFailures(st *cib.NodeState, resource string) []cib.Change {
 	return out
 }
 
-// clearRecord deletes the record of the newest failure of a resource on a node: what counts no more is not to be read
-// again. A change deletes records together with one that it writes, so another of them is written as it is; where there is
-// none, nothing but the failure is known.
+// clearRecord deletes the record of the last failure of a resource on a node. A change deletes records only together with one that it writes, so
+// another one is written as it is. Where there is none, nothing but the failure is known.
 func clearRecord(st *cib.NodeState, resource string) []cib.Change {
-	for _, h := range st.Resources {
-		if h.ID != resource {
-			continue
-		}
-		var failure, other *cib.OpRecord
-		for _, op := range h.Ops {
-			if strings.HasSuffix(op.ID, "_last_failure_0") {
-				failure = op
-			} else {
-				other = op
-			}
-		}
-		if failure == nil {
-			return nil
-		}
-		if other == nil {
-			return Forget(st, resource)
-		}
-		drop := cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: resource, Agent: h.Agent, Record: *other, Drop: []string{failure.ID}}}
-		return append([]cib.Change{drop}, keepCall(st, resource, func(op *cib.OpRecord) bool { return op != failure })...)
+	h := instance.History(st, resource)
+	f := instance.Of(h)
+	if f.Failure == nil {
+		return nil
 	}
-	return nil
+	for _, op := range slices.Backward(h.Ops) {
+		if op != f.Failure {
+			return append(keepCall(st, resource, func(op *cib.OpRecord) bool { return op != f.Failure }), put(st, h, *op, f.Failure.ID))
+		}
+	}
+	return Forget(st, resource)
 }
 
 // NewestCall is the number of the newest operation that was recorded of a resource on a node, be it forgotten since. On a

@@ -1,11 +1,8 @@
 package outcome
 
 import (
-	"cmp"
-	"slices"
-	"strconv"
-
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
@@ -36,111 +33,57 @@ type Mismatch struct {
 }
 
 // Reconcile compares the status of a node with its inventory. Every result that the node sent before the inventory must be in st, or its resource
-// among the unsettled ones. Neither side is believed: the history is forgotten and the resource probed, and where no probe is planned it counts as
-// running (see Recall).
-func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) []Mismatch {
-	held := make(map[string]bool, len(inv.Active))
-	for _, h := range inv.Active {
-		held[h.Resource] = true
+// among the unsettled ones. Where they disagree, the instance is probed, and counts as active until then.
+func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) (out []Mismatch) {
+	held := make(map[string]*cib.ResourceHistory, len(inv.Active))
+	for _, x := range inv.Active {
+		held[x.Resource] = nil
 	}
-	newest := make(map[string]*cib.OpRecord, len(held))
 	for _, h := range st.Resources {
-		if held[h.ID] {
-			newest[h.ID] = newestRecord(h)
+		if _, is := held[h.ID]; is {
+			held[h.ID] = h
+		} else if !h.IsCompact() && !inv.Unsettled[h.ID] && h.Agent != settings.RemoteAgent {
+			if f := instance.Of(h); isRunning(f) && !f.Stale && f.Last.Operation != resources.MigrateTo {
+				out = append(out, Mismatch{h.ID, "the node has no record of running it", []cib.Change{Reprobe(st, h)}})
+			}
 		}
 	}
-	var out []Mismatch
-	for _, h := range inv.Active {
-		if inv.Unsettled[h.Resource] {
+	for _, x := range inv.Active {
+		f, h, why := instance.Of(held[x.Resource]), &cib.ResourceHistory{ID: x.Resource, Agent: x.Agent}, ""
+		switch {
+		case inv.Unsettled[x.Resource], f.Pending != nil:
+		case f.State == instance.Unknown && NewestCall(st, h.ID) > 0 && !isConfigured(c, h): // see Release
+		case f.State == instance.Unknown:
+			why = "it is running on the node, but the status has no record of it"
+		case f.State == instance.Stopped:
+			why = "it is running on the node, but the status records it as stopped"
+		case f.State == instance.Started && x.Promoted:
+			why = "it is promoted on the node, but the status records it as unpromoted"
+		}
+		if why == "" {
 			continue
 		}
-		if why := unknownActivity(c, st, h, newest[h.Resource]); why != "" {
-			out = append(out, Mismatch{Resource: h.Resource, Why: why, Changes: noteHeld(st, h)})
+		definition, rc := &cib.OpRecord{OpDigest: x.Digest}, resources.OK
+		if definition.SetEndTimeouts(x.StopTimeoutMS, x.DemoteTimeoutMS); x.Promoted {
+			rc = resources.RunningPromoted
 		}
+		out = append(out, Mismatch{h.ID, why, assume(st, h, definition, rc)})
 	}
-	for _, h := range st.Resources {
-		if !h.IsCompact() && !held[h.ID] && !inv.Unsettled[h.ID] && reportedActive(newestRecord(h)) {
-			out = append(out, Mismatch{Resource: h.ID, Why: "the node has no record of running it", Changes: ForgetUntilProbed(c, st, h.ID)})
-		}
-	}
-	if len(out) == 0 {
-		return nil
-	}
-	remotes := settings.RemoteNodes(c)
-	return slices.DeleteFunc(out, func(m Mismatch) bool { // without the history of what carries it, a remote node would be fenced
-		return slices.ContainsFunc(remotes, func(r settings.RemoteNode) bool {
-			return slices.Contains(r.Via, st.Uname) && (r.Name == m.Resource || r.Guest != nil && r.Guest.Container == m.Resource)
-		})
-	})
+	return out
+}
+
+// isRunning reports whether an instance was observed to be active and healthy, and has no pending operation.
+func isRunning(f instance.Facts) bool {
+	return f.Last != nil && !IsAssumed(f.Last) && (f.State == instance.Started || f.State == instance.Promoted)
 }
 
 // StillActive lists the resources that a node's history shows as active, without fencing devices.
 func StillActive(st *cib.NodeState) []string {
 	var out []string
 	for _, h := range st.Resources {
-		if h.Agent.Class != "stonith" && mayBeActive(newestRecord(h)) {
+		if h.Agent.Class != "stonith" && instance.Of(h).MayBeActive() {
 			out = append(out, h.ID)
 		}
 	}
 	return out
-}
-
-// unknownActivity says what the status does not know of a resource that the node holds; empty if it knows, or is about to find out.
-func unknownActivity(c *cib.CIB, st *cib.NodeState, h Held, last *cib.OpRecord) string {
-	switch {
-	case last == nil && len(dropNote(st, h.Resource)) > 0:
-		return ""
-	case last == nil && NewestCall(st, h.Resource) > 0 && !isConfigured(c, &cib.RecordOp{Resource: h.Resource, Agent: h.Agent}):
-		return "" // an operator released it: see ForgetUntilProbed
-	case last == nil:
-		return "it is running on the node, but the status has no record of it"
-	case ended(last, resources.Stop, resources.OK), last.IntervalMS == "0" && ended(last, resources.Monitor, resources.NotRunning):
-		return "it is running on the node, but the status records it as stopped"
-	case h.Promoted && (ended(last, resources.Start, resources.OK) || ended(last, resources.Demote, resources.OK) || ended(last, resources.Monitor, resources.OK)):
-		return "it is promoted on the node, but the status records it as unpromoted"
-	}
-	return ""
-}
-
-// newestRecord returns the operation of a history that is under way, or else the one that ran last; nil if there is none.
-func newestRecord(h *cib.ResourceHistory) *cib.OpRecord {
-	if at := slices.IndexFunc(h.Ops, func(op *cib.OpRecord) bool { return op.OpStatus == strconv.Itoa(cib.OpPending) }); at >= 0 {
-		return h.Ops[at]
-	}
-	if len(h.Ops) == 0 {
-		return nil
-	}
-	// A timeout that the coordinator recorded has the call number of the record before it.
-	return slices.MaxFunc(h.Ops, func(a, b *cib.OpRecord) int {
-		return cmp.Or(cmp.Compare(callOf(a), callOf(b)), cmp.Compare(a.OpStatus, b.OpStatus))
-	})
-}
-
-func callOf(op *cib.OpRecord) int64 {
-	call, _ := strconv.ParseInt(op.CallID, 10, 64) // 0 for a record without one
-	return call
-}
-
-func ended(op *cib.OpRecord, operation string, rc resources.ExitCode) bool {
-	return op.Operation == operation && op.OpStatus == strconv.Itoa(cib.OpDone) && op.RC == strconv.Itoa(int(rc))
-}
-
-// reportedActive says whether the node itself reported, in this record, that the resource runs.
-func reportedActive(op *cib.OpRecord) bool {
-	return op != nil && callOf(op) > 0 && (ended(op, resources.Start, resources.OK) || ended(op, resources.Promote, resources.OK) ||
-		ended(op, resources.Monitor, resources.OK) || ended(op, resources.Monitor, resources.RunningPromoted))
-}
-
-// mayBeActive reports whether a resource's newest record, which may be nil, leaves it possibly running.
-func mayBeActive(last *cib.OpRecord) bool {
-	return last != nil && (last.Operation != resources.Monitor && !ended(last, resources.Stop, resources.OK) || reportedActive(last))
-}
-
-// noteHeld forgets the history of a resource and notes that it may be active.
-func noteHeld(st *cib.NodeState, h Held) []cib.Change {
-	out := Forget(st, h.Resource)
-	if NewestCall(st, h.Resource) == 0 { // Recall discards a note without one
-		out = append(out, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.KnownCallAttribute + h.Resource, Value: new("1")}})
-	}
-	return append(out, note(st, foundRecord(h)))
 }

@@ -30,7 +30,7 @@ func TestReconcile(t *testing.T) {
 		"a stop is being reported":    {ops: []*cib.OpRecord{started}, inv: Inventory{Unsettled: busy}},
 		"an order is on its way":      {ops: []*cib.OpRecord{op("_last_0", "start", "-1", "193", "-1")}},
 		"an order timed out":          {ops: []*cib.OpRecord{op("_monitor_1", "monitor", "4", "0", "0"), op("_last_0", "stop", "4", "1", "2")}},
-		"recalled without a probe":    {ops: []*cib.OpRecord{op("_last_0", "monitor", "0", "0", "0")}},
+		"about to be probed":          {ops: []*cib.OpRecord{started, op("_stale_0", "monitor", "-1", "193", "-1")}},
 	} {
 		st := &cib.NodeState{ID: "1", Uname: "a"}
 		if c.ops != nil {
@@ -48,8 +48,7 @@ func TestReconcile(t *testing.T) {
 		if again := Reconcile(state, state.Status.Nodes[0], &c.inv); len(again) > 0 {
 			t.Errorf("%s: it is found again: %+v", name, again)
 		}
-		state = after(t, state, Recall(state, state.Status.Nodes[0]))
-		if activity(state.Status.Nodes[0], "web") == nil {
+		if f := web(state); !f.MayBeActive() || !f.Stale {
 			t.Errorf("%s: without a probe it does not count as running", name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -139,7 +140,7 @@ func TestTargetOfALostMigrationIsAsked(t *testing.T) {
 		}
 		known := map[string]bool{}
 		for _, h := range next.NodeState("b").Resources {
-			known[h.ID] = len(h.Ops) > 0
+			known[h.ID] = !instance.Of(h).Stale
 		}
 		if known["vm"] == forgotten || !known["web"] {
 			t.Errorf("b told of its %s: after the fencing of a it is known there of %v", told, known)

@@ -2,9 +2,9 @@ package outcome
 
 import (
 	"cmp"
-	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 )
 
@@ -27,27 +27,15 @@ func KeepEndTimeouts(c *cib.CIB, last *transition.StopOrder) (changes []cib.Chan
 	for _, st := range c.Status.Nodes {
 		for _, h := range st.Resources {
 			base := cib.BaseID(h.ID)
-			if stops[base]+demotes[base] == 0 || !mayBeActive(newestRecord(h)) {
+			if stops[base]+demotes[base] == 0 || !instance.Of(h).MayBeActive() || instance.Of(h).Latest() == nil {
 				continue
 			}
-			if stop, demote := recordedEndTimeouts(h); stops[base] > stop || demotes[base] > demote {
-				record := *newestRecord(h)
+			if stop, demote := instance.Of(h).Latest().EndTimeouts(); stops[base] > stop || demotes[base] > demote {
+				record := *instance.Of(h).Latest()
 				record.SetEndTimeouts(cmp.Or(stops[base], stop), cmp.Or(demotes[base], demote))
 				changes = append(changes, cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: h.ID, Record: record}})
 			}
 		}
 	}
 	return changes
-}
-
-// recordedEndTimeouts returns the timeouts of the newest record that has any. Recurring monitors have none.
-func recordedEndTimeouts(h *cib.ResourceHistory) (stop, demote int64) {
-	noted := slices.DeleteFunc(slices.Clone(h.Ops), func(op *cib.OpRecord) bool {
-		stop, demote := op.EndTimeouts()
-		return stop+demote == 0
-	})
-	if len(noted) == 0 {
-		return 0, 0
-	}
-	return newestRecord(&cib.ResourceHistory{Ops: noted}).EndTimeouts()
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -24,105 +25,92 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 			return op.Operation != resources.Monitor || op.IntervalMS != interval
 		})...)
 	case "delete":
-		return append(remove(st, rsc), dropNote(st, rsc)...)
+		return remove(st, rsc)
 	case resources.Notify:
 		return nil
 	}
-	failed := !Succeeded(r)
-	if Probe(r) && r.Status == cib.OpDone {
-		switch resources.ExitCode(r.RC) {
-		case resources.OK, resources.NotRunning, resources.RunningPromoted, resources.Degraded, resources.DegradedPromoted:
-			failed = false // a probe asks; each of these is an answer
+	f, h, failed := instance.On(st, rsc), &cib.ResourceHistory{ID: rsc, Agent: r.Agent}, IsFailure(r)
+	var drop []string
+	if code := resources.ExitCode(r.RC); Probe(r) && !r.Unasked {
+		if f.Stale {
+			drop = append(drop, rsc+instance.StaleID)
+		}
+		switch {
+		case confirms(f, r):
+			return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
+		case !failed:
+			r.TargetRC = int(resources.NotRunning) // as in the record of any probe, or an unexpected role would read as a failure
+		case isRunning(f) && (code == resources.NotInstalled || code == resources.InvalidArgument):
+			r.RC = int(resources.GenericError) // it would read as stopped, but the agent could not look
 		}
 	}
 	rec := opRecord(r)
 	NoteDisks(c, st, rsc, r.Agent, &rec)
 	if r.Stays {
-		rec.SetRefusals(refusals(st, r, now))
+		rec.SetRefusals(refusals(f, r, now))
 	}
-	put := func(id string, drop []string) cib.Change {
-		rec.ID = id
-		return cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: rsc, Agent: r.Agent, Record: rec, Drop: drop}}
-	}
-	var out []cib.Change
+	var out, counts []cib.Change
 	switch {
 	case failed:
-		failure := put(rsc+"_last_failure_0", nil)
-		if r.Output != "" {
-			failure.RecordOp.Record.SetOutput(string(cib.Redactor(c.Secrets())([]byte(r.Output))))
+		failure := rec
+		if failure.ID = rsc + instance.FailureID; r.Output != "" {
+			failure.SetOutput(string(cib.Redactor(c.Secrets())([]byte(r.Output))))
 		}
-		out = append(out, failure)
-		if r.IntervalMS == 0 {
-			out = append(out, put(rsc+"_last_0", nil))
+		out = append(out, put(st, h, failure))
+		if !Probe(r) && !r.Stays && !counted(f, r) {
+			counts = countFailure(c, st, r, now)
 		}
 	case r.IntervalMS > 0:
-		out = append(out, put(OpKey(rsc, r.Operation, r.IntervalMS), nil))
+		rec.ID = rec.Key
+		out = append(out, put(st, h, rec))
 	case r.Operation == resources.ReloadAgent:
-		out = append(out, reloaded(st, r, rec))
-	default:
-		var drop []string
-		if r.Operation == resources.Stop {
-			drop = recurring(st, rsc)
+		reloaded(f.Last, r, &rec)
+	case instance.StateAfter(&rec) == instance.Stopped:
+		for _, m := range f.Monitors { // the executor ends the same ones
+			if r.Operation == resources.Stop || !expects(m, resources.NotRunning) {
+				drop = append(drop, m.ID)
+			}
 		}
-		if r.Unasked && r.Operation == resources.Monitor {
-			keepReloadable(st, rsc, &rec)
+	case r.Unasked && r.Operation == resources.Monitor && f.Last != nil && f.Last.OpDigest == rec.OpDigest && f.Last.ForceRestart != "":
+		rec.ForceRestart, rec.RestartDigest = f.Last.ForceRestart, f.Last.RestartDigest // without them, every change would restart the resource
+	}
+	if r.IntervalMS == 0 {
+		rec.ID = rsc + instance.LastID
+		f.Carry(&rec)
+		if out = append(out, put(st, h, rec, drop...)); r.Operation != resources.MigrateTo {
+			out = append(out, reprobeTarget(c, st, rsc)...)
 		}
-		out = append(out, put(rsc+"_last_0", drop))
 	}
-	if r.IntervalMS == 0 && r.Operation != resources.MigrateTo {
-		out = append(out, reprobeTarget(c, st, rsc)...)
-	}
-	if failed && !Probe(r) && !r.Stays && !counted(st, r) {
-		out = append(out, countFailure(c, st, r, now)...)
-	}
-	return append(out, dropNote(st, rsc)...)
+	return append(out, counts...)
 }
 
-// reloaded records that a running resource has taken changed parameters over: what made it active is recorded with them.
-// A record of the reload itself would take the place of that one, and the next change would go unnoticed.
-func reloaded(st *cib.NodeState, r transition.Result, rec cib.OpRecord) cib.Change {
-	rec.ID, rec.Key, rec.Operation = r.Resource+"_last_0", OpKey(r.Resource, resources.Start, 0), resources.Start
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID != r.Resource || op.ID != rec.ID {
-				continue
-			}
-			switch op.Operation {
-			case resources.Promote, resources.MigrateFrom, resources.Monitor:
-				rec.Key, rec.Operation, rec.RC, rec.TransitionKey, rec.TransitionMagic = op.Key, op.Operation, op.RC, op.TransitionKey, op.TransitionMagic
-			}
-			if rec.ForceRestart == "" { // what needs a restart has not changed, or this was none
-				rec.ForceRestart, rec.RestartDigest = op.ForceRestart, op.RestartDigest
-			}
-		}
-	}
-	return cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: r.Resource, Agent: r.Agent, Record: rec}}
+// confirms reports whether a probe has found an instance as an operation left it. The record of that operation stays, because it says more.
+func confirms(f instance.Facts, r transition.Result) bool {
+	return isRunning(f) && f.Last.Operation != resources.Monitor && r.Status == cib.OpDone && r.Digest == f.Last.OpDigest &&
+		(r.RC == int(resources.OK) && f.State == instance.Started || r.RC == int(resources.RunningPromoted) && f.State == instance.Promoted)
 }
 
-// keepReloadable copies which parameters need a restart from the record that rec replaces, if both have the same parameters. A monitor that no
-// order asked for does not say, and without it every change would restart the resource.
-func keepReloadable(st *cib.NodeState, rsc string, rec *cib.OpRecord) {
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID == rsc && op.ID == rsc+"_last_0" && op.OpDigest == rec.OpDigest && op.ForceRestart != "" {
-				rec.ForceRestart, rec.RestartDigest = op.ForceRestart, op.RestartDigest
-			}
-		}
-	}
+// IsFailure reports whether a result is a failure of its resource. Any state that a probe finds is an answer.
+func IsFailure(r transition.Result) bool {
+	code := resources.ExitCode(r.RC)
+	answers := code == resources.OK || code == resources.NotRunning || code == resources.RunningPromoted || Degraded(r)
+	return !Succeeded(r) && (!Probe(r) || r.Status != cib.OpDone || !answers)
 }
 
-func recurring(st *cib.NodeState, rsc string) []string {
-	var out []string
-	for _, h := range st.Resources {
-		if h.ID == rsc {
-			for _, op := range h.Ops {
-				if op.IntervalMS != "" && op.IntervalMS != "0" && !strings.HasSuffix(op.ID, "_last_failure_0") {
-					out = append(out, op.ID)
-				}
-			}
-		}
+// reloaded turns the record of a reload into that of the operation that made the resource active, with the new parameters. A record of the
+// reload itself would take the place of that one, and the next change would go unnoticed. last may be nil.
+func reloaded(last *cib.OpRecord, r transition.Result, rec *cib.OpRecord) {
+	rec.Key, rec.Operation = OpKey(r.Resource, resources.Start, 0), resources.Start
+	if last == nil {
+		return
 	}
-	return out
+	switch last.Operation {
+	case resources.Promote, resources.MigrateFrom, resources.Monitor:
+		rec.Key, rec.Operation, rec.RC, rec.TransitionKey, rec.TransitionMagic = last.Key, last.Operation, last.RC, last.TransitionKey, last.TransitionMagic
+	}
+	if rec.ForceRestart == "" { // what needs a restart has not changed, or this was none
+		rec.ForceRestart, rec.RestartDigest = last.ForceRestart, last.RestartDigest
+	}
 }
 
 func opRecord(r transition.Result) cib.OpRecord {
@@ -151,20 +139,9 @@ func opRecord(r transition.Result) cib.OpRecord {
 
 // counted tells whether the failure of an order was counted before: the coordinator gave up waiting for its result, which
 // has come after all.
-func counted(st *cib.NodeState, r transition.Result) bool {
-	if r.Unasked {
-		return false // what a recurring monitor sees later is another failure
-	}
-	key := TransitionKey(r.Numbers, r.TargetRC)
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if h.ID == r.Resource && op.ID == r.Resource+"_last_failure_0" && op.Operation == r.Operation &&
-				op.OpStatus == strconv.Itoa(cib.OpTimeout) && op.TransitionKey == key {
-				return true
-			}
-		}
-	}
-	return false
+func counted(f instance.Facts, r transition.Result) bool {
+	op := f.Failure // what a recurring monitor sees later is another failure
+	return !r.Unasked && op != nil && op.Operation == r.Operation && op.OpStatus == strconv.Itoa(cib.OpTimeout) && op.TransitionKey == TransitionKey(r.Numbers, r.TargetRC)
 }
 
 // fatalStart tells whether one failed start forbids the node until somebody cleans up: as start-failure-is-fatal says, and where it says

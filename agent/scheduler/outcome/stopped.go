@@ -2,7 +2,6 @@ package outcome
 
 import (
 	"slices"
-	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/transition"
@@ -73,19 +72,7 @@ func (p *Compaction) Record(st *cib.NodeState, results []transition.Result) (cha
 	if len(compact) == 0 {
 		return nil, nil, rest
 	}
-	changes = []cib.Change{{RecordStopped: record}}
-	for _, set := range st.Attributes { // what a cleanup left behind, and the new record supersedes
-		for _, pair := range set.Pairs {
-			resource, is := strings.CutPrefix(pair.Name, cib.UnprobedAttribute)
-			if !is && pair.Value == cib.CompactCall {
-				resource, is = strings.CutPrefix(pair.Name, cib.KnownCallAttribute)
-			}
-			if is && recorded[resource] {
-				changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: pair.Name}})
-			}
-		}
-	}
-	return changes, compact, rest
+	return []cib.Change{{RecordStopped: record}}, compact, rest
 }
 
 // Convert returns the change that replaces a node's full records by compact ones, or nil. The call numbers are lost, so it skips results that the

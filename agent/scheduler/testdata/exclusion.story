@@ -6,7 +6,7 @@ score a db 10
 score b db 5
 run
 maintenance a on
-refresh db a
+forget db a
 plan
 ----
 monitor db:0 on a: its state there is unknown
@@ -53,8 +53,8 @@ run
 score far db 10
 run
 meta far is-managed=false
-refresh far a
-refresh db far
+forget far a
+forget db far
 plan
 ----
 monitor far on a: its state there is unknown
@@ -77,8 +77,8 @@ score a db 5
 score b db 10
 run
 score b db 1
-refresh db b
-refresh db inside
+forget db b
+forget db inside
 plan
 ----
 monitor db:1 on b: its state there is unknown
@@ -91,7 +91,6 @@ start db:1 on b: it is the only eligible node
     after monitor db:0 on inside
     after monitor db:1 on b
 stop vm on a: c is promoted
-    after monitor db:1 on b
     after stop inside on a
 start vm on a: c is promoted
     after monitor db:0 on inside
@@ -102,7 +101,6 @@ start vm on a: c is promoted
     after stop vm on a
 stop inside on a: vm stops
     after monitor db:0 on inside
-    after monitor db:1 on b
 start inside on a: vm starts
     after start vm on a
     after stop inside on a
@@ -126,7 +124,7 @@ run
 locate web b 100
 standby a on
 locate vm b 100
-refresh web inside
+forget web inside
 plan
 ----
 monitor web on inside: its state there is unknown
@@ -153,7 +151,7 @@ migrate_to vm on a: it migrates live to b
 # web starts on b: the node has the highest score, 100
 # inside moves from a to b: a is unavailable: it is in standby
 
-# After a refresh of its container, a guest counts as lost only once the probe has confirmed that.
+# Without the history of its container, a guest counts as lost only once the probe has confirmed that.
 anew
 node a b
 primitive vm remote-node=inside
@@ -161,7 +159,7 @@ primitive web
 locate web inside 10
 run
 locate web b 100
-refresh vm a
+forget vm a
 plan
 ----
 monitor vm on a: its state there is unknown

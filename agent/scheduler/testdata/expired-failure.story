@@ -13,7 +13,7 @@ start db on a: no node is preferred, and this one is the least loaded
     after monitor db on a
 # db starts on a: no node is preferred, and this one is the least loaded
 
-# What failed on a node that is gone may still be there, however long ago it failed, and though the node seems to have left in good order.
+# What failed on a node that is gone may still be there, however long ago it failed, and though the node had asked to leave.
 anew
 node a b
 option fencing-enabled true
@@ -26,7 +26,7 @@ lose a
 after 2m
 plan
 ----
-reboot  on a: db may still be active there
+reboot  on a: it was lost before its shutdown was complete
 monitor power on b: its state there is unknown
 start power on b: it is the only eligible node
     after monitor power on b
@@ -36,9 +36,9 @@ start db on b: it is the only eligible node
 monitor db every 10000ms on b: it is not monitored yet
     after reboot  on a
     after start db on b
-# no resources are placed on a: its state is unknown (db may still be active there)
+# no resources are placed on a: its state is unknown (it was lost before its shutdown was complete)
 # power starts on b: it is the only eligible node
-# db moves from a to b: a is unavailable: its state is unknown (db may still be active there)
+# db moves from a to b: a is unavailable: its state is unknown (it was lost before its shutdown was complete)
 
 # A fail count is cleared when all that failed has expired, also what failed since and was not counted.
 anew

@@ -71,6 +71,7 @@ beside start app b
 start db on a: waits
 stop app on b: waits
 start app on b: waits
+its end calls for a new plan
 
 # Only a node with an operation in flight waits before it leaves.
 anew

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,21 +13,23 @@ import (
 	"paceline/agent/scheduler/outcome"
 )
 
-// ForgetAll returns the changes that clear the recorded state of the wanted resources (empty: all), and the number of records. It skips
-// offline nodes, which cannot be probed. A removed resource that the cluster leaves running is forgotten only if it is named.
+// ForgetAll returns the changes that clear the failures of the wanted resources (empty: all) and have them probed, and the number of instances.
+// It skips offline nodes, unless the node and the resources are named.
 func ForgetAll(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Change, forgotten int) {
-	all, forget := len(wanted) == 0, outcome.Forgetting(c)
+	all, refresh := len(wanted) == 0, outcome.Release
 	if all {
-		forget = outcome.Retaining(c)
+		refresh = outcome.Cleanup
 	}
 	for _, ns := range c.Status.Nodes {
-		if node != "" && ns.Uname != node || !since(ns.InCCM) {
+		if node != "" && ns.Uname != node || !since(ns.InCCM) && (all || node == "") {
 			continue
 		}
 		for _, h := range ns.Resources {
-			if all || wanted[h.ID] || wanted[BaseID(h.ID)] {
-				batch = append(batch, forget(ns, h.ID)...)
-				forgotten++
+			if !all && !wanted[h.ID] && !wanted[BaseID(h.ID)] {
+				continue
+			}
+			if changes := refresh(c, ns, h); len(changes) > 0 {
+				batch, forgotten = append(batch, changes...), forgotten+1
 			}
 		}
 		for _, name := range transientNames(ns) {
@@ -103,9 +106,10 @@ func DropFailcounts(c *cib.CIB, id string, r api.FailcountRequest) (batch []cib.
 	return batch, id + ": fail count deleted on " + List(where)
 }
 
-// ForgetFailures returns the changes that clear fail counts and the whole history of failed resources, so that they are probed again.
-func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Change, names []string) {
-	failed, forget := map[[2]string]bool{}, outcome.Retaining(c)
+// ForgetFailures returns the changes that clear failures and fail counts, and have the failed instances probed. kept names the failures that
+// stay, because their node is offline and may still run the instance.
+func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Change, names, kept []string) {
+	failed := map[[2]string]bool{}
 	for _, f := range recorded(c) {
 		failed[[2]string{f.Node, f.instance}] = true
 	}
@@ -120,12 +124,15 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 			if !failed[[2]string{ns.Uname, h.ID}] {
 				continue
 			}
-			batch = append(batch, forget(ns, h.ID)...)
-			names = append(names, h.ID+" on "+ns.Uname)
+			if changes := outcome.Cleanup(c, ns, h); len(changes) > 0 {
+				batch, names = append(batch, changes...), append(names, h.ID+" on "+ns.Uname)
+			} else {
+				kept = append(kept, h.ID+" on "+ns.Uname)
+			}
 		}
 		for _, name := range transientNames(ns) {
 			res, ok := failAttribute(name)
-			if !ok || len(wanted) > 0 && !wanted[res] && !wanted[BaseID(res)] {
+			if !ok || len(wanted) > 0 && !wanted[res] && !wanted[BaseID(res)] || slices.Contains(kept, res+" on "+ns.Uname) {
 				continue
 			}
 			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: name}})
@@ -134,5 +141,5 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 			}
 		}
 	}
-	return batch, names
+	return batch, names, kept
 }

@@ -1,10 +1,12 @@
 package status
 
 import (
+	"slices"
 	"testing"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/cib/instance"
 )
 
 // The record of a removed resource is all that keeps it from starting a second time under a new name.
@@ -20,7 +22,7 @@ func TestOnlyARefreshByNameReleasesARemovedResource(t *testing.T) {
 		t.Fatal(err)
 	}
 	all, _ := ForgetAll(c, "", nil)
-	failures, _ := ForgetFailures(c, "", nil)
+	failures, _, _ := ForgetFailures(c, "", nil)
 	named, _ := ForgetAll(c, "", map[string]bool{"old": true})
 	for _, x := range []struct {
 		name    string
@@ -33,7 +35,7 @@ func TestOnlyARefreshByNameReleasesARemovedResource(t *testing.T) {
 		}
 		records := 0
 		for _, h := range next.NodeState("n1").Resources {
-			records += len(h.Ops)
+			records += len(slices.DeleteFunc(slices.Clone(h.Ops), instance.IsStaleMark))
 		}
 		if records != x.records {
 			t.Errorf("%s leaves %d records, want %d", x.name, records, x.records)

@@ -190,7 +190,7 @@ func TestNotInstalledOnOneNode(t *testing.T) {
 	if got := st.Resources[0].Children[0].Absent; len(st.Failures) > 0 || len(got) != 1 || got["n1"] != "not installed: the library is missing here" {
 		t.Errorf("failures %v, absent %v", st.Failures, got)
 	}
-	if _, names := ForgetFailures(snap.CIB, "", map[string]bool{"web": true}); len(names) != 1 || names[0] != "web on n1" {
+	if _, names, _ := ForgetFailures(snap.CIB, "", map[string]bool{"web": true}); len(names) != 1 || names[0] != "web on n1" {
 		t.Errorf("a clean-up forgets %v", names)
 	}
 }

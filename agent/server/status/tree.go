@@ -2,11 +2,11 @@ package status
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 )
 
@@ -64,10 +64,8 @@ func (t *tree) underWay() {
 	t.pending, t.inFlight = map[[2]string]string{}, map[string]string{}
 	for _, n := range t.status.Nodes {
 		for _, h := range n.Resources {
-			for _, op := range h.Ops {
-				if op.OpStatus == strconv.Itoa(cib.OpPending) {
-					t.pending[[2]string{n.Uname, h.ID}] = op.Operation
-				}
+			if op := instance.Of(h).Pending; op != nil {
+				t.pending[[2]string{n.Uname, h.ID}] = op.Operation
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/ctl/crm"
@@ -33,7 +34,16 @@ func settledCluster(t *testing.T, text string) *cib.CIB {
 	return s.c
 }
 
-// refreshed discards the history of some primitives on one node, or on all if node is empty. It also returns where they are active.
+// refresh returns the changes of a refresh of one instance on one node.
+func refresh(c *cib.CIB, name, node string) []cib.Change {
+	st := c.NodeState(node)
+	if h := instance.History(st, name); h != nil {
+		return outcome.Release(c, st, h)
+	}
+	return nil
+}
+
+// refreshed refreshes some primitives on one node, or on all if node is empty. It also returns where they are active.
 func refreshed(t *testing.T, c *cib.CIB, ids []string, node string) (_ *cib.CIB, active map[[2]string]bool) {
 	t.Helper()
 	var batch []cib.Change
@@ -41,7 +51,7 @@ func refreshed(t *testing.T, c *cib.CIB, ids []string, node string) (_ *cib.CIB,
 	for _, st := range c.Status.Nodes {
 		for _, h := range st.Resources {
 			if slices.Contains(ids, cib.BaseID(h.ID)) && (node == "" || node == st.Uname) {
-				batch = append(batch, outcome.ForgetUntilProbed(c, st, h.ID)...)
+				batch = append(batch, outcome.Release(c, st, h)...)
 				active[[2]string{st.Uname, h.ID}] = slices.Contains(outcome.StillActive(st), h.ID)
 			}
 		}

@@ -1,0 +1,167 @@
+// Package instance holds what is known of one resource instance on one node, as separate facts.
+//
+// The facts are stored as a Pacemaker operation history, which every release can read. Of decodes it; scheduler/outcome makes the changes.
+package instance
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"paceline/agent/cib"
+)
+
+// State is the last observed state of an instance.
+type State uint8
+
+// The states. From Started on, the instance may be active.
+const (
+	Unknown State = iota // it was never observed
+	Stopped
+	Started
+	Promoted
+	Failed
+)
+
+// The suffixes of record IDs, after the name of the instance.
+const (
+	LastID    = "_last_0"         // the last one-time operation, or the pending one
+	FailureID = "_last_failure_0" // the last failure
+	StaleID   = "_stale_0"        // a pending probe that stands for Facts.Stale
+)
+
+// RecoveredAttribute has the call number of a recorded failure that an operation before this record's has repaired.
+const RecoveredAttribute = "paceline-recovered"
+
+// Facts is what is known of an instance on a node. Records are nil where there is none.
+type Facts struct {
+	// State does not include the effect of Pending.
+	State State
+	// Stale means that State may have changed unobserved. Nothing may rely on it until a probe has answered.
+	Stale bool
+	// Last is the result of the last one-time operation. While another is Pending, only State tells of it.
+	Last, Pending *cib.OpRecord
+	// Failure is the last one that was not cleaned up. Once Recovered, it is only a report.
+	Failure   *cib.OpRecord
+	Recovered bool
+	// Monitors has the last success of each active recurring operation.
+	Monitors []*cib.OpRecord
+}
+
+// On returns the facts of an instance on a node. st may be nil.
+func On(st *cib.NodeState, name string) Facts { return Of(History(st, name)) }
+
+// History returns the history of an instance on a node, or nil. st may be nil.
+func History(st *cib.NodeState, name string) *cib.ResourceHistory {
+	if st != nil {
+		for _, h := range st.Resources {
+			if h.ID == name {
+				return h
+			}
+		}
+	}
+	return nil
+}
+
+// Of decodes a history, which may be nil.
+func Of(h *cib.ResourceHistory) (f Facts) {
+	if h == nil {
+		return f
+	}
+	for _, op := range h.Ops {
+		switch {
+		case IsStaleMark(op):
+			f.Stale = true
+		case strings.HasSuffix(op.ID, FailureID):
+			f.Failure = op
+		case op.IntervalMS != "" && op.IntervalMS != "0":
+			f.Monitors = append(f.Monitors, op)
+		case op.OpStatus == strconv.Itoa(cib.OpPending):
+			f.Pending = op
+		case f.Last == nil || Call(op) >= Call(f.Last):
+			f.Last = op
+		}
+	}
+	switch {
+	case f.Pending == nil && f.Last != nil:
+		f.State = StateAfter(f.Last)
+	case f.Pending == nil:
+	case f.Pending.Operation == "start" || f.Pending.Operation == "migrate_from":
+		f.State = Stopped
+	default:
+		f.State = Started
+	}
+	if f.Failure != nil {
+		f.Recovered = slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool { return repairs(op, f.Failure) })
+		if !f.Recovered && (f.Failure.IntervalMS != "0" || StateAfter(f.Failure) == Failed) {
+			f.State = Failed
+		}
+	}
+	return f
+}
+
+// MayBeActive reports whether the instance was active when it was last observed, or is being started.
+func (f Facts) MayBeActive() bool { return f.State >= Started || f.Pending != nil }
+
+// Latest returns the pending operation, or else the last result.
+func (f Facts) Latest() *cib.OpRecord {
+	if f.Pending != nil {
+		return f.Pending
+	}
+	return f.Last
+}
+
+// IsStaleMark reports whether a record stands for Facts.Stale, and not for an operation.
+func IsStaleMark(op *cib.OpRecord) bool { return strings.HasSuffix(op.ID, StaleID) }
+
+// Call returns the call number of a record: 0 if it has none, and -1 if it is pending.
+func Call(op *cib.OpRecord) int64 {
+	call, _ := strconv.ParseInt(op.CallID, 10, 64)
+	return call
+}
+
+// observed maps the exit codes of a monitor to states. 2 and 5 mean that the agent cannot run the resource on this node.
+var observed = map[string]State{"0": Started, "190": Started, "8": Promoted, "191": Promoted, "7": Stopped, "2": Stopped, "5": Stopped}
+
+// StateAfter returns the state that the result of a one-time operation shows.
+func StateAfter(op *cib.OpRecord) State {
+	switch {
+	case op.Operation == "monitor" && observed[op.RC] != Unknown:
+		return observed[op.RC]
+	case len(op.Refusals()) > 0:
+		return Started
+	case op.OpStatus != "0":
+	case op.Operation == "stop" && (op.RC == "0" || op.RC == "7"):
+		return Stopped
+	case op.Operation == "promote" && op.RC == "0":
+		return Promoted
+	case op.RC == "0":
+		return Started
+	}
+	return Failed
+}
+
+// repairs reports whether a record shows that a failure is over.
+func repairs(op, failure *cib.OpRecord) bool {
+	switch {
+	case NotesRecovery(op, failure):
+		return true
+	case Call(op) <= Call(failure) || StateAfter(op) == Failed:
+		return false
+	case op.IntervalMS != "0":
+		return op.IntervalMS == failure.IntervalMS
+	}
+	return op.RC == "7" || slices.Contains([]string{"start", "stop", "promote", "migrate_from"}, op.Operation)
+}
+
+// NotesRecovery reports whether a record has replaced the one that showed a failure to be over.
+func NotesRecovery(op, failure *cib.OpRecord) bool {
+	return slices.Contains(op.Extra, cib.Attr{Name: RecoveredAttribute, Value: failure.CallID})
+}
+
+// Carry adds to a record that is about to replace Latest the facts that would be lost with it.
+func (f Facts) Carry(next *cib.OpRecord) {
+	if f.Recovered && !NotesRecovery(next, f.Failure) {
+		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: RecoveredAttribute, Value: f.Failure.CallID})
+	}
+}

@@ -1,0 +1,67 @@
+package coordinator
+
+import (
+	"maps"
+	"strings"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
+)
+
+// Whenever the cluster resumes responsibility for a node or a resource, it marks the recorded states as stale, so that it probes before it acts.
+
+// rejoined returns the changes for a node that joins again without a reboot. A node whose session was only interrupted, or whose daemon returns
+// from an announced restart in time, was never given up.
+func (c *Core) rejoined(st *cib.NodeState, s *session) []cib.Change {
+	if st == nil || st.Boot != s.boot || st.InCCM == "true" && st.Incarnation == s.incarnation || !c.restarts.until(st).IsZero() {
+		return nil
+	}
+	return outcome.Resumed(st, nil)
+}
+
+// recallUnwatched adds what the nodes' policies leave alone to what the last plan did. The policies are committed, and shrink only after a plan, so
+// the end of maintenance is noticed even across an election.
+func (c *Core) recallUnwatched() {
+	for _, st := range c.snap.CIB.Status.Nodes {
+		if st.InCCM != "true" {
+			continue
+		}
+		alone := attribute(c.snap.CIB, st, cib.LeftAloneAttribute)
+		names := strings.Fields(alone)
+		if alone == settings.Everything && c.leftAlone(st.Uname) != alone {
+			c.unwatched.Nodes[st.Uname], names = true, outcome.StillActive(st)
+		}
+		for _, name := range names {
+			if id := cib.BaseID(name); !settings.IsLeftAlone(c.leftAlone(st.Uname), id) {
+				c.unwatched.Primitives[id] = true
+			}
+		}
+	}
+}
+
+// probeResumed marks as stale what a plan manages again, and reports whether that invalidates the plan. A primitive is probed on all nodes,
+// because it may have been moved.
+func (c *Core) probeResumed(plan *scheduler.Result) bool {
+	before, now := c.unwatched, plan.Unwatched()
+	maps.DeleteFunc(before.Primitives, func(id string, _ bool) bool { return now.Primitives[id] })
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		switch {
+		case st.InCCM != "true": // it is probed when it joins
+		case before.Nodes[st.Uname] && !now.Nodes[st.Uname]:
+			batch = append(batch, outcome.Resumed(st, nil)...)
+		case len(before.Primitives) > 0:
+			batch = append(batch, outcome.Resumed(st, before.Primitives)...)
+		}
+		if len(batch) > 0 { // one entry for each node keeps entries small
+			c.commit(cib.Change{Batch: batch}, nil)
+			batch = nil
+		}
+	}
+	if len(c.commits) == 0 { // until then, a commit that fails is repeated
+		c.unwatched = now
+	}
+	return len(c.commits) > 0
+}

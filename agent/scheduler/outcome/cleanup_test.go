@@ -1,0 +1,169 @@
+package outcome
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/cibxml"
+	"paceline/agent/cib/instance"
+	"paceline/agent/scheduler"
+	"paceline/agent/transition"
+)
+
+const (
+	webPrimitive = `<primitive id="web" class="ocf" provider="test" type="Dummy"/>`
+	started      = `operation="start" call-id="7" rc-code="0" op-status="0"`
+)
+
+// withWeb is a node that has one record of web.
+func withWeb(t *testing.T, option, configured, record string) *cib.CIB {
+	t.Helper()
+	name, value, _ := strings.Cut(option, "=")
+	c, _, err := cibxml.DecodeString(fmt.Sprintf(`<cib have-quorum="1"><configuration><crm_config><cluster_property_set id="o">
+<nvpair id="o1" name="stonith-enabled" value="false"/><nvpair id="o2" name=%q value=%q/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="a"/></nodes><resources>%s</resources><constraints/></configuration>
+<status><node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources>
+<lrm_resource id="web" class="ocf" provider="test" type="Dummy"><lrm_rsc_op id="web_last_0" interval="0" %s/></lrm_resource>
+</lrm_resources></lrm></node_state></status></cib>`, name, value, configured, record))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func after(t *testing.T, c *cib.CIB, batch []cib.Change) *cib.CIB {
+	t.Helper()
+	if len(batch) == 0 {
+		return c
+	}
+	next, err := cib.Apply(c, cib.Change{Batch: batch})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return next
+}
+
+func refreshed(t *testing.T, c *cib.CIB) *cib.CIB {
+	t.Helper()
+	return after(t, c, Release(c, c.Status.Nodes[0], c.Status.Nodes[0].Resources[0]))
+}
+
+// stopsWhenDeleted deletes all resources, and returns the stop that is planned then; nil if there is none.
+func stopsWhenDeleted(t *testing.T, c *cib.CIB) *transition.Action {
+	t.Helper()
+	c = new(*c)
+	c.Configuration.Resources = nil
+	c.Configuration.Options = withWeb(t, "batch-limit=1", "", started).Configuration.Options
+	for _, a := range scheduler.Plan(c, at).Graph.Actions {
+		if a.Operation == "stop" && a.Resource == "web" {
+			return a
+		}
+	}
+	return nil
+}
+
+func TestWhatIsDeletedBeforeItsProbeIsStopped(t *testing.T) {
+	for record, want := range map[string]bool{
+		started: true,
+		`operation="start" call-id="7" rc-code="1" op-status="0"`:                                           true,
+		`operation="monitor" call-id="7" rc-code="8" op-status="0"`:                                         true,
+		`operation="promote" call-id="-1" rc-code="193" op-status="-1" transition-key="1:1:0:paceline-1:7"`: true,
+		`operation="start" call-id="-1" rc-code="193" op-status="-1" transition-key="1:1:0:paceline-1:7"`:   true,
+		`operation="monitor" call-id="7" rc-code="7" op-status="0"`:                                         false,
+		`operation="monitor" call-id="7" rc-code="5" op-status="0"`:                                         false,
+		`operation="stop" call-id="7" rc-code="0" op-status="0"`:                                            false,
+		`operation="stop" call-id="7" rc-code="1" op-status="0"`:                                            true,
+	} {
+		c := refreshed(t, withWeb(t, "batch-limit=1", webPrimitive, record))
+		if f := web(c); !f.Stale && f.State != instance.Unknown || f.State == instance.Failed {
+			t.Errorf("%s: it is not left to its probe: %+v", record, f)
+		}
+		if stop := stopsWhenDeleted(t, c); (stop != nil) != want {
+			t.Errorf("%s: the stop is %+v", record, stop)
+		}
+	}
+}
+
+func TestRefreshKeepsTheStopTimeout(t *testing.T) {
+	c := withWeb(t, "batch-limit=1", webPrimitive, started)
+	c.Status.Nodes[0].Resources[0].Ops[0].SetEndTimeouts(300_000, 0)
+	if stop := stopsWhenDeleted(t, refreshed(t, c)); stop == nil || stop.TimeoutMS != 300_000 || stop.Agent.Type != "Dummy" {
+		t.Errorf("%+v", stop)
+	}
+}
+
+func TestCleanupReleasesRemovedResource(t *testing.T) {
+	for option, want := range map[string]bool{"batch-limit=1": true, "maintenance-mode=true": false, "stop-orphan-resources=false": false} {
+		if stop := stopsWhenDeleted(t, refreshed(t, withWeb(t, option, "", started))); (stop != nil) != want {
+			t.Errorf("%s: the stop is %+v", option, stop)
+		}
+	}
+}
+
+func web(c *cib.CIB) instance.Facts { return instance.On(c.Status.Nodes[0], "web") }
+
+// answered records the result of an operation of web.
+func answered(t *testing.T, c *cib.CIB, r transition.Result) *cib.CIB {
+	t.Helper()
+	st := c.Status.Nodes[0]
+	r.Node, r.Resource, r.CallID, r.Digest = "a", "web", NextCall(st), cib.ParametersDigest(nil)
+	return after(t, c, Changes(c, st, r, at))
+}
+
+func TestOnlyAnOrderedProbeEndsAStaleState(t *testing.T) {
+	c := refreshed(t, withWeb(t, "batch-limit=1", webPrimitive, started))
+	for _, x := range []struct {
+		result transition.Result
+		state  instance.State
+		stale  bool
+	}{
+		{transition.Result{Operation: "monitor"}, instance.Started, false},
+		{transition.Result{Operation: "monitor", RC: 7}, instance.Stopped, false},
+		{transition.Result{Operation: "monitor", RC: 8}, instance.Promoted, false},
+		{transition.Result{Operation: "monitor", RC: 5}, instance.Failed, false}, // the process may outlive its package
+		{transition.Result{Operation: "monitor", RC: 2}, instance.Failed, false},
+		{transition.Result{Operation: "monitor", IntervalMS: 1000}, instance.Started, true},
+		{transition.Result{Operation: "stop", Unasked: true}, instance.Stopped, true}, // from before the daemon stopped
+	} {
+		if f := web(answered(t, c, x.result)); f.State != x.state || f.Stale != x.stale {
+			t.Errorf("after %+v: %+v", x.result, f)
+		}
+	}
+}
+
+func TestARecoveredFailureStaysRecovered(t *testing.T) {
+	c := withWeb(t, "batch-limit=1", webPrimitive, started)
+	for _, r := range []transition.Result{{Operation: "monitor", IntervalMS: 1000, RC: 1}, {Operation: "stop"}, {Operation: "monitor", TargetRC: 7}, {Operation: "monitor"}} {
+		c = answered(t, c, r)
+	}
+	stops := slices.ContainsFunc(scheduler.Plan(c, at).Graph.Actions, func(a *transition.Action) bool { return a.Operation == "stop" })
+	if f := web(c); f.Failure == nil || f.State != instance.Started || stops {
+		t.Errorf("what was started by hand after a failure has the facts %+v; stopped: %v", f, stops)
+	}
+}
+
+func TestCleanupKeepsWhatAnOfflineNodeMayRun(t *testing.T) {
+	failed := answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), transition.Result{Operation: "stop", RC: 1})
+	for want, c := range map[instance.State]*cib.CIB{instance.Failed: failed, instance.Started: answered(t, failed, transition.Result{Operation: "start"})} {
+		c = after(t, c, []cib.Change{{NodeStatus: &cib.NodeStatus{ID: "1", InCCM: "false", Expected: "down"}}})
+		if f := web(refreshed(t, c)); f.State != want || (f.Failure != nil) != (want == instance.Failed) {
+			t.Errorf("got %+v, want state %d", f, want)
+		}
+	}
+}
+
+func TestNotesOfEarlierReleasesAreConverted(t *testing.T) {
+	const note = `{"node_id":"","resource":"web","agent":{"class":"ocf","provider":"test","type":"Dummy"},` +
+		`"record":{"id":"web_last_0","operation":"monitor","interval":"0","call-id":"0","rc-code":"8","op-status":"0"}}`
+	c := withWeb(t, "batch-limit=1", webPrimitive, started)
+	c = after(t, c, []cib.Change{{SetTransient: &cib.SetTransient{NodeID: "1", Name: "#unprobed-web", Value: new(note)}}})
+	for want, c := range map[instance.State]*cib.CIB{instance.Started: c, instance.Promoted: after(t, c, Forget(c.Status.Nodes[0], "web"))} {
+		c = after(t, c, ConvertNotes(c.Status.Nodes[0]))
+		if f := web(c); f.State != want || f.Stale != (want == instance.Promoted) || attributes(c.Status.Nodes[0])["#unprobed-web"] != "" {
+			t.Errorf("got %+v and %v, want state %d", f, attributes(c.Status.Nodes[0]), want)
+		}
+	}
+}

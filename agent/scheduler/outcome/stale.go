@@ -1,0 +1,109 @@
+package outcome
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+// Reprobe returns the change that marks an instance as stale and deletes the given records. Its state stands until the probe has answered.
+// A compact record is deleted instead, so that the answer can be compact too.
+func Reprobe(st *cib.NodeState, h *cib.ResourceHistory, drop ...string) cib.Change {
+	if h.IsCompact() {
+		return cib.Change{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: h.ID, Operation: resources.Monitor, IntervalMS: "0"}}
+	}
+	return put(st, h, cib.OpRecord{
+		ID: h.ID + instance.StaleID, Key: OpKey(h.ID, resources.Monitor, 0), Operation: resources.Monitor, IntervalMS: "0",
+		CallID: "-1", RC: "193", OpStatus: strconv.Itoa(cib.OpPending),
+	}, drop...)
+}
+
+func put(st *cib.NodeState, h *cib.ResourceHistory, record cib.OpRecord, drop ...string) cib.Change {
+	return cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: h.ID, Agent: h.Agent, Record: record, Drop: drop}}
+}
+
+// Resumed returns the changes with which the cluster resumes responsibility for the given primitives on a node, or for all if only is nil.
+// Fence devices and connections exist only inside the daemon, so they cannot have changed unobserved.
+func Resumed(st *cib.NodeState, only map[string]bool) (changes []cib.Change) {
+	for _, h := range st.Resources {
+		if (only == nil || only[cib.BaseID(h.ID)]) && h.Agent.Class != "stonith" && h.Agent != settings.RemoteAgent && !instance.Of(h).Stale {
+			changes = append(changes, Reprobe(st, h))
+		}
+	}
+	return changes
+}
+
+// Abandon returns the changes for a pending operation that its node does not carry out, or whose result is lost; none if nothing is pending.
+func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
+	f := instance.Of(h)
+	if f.Pending == nil {
+		return nil
+	}
+	rc := resources.NotRunning
+	if f.State != instance.Stopped {
+		rc = activeCode(f.Pending)
+	}
+	return append(assume(st, h, f.Pending, rc), reprobeTarget(c, st, h.ID)...)
+}
+
+// activeCode returns the exit code of a monitor for the highest role that an operation may have left.
+func activeCode(op *cib.OpRecord) resources.ExitCode {
+	if op.Operation == resources.Promote || op.Operation == resources.Demote || op.RC == "9" || expects(op, resources.RunningPromoted) {
+		return resources.RunningPromoted
+	}
+	return resources.OK
+}
+
+// expects reports whether an operation was ordered with this expected exit code.
+func expects(op *cib.OpRecord, rc resources.ExitCode) bool {
+	parts := strings.Split(op.TransitionKey, ":")
+	return len(parts) > 3 && parts[2] == strconv.Itoa(int(rc))
+}
+
+// assume replaces the last operation by a stale state that was not observed, with the definition in the record from. It is stored as a probe
+// that no transition has ordered.
+func assume(st *cib.NodeState, h *cib.ResourceHistory, from *cib.OpRecord, rc resources.ExitCode, drop ...string) []cib.Change {
+	record := cib.OpRecord{
+		ID: h.ID + instance.LastID, Key: OpKey(h.ID, resources.Monitor, 0), Operation: resources.Monitor, IntervalMS: "0",
+		CallID: strconv.FormatInt(NewestCall(st, h.ID), 10), RC: strconv.Itoa(int(rc)), OpStatus: strconv.Itoa(cib.OpDone),
+		TransitionKey: TransitionKey(transition.Numbers{Action: assumedAction}, int(rc)),
+		OpDigest:      from.OpDigest, RestartDigest: from.RestartDigest, ForceRestart: from.ForceRestart,
+		Extra: slices.DeleteFunc(slices.Clone(from.Extra), func(a cib.Attr) bool { return a.Name == cib.RefusalsAttribute }),
+	}
+	instance.On(st, h.ID).Carry(&record)
+	return []cib.Change{put(st, h, record), Reprobe(st, h, drop...)}
+}
+
+// assumedAction is the action number of the records of assume.
+const assumedAction = -1
+
+// IsAssumed reports whether a record is not the result of an operation, but the state that is assumed until a probe has answered.
+func IsAssumed(op *cib.OpRecord) bool {
+	return strings.HasPrefix(op.TransitionKey, strconv.Itoa(assumedAction)+":")
+}
+
+// ConvertNotes returns the changes that turn a node's cib.UnprobedAttribute notes into stale states.
+func ConvertNotes(st *cib.NodeState) (changes []cib.Change) {
+	for _, set := range st.Attributes {
+		for _, p := range set.Pairs {
+			name, isNote := strings.CutPrefix(p.Name, cib.UnprobedAttribute)
+			if !isNote {
+				continue
+			}
+			changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+			var kept cib.RecordOp
+			if json.Unmarshal([]byte(p.Value), &kept) == nil && instance.History(st, name) == nil && NewestCall(st, name) > 0 {
+				rc, _ := strconv.Atoi(kept.Record.RC)
+				changes = append(changes, assume(st, &cib.ResourceHistory{ID: name, Agent: kept.Agent}, &kept.Record, resources.ExitCode(rc))...)
+			}
+		}
+	}
+	return changes
+}

@@ -1,0 +1,91 @@
+package scheduler
+
+import (
+	"slices"
+
+	"paceline/agent/cib"
+)
+
+// A stale instance (see instance.Facts) is planned in its last observed state, so that it keeps its place and its capacity. It is probed
+// with that state as the expected result, and whatever relies on the state waits. Any other answer ends the transition.
+
+// markStale notes that the state of r on n needs a probe.
+func (r *rsc) markStale(n *node) {
+	instances := []*rsc{r}
+	if r.exchangeable() {
+		instances = r.likes()
+	}
+	for _, l := range instances {
+		l.stale.add(n)
+		l.known.remove(n)
+	}
+}
+
+// expectedCode returns the answer to a probe that confirms what the plan assumes.
+func (r *rsc) expectedCode(n *node) int {
+	switch {
+	case !r.stale.has(n) || !r.isRunningOn(n):
+		return rcNotRunning
+	case r.role == rolePromoted:
+		return rcPromoted
+	}
+	return rcOK
+}
+
+// orderAfterStale makes the actions that are tied to a stale instance, and the shutdown of its node, wait for its probe.
+func (w *world) orderAfterStale() {
+	probes := map[*rsc][]*action{} // by top-level resource
+	for _, a := range w.actions {
+		// A probe that has to wait, for a connection, might wait for one of those actions.
+		if a.isProbe() && a.done() && a.rsc.stale.has(a.node) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
+			probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
+			w.order(a, w.shutdownOf(a.node), 0)
+		}
+	}
+	if len(probes) == 0 {
+		return
+	}
+	t := w.ties()
+	for _, top := range w.top {
+		if probes[top] == nil {
+			continue
+		}
+		t.eachTied(top, func(then *action) {
+			if then.done() && !then.pseudo && !then.isProbe() {
+				for _, probe := range probes[top] {
+					w.order(probe, then, 0)
+				}
+			}
+		})
+	}
+}
+
+// shutdownOf returns the action that releases a node, or nil.
+func (w *world) shutdownOf(n *node) *action {
+	return w.byKey[actionKey{nil, "do_shutdown", n, 0, "shutdown"}]
+}
+
+// Unwatched is what the cluster leaves to an operator, who may start, stop or move it.
+type Unwatched struct {
+	Nodes      map[string]bool // in maintenance
+	Primitives map[string]bool // unmanaged, blocked, or active on such a node
+}
+
+// Unwatched returns what the plan leaves to an operator.
+func (r *Result) Unwatched() Unwatched {
+	out := Unwatched{map[string]bool{}, map[string]bool{}}
+	if r.world == nil {
+		return out
+	}
+	for _, n := range r.world.nodes {
+		if n.maintenance {
+			out.Nodes[n.name] = true
+		}
+	}
+	for _, p := range r.world.all {
+		if p.primitive() && !p.managed {
+			out.Primitives[cib.BaseID(p.id)] = true
+		}
+	}
+	return out
+}
