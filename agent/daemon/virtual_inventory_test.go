@@ -43,7 +43,7 @@ func (w *whole) forgetting(resources ...string) []cib.Change {
 	var out []cib.Change
 	for _, st := range c.Status.Nodes {
 		for _, r := range resources {
-			out = append(out, outcome.Cleanup(c, st, instance.History(st, r))...)
+			out = append(out, outcome.Release(c, st, instance.History(st, r))...)
 		}
 	}
 	return out

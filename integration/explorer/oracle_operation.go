@@ -156,6 +156,7 @@ func (w *world) checkFencing(m *machine) {
 	c, justBooted := w.state(), time.Second
 	if m.powered {
 		w.noteCause()
+		w.faulted = w.faulted || !m.member // its connection may fail before it is stopped
 	}
 	if !m.member {
 		justBooted = 10 * time.Second
