@@ -35,7 +35,8 @@ type drawer struct {
 	tops        []*top
 	ids         map[string]string // by service: the ID of its primitive after the steps so far
 	constraints []string
-	running     bool // the configuration is complete, and steps are being drawn
+	tied        []*top // virtual machines and their storage, which have constraints of their own
+	running     bool   // the configuration is complete, and steps are being drawn
 }
 
 // top is a resource that no other contains.

@@ -255,5 +255,5 @@ func (d *drawer) virtualMachines() {
 			d.conf("colocation on%s inf: %[1]s %s", t.id, storage.id)
 		}
 	}
-	d.tops = append(d.tops, shape.tops...)
+	d.tops, d.tied = append(d.tops, shape.tops...), append(shape.tops, storage)
 }

@@ -179,7 +179,7 @@ func (s subject) restructure() {
 		}
 	case kind == 2 && t.kind == groupTop:
 		s.do(words("edit modgroup", t.id, "remove", primitive))
-	case kind == 3 && t.kind == groupTop && other.kind == primitiveTop && len(s.constraints) == 0: // a constraint could become a cycle
+	case kind == 3 && t.kind == groupTop && other.kind == primitiveTop && len(s.constraints) == 0 && !slices.Contains(s.tied, other): // a constraint could become a cycle
 		s.do(words("edit modgroup", t.id, "add", other.id, s.of("", "before "+primitive)))
 	case kind == 4 && (t.kind == primitiveTop || t.kind == groupTop):
 		s.andBack(fmt.Sprintf("edit clone w%s %[1]s", t.id), "undo")
