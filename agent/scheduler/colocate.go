@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"math"
+	"slices"
 	"sort"
 
 	"paceline/agent/cib"
@@ -276,7 +277,10 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	src.merging = true
-	defer func() { src.merging = false }()
+	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
+	if c.score >= infinity && !w.rating && !slices.Contains(scores, infinity) {
+		w.narrowToPlaced(src, target)
+	}
 	work := w.mergeScores(scores, src, c, factor, positive)
 	if !w.rating && (!w.anyAvailable(work) || positive && !w.anyAvailable(w.mergeScores(scores, src, c, factor, false))) {
 		return scores
@@ -289,6 +293,20 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		work = w.merge(work, k.dep, target, k, next, positive)
 	}
 	return work
+}
+
+// narrowToPlaced replaces the scores of a dependent of target by a copy that bans the nodes without its other primaries, as far as those are
+// placed. Otherwise the primaries could choose different nodes, and leave it none.
+func (w *world) narrowToPlaced(r, target *rsc) {
+	for _, c := range r.withList() {
+		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed || c.pri.uber() == target.uber() || r.next == roleStopped {
+			continue
+		}
+		own := r.scores
+		if w.applyNodes(r, w.nodesInRole(c.pri, c.priRole), c); !w.anyAvailable(r.scores) {
+			r.scores = own
+		}
+	}
 }
 
 // givenUp tells whether r is left stopped until somebody looks at it: then what it prefers is no reason for others to stay or to move.

@@ -8,20 +8,22 @@ import (
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
 type lessons struct {
-	circular map[string]bool    // resources whose live migration would close a loop of orderings
-	pinned   map[string]string  // resources that stay on their node if they may, and why
-	futile   map[string]bool    // the keys of blocked starts and promotions, which are no reason to restart anything
-	starved  map[string]bool    // top-level resources that may have taken the capacity of what they are ordered after
-	crowding map[[2]string]bool // stopped primitives, and the nodes on which their start would stop another
-	chased   map[[2]string]bool // optional colocations, by ID and dependent, that must not influence their primary
+	circular map[string]bool      // resources whose live migration would close a loop of orderings
+	pinned   map[string]string    // resources that stay on their node if they may, and why
+	futile   map[string]bool      // the keys of blocked starts and promotions, which are no reason to restart anything
+	starved  map[string]bool      // top-level resources that may have taken the capacity of what they are ordered after
+	crowding map[[2]string]bool   // stopped primitives, and the nodes on which their start would stop another
+	chased   map[[2]string]bool   // optional colocations, by ID and dependent, that must not influence their primary
+	unready  map[[2]string]string // stopped primitives, the nodes on which their blocked start would keep another from running, and why it is blocked
 }
 
 func newLessons() lessons {
-	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{}}
+	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{},
+		map[[2]string]string{}}
 }
 
 func (l lessons) count() int {
-	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.crowding) + len(l.chased)
+	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.crowding) + len(l.chased) + len(l.unready)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
@@ -38,6 +40,33 @@ func (w *world) learnFromBlocks() {
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node):
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
+		}
+	}
+}
+
+// learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them.
+func (w *world) learnFromRepulsions() {
+	for _, c := range w.colocations {
+		down := false
+		c.dep.leaves(func(d *rsc) { down = down || d.assigned == nil && d.target != roleStopped })
+		if c.score > banned || !down || !w.quorum {
+			continue
+		}
+		c.pri.leaves(func(p *rsc) {
+			n := p.assigned
+			if a := w.existing(p, taskStart, n); n != nil && a != nil && a.isBlocked() && len(p.running) == 0 && w.pauses(p, n) == "" {
+				w.unready[[2]string{p.base, n.name}] = a.blocked
+			}
+		})
+	}
+}
+
+// avoidUnready bans a stopped primitive from the nodes that learnFromRepulsions has found.
+func (w *world) avoidUnready(r *rsc) {
+	for key, why := range w.unready {
+		if n := w.byName[key[1]]; key[0] == r.base && !r.isRunningOn(n) {
+			r.addAt(n, banned)
+			r.banWhy(n, why)
 		}
 	}
 }

@@ -94,9 +94,10 @@ type node struct {
 	failCounts  bool // some attribute counts failures
 	unpacked    bool // its history has been read
 
-	attrs    map[string]string
-	capacity map[string]int // utilization left
-	offered  map[string]int // utilization at first; nil if none
+	attrs     map[string]string
+	capacity  map[string]int // utilization left
+	offered   map[string]int // utilization at first; nil if none
+	unmanaged []*rsc         // active primitives that keep their utilization, whenever they are placed
 
 	conn       *rsc // remote and guest nodes: the resource that connects to it
 	needsReset bool // remote: the connection failed so that the node must be fenced

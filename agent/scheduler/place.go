@@ -12,6 +12,9 @@ func (w *world) placeAll() {
 	order := append([]*rsc(nil), w.top...)
 	if w.opts.placement != "default" {
 		w.sortForPlacement(order)
+		for _, n := range w.nodes {
+			n.unmanaged = slices.DeleteFunc(slices.Clone(n.running), func(r *rsc) bool { return r.managed || !r.isRunningOn(n) })
+		}
 	}
 	if len(w.starved) > 0 {
 		order = w.prerequisitesFirst(order)
@@ -55,6 +58,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	}
 	r.placing = true
 	defer func() { r.placing = false }()
+	w.avoidUnready(r)
 	for _, must := range []bool{true, false} {
 		w.followPrimaries(r, must)
 		w.heedDependents(r, must)

@@ -116,6 +116,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 		w.propagate()
 	}
 	w.learnFromBlocks()
+	w.learnFromRepulsions()
 	w.keepMonitors()
 	w.actMigrations()
 	w.actNotifications()

@@ -43,30 +43,35 @@ func (w *world) recurs(r *rsc, op *cib.Op) bool {
 // keepMonitors lets an instance keep the monitors of its present role, or get them, if all that would change it turns out to be blocked.
 func (w *world) keepMonitors() {
 	for _, r := range w.all {
-		if len(r.running) != 1 || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
+		if len(r.running) > 1 && (!r.frozen || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
 			continue
 		}
-		n := r.current()
-		if n == r.assigned && r.role == r.next && !slices.ContainsFunc(r.acts, func(a *action) bool { return a.interval > 0 && !a.runnable }) {
-			continue // actRecurring has seen to it
+		for _, n := range r.running {
+			w.keepMonitorsOn(r, n)
 		}
-		if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && needsAny(n.conn, taskStop, nil) ||
-			slices.ContainsFunc(r.acts, func(a *action) bool { return ending(a.task) != "" && a.done() }) {
+	}
+}
+
+func (w *world) keepMonitorsOn(r *rsc, n *node) {
+	if n == r.assigned && r.role == r.next && !slices.ContainsFunc(r.acts, func(a *action) bool { return a.interval > 0 && !a.runnable }) {
+		return // actRecurring has seen to it
+	}
+	if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && needsAny(n.conn, taskStop, nil) ||
+		slices.ContainsFunc(r.acts, func(a *action) bool { return ending(a.task) != "" && a.done() }) {
+		return
+	}
+	for _, op := range r.ops {
+		if !w.recurs(r, op) || !opEnabled(op) || !roleFits(op, r, r.role) {
 			continue
 		}
-		for _, op := range r.ops {
-			if !w.recurs(r, op) || !opEnabled(op) || !roleFits(op, r, r.role) {
-				continue
-			}
-			ms := opInterval(op)
-			if cancel := w.byKey[actionKey{r, taskCancel, n, ms, op.Name}]; cancel != nil {
-				cancel.need = false
-			}
-			if old := inHistory(r, n, op.Name, ms); old == nil || old.expired {
-				a := w.monitor(r, op, n, r.role)
-				a.runnable = true
-				a.require("it is not monitored yet")
-			}
+		ms := opInterval(op)
+		if cancel := w.byKey[actionKey{r, taskCancel, n, ms, op.Name}]; cancel != nil {
+			cancel.need = false
+		}
+		if old := inHistory(r, n, op.Name, ms); old == nil || old.expired {
+			a := w.monitor(r, op, n, r.role)
+			a.runnable = true
+			a.require("it is not monitored yet")
 		}
 	}
 }

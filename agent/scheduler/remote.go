@@ -177,8 +177,8 @@ func (w *world) connectionPlaced(r *rsc) {
 	if n == nil || n.conn != r {
 		return
 	}
-	if r.assigned != nil && !n.online && len(n.running) == 0 && w.pauses(r, r.assigned) != "" {
-		n.shutdown = true // nothing waits for it until the next attempt
+	if r.assigned != nil && !n.online && len(n.running) == 0 && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
+		n.shutdown = true // nothing waits for a connection that may keep failing
 		return
 	}
 	if r.assigned != nil && r.next != roleStopped {
@@ -196,6 +196,11 @@ func (w *world) connectionPlaced(r *rsc) {
 	if lost && r.managed && r.target != roleStopped && n.kind == kindRemote && !n.fencedOnce && w.opts.fencing && !n.leaves() && !w.neverThere(r, n) {
 		w.mark(n, "no remaining node can connect to it")
 	}
+}
+
+// retriesStart reports whether the connection to a remote node is assigned to a node on which its start has failed.
+func (w *world) retriesStart(r *rsc) bool {
+	return r.isRemote && w.effective(r, r.assigned).count > 0 && rawFailures(r, r.assigned, taskStart).count > 0
 }
 
 // isVacated reports whether a remote node was in use, and is known to run nothing. A connection to it that cannot be made, as after a
@@ -316,7 +321,7 @@ func (w *world) orderInGuest(a *action) {
 		for _, s := range conn.acting(taskStop) {
 			w.order(a, s, forcesFirst)
 			if a.task == taskStop {
-				w.orderStop(a.rsc, s, 0) // its probes, too, say whether it is there
+				w.orderStop(a.rsc, s, yields) // its probes, too, say whether it is there
 			}
 		}
 	default:

@@ -28,7 +28,13 @@ func fitsOn(n *node, need map[string]int) bool {
 		return true
 	}
 	for k, v := range need {
-		if v > 0 && n.capacity[k] < v {
+		left := n.capacity[k]
+		for _, r := range n.unmanaged {
+			if r.assigned != n {
+				left -= r.util[k]
+			}
+		}
+		if v > 0 && left < v {
 			return false
 		}
 	}
@@ -91,7 +97,7 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 			return
 		}
 		seen[x] = true
-		if x.primitive() {
+		if x.primitive() && x.managed {
 			for k, v := range x.util {
 				sum[k] += v
 			}

@@ -84,7 +84,8 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 
 func (w *world) checkInstances(c *cib.CIB, l *layout, x *leaf) {
 	list, name := w.running(x.service), x.service.name
-	if x.single() && len(list) > 1 || x.clone != nil && len(list) > l.number(x.clone, "clone-max", len(list)) {
+	frozen := l.freezes && w.ticketLost // surplus instances stay when their clone shrinks
+	if !frozen && (x.single() && len(list) > 1 || x.clone != nil && len(list) > l.number(x.clone, "clone-max", len(list))) {
 		w.violate(RulePlacement, name, c, "%s runs %d times", x.ID, len(list))
 	}
 	for _, y := range list {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/transition"
 )
 
 const (
@@ -27,7 +28,7 @@ func (w *world) settle() {
 	for pause := 300 * time.Millisecond; w.violation == nil; pause = min(pause*3/2, 3*time.Second) {
 		w.sleep(pause)
 		w.checkRepetition()
-		if w.atRest() {
+		if w.atRest() || time.Since(began) > time.Minute && w.onlyReconnects() {
 			return
 		}
 		if time.Since(began) > settleMax {
@@ -54,6 +55,23 @@ func (w *world) atRest() bool {
 	return w.inFlight+w.openRequests == 0 && w.progress().Idle
 }
 
+// onlyReconnects reports whether the cluster does nothing but retry the connection to a remote node that is out of service. With
+// start-failure-is-fatal=false, it does so without a limit.
+func (w *world) onlyReconnects() bool {
+	fatal, _ := w.layout(w.state()).Option("start-failure-is-fatal")
+	p := w.progress()
+	for _, a := range slices.Concat(p.InFlight, p.Waiting) {
+		if m := w.findMachine(a.Resource); a.Kind != transition.KindPseudo && (m == nil || !m.outOfService()) {
+			return false
+		}
+	}
+	return fatal == "false" && len(p.InFlight) > 0
+}
+
+func (m *machine) outOfService() bool {
+	return m.host == nil && (m.unplugged || m.powered && !m.wanted)
+}
+
 // impaired reports whether a machine or a fence device is out of service.
 func (w *world) impaired() bool {
 	for _, d := range w.devices {
@@ -61,7 +79,7 @@ func (w *world) impaired() bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.host == nil && (m.unplugged || m.powered && !m.wanted) })
+	return slices.ContainsFunc(w.machines, (*machine).outOfService)
 }
 
 func (w *world) checkRepetition() {
@@ -142,7 +160,7 @@ func (w *world) endFaults() {
 		s.flaps, s.busy = 0, false
 	}
 	for _, m := range w.machines {
-		if m.host == nil && (m.unplugged || m.powered && !m.wanted) {
+		if m.outOfService() {
 			w.noteCause()
 			w.after(bootTime, m.resume)
 			w.expectReaction(bootTime + 2*time.Second)

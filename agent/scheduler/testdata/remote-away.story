@@ -26,4 +26,5 @@ blocked: start far on d: the remote node did not respond to 3 attempts: next att
 # far cannot run on c: its start failed there: next attempt on that node at 13:46:44 (failure-backoff)
 again in 4s
 start far on a: no node is preferred, and this one is the least loaded
+# no resources are placed on far: it is offline
 # far starts on a: no node is preferred, and this one is the least loaded
