@@ -186,6 +186,8 @@ func (w *world) weight(e *edge) int {
 		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
 	case f.isProbe() && beginning(t.task) == taskStop && e.flags == 0:
 		return -1 // a search that only comes back when something has stopped cannot come before that
+	case f.task == taskDelete && f.node != t.node:
+		return -1 // the history on one node does not affect a start on another
 	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node:
 		return -1 // found on a remote node that it is banned from, and whose connection may depend on it
 	}
