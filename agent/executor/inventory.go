@@ -26,6 +26,19 @@ func (e *Executor) takeInventory() *Inventory {
 	return out
 }
 
+// Monitors returns the intervals of the recurring operations, in milliseconds, for every resource in the inventory.
+func (w *Welcome) Monitors() map[string][]int64 {
+	out := make(map[string][]int64, len(w.Inventory))
+	for _, item := range w.Inventory {
+		var intervals []int64
+		for _, r := range item.Recurring {
+			intervals = append(intervals, r.IntervalMS)
+		}
+		out[item.Resource] = intervals
+	}
+	return out
+}
+
 func itemOf(a Active) Item {
 	return Item{
 		Resource: a.Resource, Agent: a.Action.Agent, Role: a.Role, Unmanaged: a.Unmanaged, Digest: a.Action.Digest,

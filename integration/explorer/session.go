@@ -154,6 +154,7 @@ func sessionUp(w *executor.Welcome) coordinator.SessionUp {
 		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, Batches: w.Batches, Unacked: w.Unacked,
 		Inventory: inventoryOf(w.Inventory, w.Unacked),
 	}
+	up.Inventory.Monitors = w.Monitors()
 	for _, r := range w.Running {
 		up.Inventory.Unsettled[r.Resource] = true
 		if r.IntervalMS == 0 {

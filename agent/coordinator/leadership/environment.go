@@ -134,6 +134,7 @@ func sessionUpFrom(w *executor.Welcome) coordinator.SessionUp {
 		Works: w.Works, Batches: w.Batches, Unacked: w.Unacked, Attributes: w.Attributes,
 	}
 	up.Inventory = inventoryOf(w.Inventory, w.Unacked)
+	up.Inventory.Monitors = w.Monitors()
 	for _, r := range w.Running {
 		up.Inventory.Unsettled[r.Resource] = true
 		if r.IntervalMS == 0 {

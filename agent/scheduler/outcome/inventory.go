@@ -1,6 +1,9 @@
 package outcome
 
 import (
+	"slices"
+	"strconv"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
@@ -13,6 +16,8 @@ type Inventory struct {
 	// Unsettled names resources that cannot be compared with the status: an operation is in flight, a result is not acknowledged yet, or the node
 	// is not sure of their state.
 	Unsettled map[string]bool
+	// Monitors has the intervals, in milliseconds, of the recurring operations of each resource for which the node has listed them.
+	Monitors map[string][]int64
 }
 
 // Held is a resource that a node started or found running.
@@ -40,6 +45,9 @@ func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) (out []Mismatch) {
 		held[x.Resource] = nil
 	}
 	for _, h := range st.Resources {
+		if ended := endedMonitors(h, inv); len(ended) > 0 {
+			out = append(out, Mismatch{h.ID, "the node no longer monitors it", []cib.Change{Reprobe(st, h, ended...)}})
+		}
 		if _, is := held[h.ID]; is {
 			held[h.ID] = h
 		} else if !h.IsCompact() && !inv.Unsettled[h.ID] && h.Agent != settings.RemoteAgent {
@@ -70,6 +78,21 @@ func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) (out []Mismatch) {
 		out = append(out, Mismatch{h.ID, why, assume(st, h, definition, rc)})
 	}
 	return out
+}
+
+// endedMonitors returns the IDs of the monitor records that have no monitor on the node, as after an interrupted stop.
+func endedMonitors(h *cib.ResourceHistory, inv *Inventory) (ids []string) {
+	intervals, listed := inv.Monitors[h.ID]
+	if !listed {
+		return nil
+	}
+	f := instance.Of(h)
+	for _, m := range f.Monitors {
+		if ms, _ := strconv.ParseInt(m.IntervalMS, 10, 64); isRunning(f) && !slices.Contains(intervals, ms) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // isRunning reports whether an instance was observed to be active and healthy, and has no pending operation.
