@@ -247,7 +247,7 @@ func (e *Executor) recover() error {
 			e.onEvents(r, a.Action, transition.Numbers{}, a.Role)
 		}
 		// What has migrated away only awaits its stop. A probe would end the pause of its monitors, whose failure restarts it on the target.
-		if !e.watched(r) && a.Ended != resources.MigrateTo {
+		if (!e.watched(r) || interruptedOf(a.Resource, s.Open) != nil) && a.Ended != resources.MigrateTo {
 			e.probesLeft++
 			e.enqueue(r, recoveryProbe(a, s.Open))
 		}
@@ -310,7 +310,7 @@ func (e *Executor) Close(ctx context.Context) error {
 		e.tendWatch(r)
 		e.void(r, "the daemon is exiting")
 		if r.running != nil {
-			if r.running.kind == jobRecurring || r.running.kind == jobProbe {
+			if r.running.kind == jobRecurring || r.running.kind == jobProbe && r.running.awaits == nil {
 				r.running.cancel()
 			}
 			waits = append(waits, r.running)

@@ -5,23 +5,28 @@ import (
 	"slices"
 
 	"paceline/agent/transition"
-	"paceline/resources"
 )
 
 // An agent's process outlives a daemon that crashes, and the next daemon's first probe of that resource waits for it. Meanwhile the operation
 // is reported as running, so that the coordinator holds back what depends on it.
 
-// recoveryProbe returns the job that finds out the state of a resource after a restart. open lists the operations that the previous daemon did
-// not finish.
+// interruptedOf returns the operation on a resource that the previous daemon did not finish, or nil. A recurring monitor does not count.
+func interruptedOf(resource string, open []Open) *transition.Action {
+	if at := slices.IndexFunc(open, func(o Open) bool { return o.Action.Resource == resource && o.Action.IntervalMS == 0 }); at >= 0 {
+		return open[at].Action
+	}
+	return nil
+}
+
+// recoveryProbe returns the job that finds out the state of a resource after a restart. Its timeout includes that of the interrupted
+// operation, which may itself be such a probe.
 func recoveryProbe(a Active, open []Open) *job {
 	j := &job{kind: jobProbe, action: probeOf(a), role: a.Role}
-	at := slices.IndexFunc(open, func(o Open) bool { return o.Action.Resource == a.Resource && changes(o.Action.Operation) })
-	if at < 0 {
-		return j
-	}
-	j.awaits = open[at].Action
-	if op := j.awaits.Operation; op == resources.Stop || op == resources.Demote { // the probe's timeout would cut it short
-		j.action.TimeoutMS += j.awaits.Budget().Milliseconds()
+	if interrupted := interruptedOf(a.Resource, open); interrupted != nil {
+		j.action.TimeoutMS += interrupted.Budget().Milliseconds()
+		if changes(interrupted.Operation) {
+			j.awaits = interrupted
+		}
 	}
 	return j
 }

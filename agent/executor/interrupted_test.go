@@ -11,16 +11,23 @@ import (
 	"paceline/resources"
 )
 
-// The slow monitor stands for an agent that waits for the stop of the previous daemon.
-func TestAStopOutlivesACrashOfTheDaemon(t *testing.T) {
+// The slow monitor stands for an agent that waits for the operation of the previous daemon.
+func TestAnOperationOutlivesACrashOfTheDaemon(t *testing.T) {
+	for _, operation := range []string{resources.Start, resources.Stop, resources.Promote, resources.Demote, resources.MigrateTo} {
+		t.Run(operation, func(t *testing.T) { crashDuring(t, operation) })
+	}
+}
+
+func crashDuring(t *testing.T, operation string) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))
 		c := dial(t, e, hello(1))
 		c.do(action("db", resources.Start))
-		a.slow("db/stop", time.Hour)
-		stop := action("db", resources.Stop)
-		stop.TimeoutMS = (5 * time.Minute).Milliseconds()
-		c.send(stop)
+		c.do(recurring("db", time.Hour))
+		a.slow("db/"+operation, time.Hour)
+		slow := action("db", operation)
+		slow.TimeoutMS = (5 * time.Minute).Milliseconds()
+		c.send(slow)
 		synctest.Wait()
 		path := filepath.Join(dir, JournalName)
 		atCrash, err := os.ReadFile(path)
@@ -39,14 +46,14 @@ func TestAStopOutlivesACrashOfTheDaemon(t *testing.T) {
 		cfg.Incarnation = "inc2"
 		e = start(t, cfg)
 		c = dial(t, e, hello(2))
-		if running := c.welcome.Running; len(running) != 1 || running[0].Resource != "db" || running[0].Operation != resources.Stop {
+		if running := c.welcome.Running; len(running) != 1 || running[0].Resource != "db" || running[0].Operation != operation {
 			t.Errorf("reported as running: %+v", running)
 		}
 		if r := c.result(); r.Operation != resources.Monitor || r.Status != cib.OpDone || r.RC != int(resources.NotRunning) {
-			t.Errorf("the probe did not wait for the stop: %+v", r)
+			t.Errorf("the probe did not wait for the operation: %+v", r)
 		}
-		if r := c.result(); r.Operation != resources.Stop || r.Status != cib.OpCancelled || r.Unasked {
-			t.Errorf("the end of the stop is reported as %+v", r)
+		if r := c.result(); r.Operation != operation || r.Status != cib.OpCancelled || r.Unasked {
+			t.Errorf("the end of the operation is reported as %+v", r)
 		}
 		c.close()
 		stopExecutor(t, e)

@@ -37,7 +37,7 @@ func (e *Executor) tryQuiesce() (what string, ended <-chan struct{}) {
 	defer e.mu.Unlock()
 	for _, name := range e.names() {
 		j := e.resources[name].running
-		if j == nil || j.kind != jobOrdered && j.kind != jobAlone {
+		if j == nil || j.kind != jobOrdered && j.kind != jobAlone && j.awaits == nil {
 			continue
 		}
 		select {
