@@ -26,10 +26,10 @@ func markMasked(res *transition.Result, a *transition.Action) {
 	}
 }
 
-// markWithoutSecret marks the failure of an agent that ran without a secret, for the given cause. The failed stop of a resource that was
-// active here stays an ordinary one: fencing lets that resource recover.
+// markWithoutSecret marks the failure of an agent that ran without a secret, for the given cause. The failed demotion or stop of a resource
+// that was active here stays an ordinary one: fencing lets that resource recover.
 func markWithoutSecret(res *transition.Result, cause error) {
-	if cause == nil || !agentFailed(res) || res.Operation == resources.Stop && !res.Unstarted || res.RC == int(resources.NotInstalled) {
+	if cause == nil || !agentFailed(res) || deactivates(res.Operation) && !res.Unstarted || res.RC == int(resources.NotInstalled) {
 		return
 	}
 	res.Masked = true

@@ -216,7 +216,8 @@ func (e *Executor) request(j *job) resources.Request {
 // call runs the agent. If it does not return when its context has ended, call gives up on it after runnerGrace: back is then
 // closed when it returns at last.
 func (e *Executor) call(ctx context.Context, j *job, runner resources.Runner, req resources.Request) (out resources.Result, back <-chan struct{}) {
-	full, refused, stale := e.reveal(j, req, e.secrets.recall(req))
+	earlier := e.secrets.recall(req)
+	full, refused, stale := e.reveal(j, runner, req, earlier)
 	if refused != nil {
 		return *refused, nil
 	}
@@ -225,29 +226,16 @@ func (e *Executor) call(ctx context.Context, j *job, runner resources.Runner, re
 			return full.HideIn(*answer).Trim(), nil
 		}
 	}
+	full, other := attempts(req, full, earlier)
 	out, back = e.callAgent(ctx, runner, full)
+	if other != nil && !running(out.Code) && ctx.Err() == nil {
+		var again resources.Result
+		if again, back = e.callAgent(ctx, runner, *other); running(again.Code) {
+			full, out, stale = *other, full.HideIn(again), errors.New("the monitor succeeds only with the previous value of a secret")
+		}
+	}
 	e.secrets.remember(req, full, out)
-	return withStaleSecret(req, out, stale), back
-}
-
-// reveal puts secrets in the place of references to them. Where that fails the operation is refused, but for those that must go on
-// without: a stop that fails costs the node, and a probe must find out whether something runs. stale says why a value in earlier was used.
-func (e *Executor) reveal(j *job, req resources.Request, earlier map[string]string) (full resources.Request, refused *resources.Result, stale error) {
-	full, stale, err := e.cfg.Secrets.ResolveOrRecall(req, earlier)
-	if j.noSecret = nil; err == nil {
-		return full, nil, stale
-	}
-	if req.Operation == resources.Stop || req.Operation == resources.Monitor && req.Interval == 0 {
-		e.log.Warn("running an agent without one of its secrets", "node", e.cfg.Node, "res", req.Resource, "op", req.Operation, "cause", err)
-		j.noSecret = err
-		return req, nil, nil
-	}
-	code := resources.NotInstalled // another node may have it
-	if req.Operation == resources.Monitor {
-		code = resources.GenericError
-	}
-	out := resources.Errorf(code, "%v", err).Trim()
-	return req, &out, nil
+	return withStaleSecret(full, out, stale), back
 }
 
 // callAgent is call with secrets in their place.

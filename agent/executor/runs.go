@@ -173,7 +173,7 @@ func (e *Executor) executeRun(r *jobRun) {
 		return
 	}
 	j := &job{action: r.Action}
-	req, refused, _ := e.reveal(j, e.request(j), nil)
+	req, refused, _ := e.reveal(j, runner, e.request(j), nil)
 	if refused != nil {
 		e.finishRun(r, RunResult{Reason: refused.Reason})
 		return

@@ -21,6 +21,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -71,6 +72,34 @@ func (s Store) ResolveOrRecall(req resources.Request, earlier map[string]string)
 		return value, err
 	})
 	return full, stale, err
+}
+
+// Recall replaces the references that have a value in values, and leaves the others.
+func Recall(req resources.Request, values map[string]string) resources.Request {
+	full, _ := substitute(req, func(reference string) (string, error) { return cmp.Or(values[reference], reference), nil })
+	return full
+}
+
+// Unresolved reports whether an agent was given a reference, because the secret is unavailable.
+func Unresolved(req resources.Request, parameter string) bool {
+	return Is(req.Params[parameter]) && !req.IsSecret(parameter)
+}
+
+var quoted = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+
+// Rejected returns why an agent refuses the secrets in full, if it accepts asked, which has their references. Quotations are removed from
+// the error, because they may be part of a secret.
+func Rejected(agent resources.Checker, asked, full resources.Request) error {
+	plain := full
+	plain.Secret = slices.DeleteFunc(slices.Clone(full.Secret), func(name string) bool { return full.Params[name] != asked.Params[name] })
+	if len(plain.Secret) == len(full.Secret) {
+		return nil
+	}
+	err := agent.CheckParameters(plain)
+	if asked.Secret = full.Secret; err == nil || agent.CheckParameters(asked) != nil {
+		return nil
+	}
+	return errors.New("secret rejected: " + quoted.ReplaceAllString(full.Hide(err.Error()), "***"))
 }
 
 func credentialDirs() []string { return []string{os.Getenv("CREDENTIALS_DIRECTORY"), folder} }
