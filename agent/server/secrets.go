@@ -45,7 +45,8 @@ func (s *handler) listSecrets(ctx context.Context, _ *request) (any, error) {
 
 func (s *handler) setSecret(ctx context.Context, q *request) (any, error) {
 	var r api.SecretRequest
-	if err := q.decode(&r); err != nil {
+	snap, err := s.decodeWithSnapshot(ctx, q, &r)
+	if err != nil {
 		return nil, err
 	}
 	name := q.PathValue("secret")
@@ -58,6 +59,15 @@ func (s *handler) setSecret(ctx context.Context, q *request) (any, error) {
 	}
 	if err := secret.Check(r.Value); err != nil {
 		return nil, api.Errorf(api.CodeUsage, q.what, "the value %v", err)
+	}
+	live, err := s.daemon.Live(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if live.Parameters != nil {
+		if faults := live.Parameters.SecretProblems(&snap.CIB.Configuration, name, r.Value); len(faults) > 0 {
+			return nil, invalidChange(q, faults, nil)
+		}
 	}
 	if err := s.Secrets.SetSecret(ctx, name, r.Value, q.who.user); err != nil {
 		return nil, err

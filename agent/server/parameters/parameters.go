@@ -2,7 +2,7 @@
 //
 // Guarantees: parameters that no node can work with are refused; parameters that the node running the resource cannot work with need a
 // confirmation; an error that the configuration already has blocks no other change; a virtual machine keeps its PCI slots, MAC addresses
-// and UUID. Secrets are resolved only on the node that runs the resource, and no external agent is run.
+// and UUID. Stored secrets are resolved only on the node that runs the resource, and no external agent is run.
 package parameters
 
 import (
@@ -202,6 +202,22 @@ func (r *Review) NewProblems(old, next *cib.Configuration) []api.Problem {
 		for _, why := range faults {
 			if !slices.Contains(known, why) {
 				out = append(out, p.problem(why))
+			}
+		}
+	}
+	return out
+}
+
+// SecretProblems implements status.ParameterReview.
+func (r *Review) SecretProblems(c *cib.Configuration, name, value string) []api.Problem {
+	var out []api.Problem
+	values := map[string]string{cib.SecretReference(name): value}
+	for _, p := range r.primitives(c) {
+		for _, params := range p.variants {
+			asked := p.request(params)
+			if err := secret.Rejected(p.checker, asked, secret.Recall(asked, values)); err != nil {
+				out = append(out, p.problem(hidePasswords(err.Error(), params)))
+				break
 			}
 		}
 	}

@@ -183,3 +183,23 @@ func TestJointFaults(t *testing.T) {
 	expect(t, "known", text(r.NewProblems(parse(t, two), parse(t, two+" persist=source"))), "")
 	expect(t, "in status", text(r.Problems(parse(t, two))), "a and b both manage 192.0.2.1")
 }
+
+func TestTheNewValueOfASecretIsChecked(t *testing.T) {
+	r := newReview(t)
+	const database = "postgres params datadir=/no/data password=secret:cluster:"
+	const updater = "dns-update params zone=example.com records=www=x server=ns1 key=k secret=secret:cluster:s"
+	for _, c := range []struct{ primitive, value, want string }{
+		{database + "s", "Passw0rd", ""},
+		{database + "s", "Passw0rd\n", "only printable ASCII"},
+		{database + "other", "Passw0rd\n", ""},
+		{database + "s port=0", "Passw0rd", ""},
+		{updater, "UGFzc3cwcmQ=", ""},
+		{updater, "Passw0rd!", "neither base64"},
+		{"process params command=/no/server env=secret:cluster:s", "A=my Passw0rd", "parameter env"},
+	} {
+		got := text(r.SecretProblems(x(t, c.primitive), "s", c.value))
+		if expect(t, c.primitive, got, c.want); strings.Contains(got, "Passw0rd") {
+			t.Errorf("the value is shown: %s", got)
+		}
+	}
+}

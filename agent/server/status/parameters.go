@@ -15,6 +15,8 @@ type ParameterReview interface {
 	Problems(c *cib.Configuration) []api.Problem
 	// NewProblems lists those that a change introduces, and misspelled parameters that it adds to existing primitives.
 	NewProblems(old, next *cib.Configuration) []api.Problem
+	// SecretProblems lists the primitives that would reject a value of a cluster secret.
+	SecretProblems(c *cib.Configuration, name, value string) []api.Problem
 	// Preserve adds to next the parameters that keep virtual hardware stable, with a note for each. Without notes it returns next.
 	Preserve(old, next *cib.Configuration) (*cib.Configuration, []string, error)
 	// Risks lists the active resources that the changed parameters would interrupt unexpectedly.
