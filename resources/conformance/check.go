@@ -107,6 +107,13 @@ func Check(ctx context.Context, cfg Config) (*Report, error) {
 	t.life(ctx)
 	t.interrupted(ctx)
 	t.leftovers(ctx, before)
+	if t.report.Passed() {
+		t.report.Findings = append(t.report.Findings, CheckStops(t.meta, cfg.Params, Invalid, func(operation string, params map[string]string) resources.Result {
+			a := t.with(ctx, operation, params, cfg.Timeout)
+			return resources.Result{Code: a.code, Reason: a.reason()}
+		})...)
+		t.processes(ctx) // ends those that a faulty stop has left
+	}
 	return t.report, nil
 }
 

@@ -72,7 +72,7 @@ func wrongs(r *Report) string {
 
 func TestEveryMistakeIsFound(t *testing.T) {
 	if testing.Short() {
-		t.Skip("checks 26 agents: left out with -short")
+		t.Skip("checks 29 agents: left out with -short")
 	}
 	r, err := check(t, good)
 	if err != nil || wrongs(r) != "" || !r.Passed() {
@@ -103,6 +103,9 @@ func TestEveryMistakeIsFound(t *testing.T) {
 		{"start) validate;", "start) exit 1;", "warn failures report a reason: start exited with 1 without an ocf-exit-reason"},
 		{"start) validate;", "start) kill -9 $$;", "fail start: it was terminated by a signal"},
 		{"stop) rm", "stop) yes | head -c 100000; rm", "warn operations produce little output: stop printed 97 KiB"},
+		{"stop) rm", "stop) validate; rm", "warn stop works with an invalid count: stop exited with 6: no number"},
+		{"demote) echo", "demote) validate; echo", "warn stop works with an invalid count: demote exited with 6: no number"},
+		{"stop) rm", "stop) (validate) || exit 0; rm", "warn stop works with an invalid count: stop succeeded, but monitor then exited with 0 instead of 7"},
 		{"exit 7", "exit 0", ""},
 	} {
 		text := strings.Replace(good, c.old, c.new, 1)
