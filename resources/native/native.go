@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,8 @@ type Operation func(ctx context.Context, req resources.Request) resources.Result
 // from the table in Meta, refuses parameters that Meta forbids, and bounds every operation by its context even where the
 // function is stuck in the kernel (an unmount of a dead server): Run then returns a time-out that says what it was doing, and
 // the next operation on the same resource waits for the stuck one instead of running beside it.
+//
+// A stop or demotion is never refused for its parameters, and gets the default of an optional one that Meta forbids.
 //
 // A panic in an operation becomes a failure of that operation.
 type Agent struct {
@@ -74,8 +77,11 @@ func (a *Agent) Run(ctx context.Context, req resources.Request) resources.Result
 	if req.Operation == resources.MetaDataOp {
 		return resources.Result{Output: string(a.Meta.XML())} // the one operation whose whole output is its answer
 	}
-	if req.Operation != resources.Stop && req.Operation != resources.Monitor {
-		// A monitor or stop of a resource with a bad parameter must still be able to say "not running".
+	switch req.Operation {
+	case resources.Monitor: // it must be able to say "not running" with any parameters
+	case resources.Stop, resources.Demote:
+		req.Params = a.withoutInvalid(req.Params)
+	default:
 		if r := a.check(req); r.Code != resources.OK {
 			return r
 		}
@@ -106,6 +112,18 @@ func (a *Agent) check(req resources.Request) resources.Result {
 		}
 	}
 	return resources.Result{}
+}
+
+// withoutInvalid removes the optional values that the table forbids, so that their defaults apply. A unique one stays, because its default
+// would identify another service.
+func (a *Agent) withoutInvalid(params map[string]string) map[string]string {
+	out := maps.Clone(params)
+	for _, problem := range a.Meta.Check(params) {
+		if p, _ := a.Meta.Parameter(problem.Parameter); problem.Fatal && !p.Required && !p.Unique {
+			delete(out, p.Name)
+		}
+	}
+	return out
 }
 
 // bounded runs op, and gives up waiting for it when ctx ends.

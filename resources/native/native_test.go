@@ -90,3 +90,19 @@ func TestNative(t *testing.T) {
 		}
 	})
 }
+
+func TestStopAndDemoteGetDefaultsForInvalidValues(t *testing.T) {
+	echo := func(_ context.Context, req resources.Request) resources.Result {
+		return resources.Result{Output: req.Params["port"] + req.Params["workers"]}
+	}
+	a := &Agent{
+		Meta:       resources.MetaData{Parameters: []resources.Parameter{{Name: "port", Type: "integer", Unique: true}, {Name: "workers", Type: "integer"}}},
+		Operations: map[string]Operation{resources.Stop: echo, resources.Demote: echo},
+	}
+	for operation := range a.Operations {
+		r := a.Run(t.Context(), resources.Request{Operation: operation, Params: map[string]string{"port": "http", "workers": "many"}})
+		if r.Code != resources.OK || r.Output != "http" {
+			t.Errorf("%s: %+v", operation, r)
+		}
+	}
+}

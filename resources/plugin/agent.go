@@ -153,10 +153,10 @@ func NewWith[T any, P interface {
 }](info Info, prepare func(P)) *native.Agent {
 	fields := describe[T]()
 	meta := info.metaData(fields, P(new(T)))
-	k := &kit{meta: meta, fill: func(params map[string]string, strict bool) (Agent, error) {
+	k := &kit{meta: meta, fill: func(req resources.Request, strict bool) (Agent, error) {
 		agent := P(new(T))
 		prepare(agent)
-		return agent, fields.fill(agent, meta, params, strict)
+		return agent, fields.fill(agent, meta, req, strict)
 	}}
 	return k.agent(P(new(T)))
 }
@@ -164,7 +164,7 @@ func NewWith[T any, P interface {
 // kit runs the operations of one agent.
 type kit struct {
 	meta *resources.MetaData
-	fill func(params map[string]string, strict bool) (Agent, error)
+	fill func(req resources.Request, strict bool) (Agent, error)
 }
 
 func (k *kit) agent(sample Agent) *native.Agent {
@@ -173,7 +173,7 @@ func (k *kit) agent(sample Agent) *native.Agent {
 		resources.ValidateAll: k.op(true, func(context.Context, Agent) resources.Result { return resources.Result{} }),
 	}}
 	plain := func(name string, f func(Agent, context.Context) error) {
-		a.Operations[name] = k.op(true, func(ctx context.Context, a Agent) resources.Result { return result(f(a, ctx)) })
+		a.Operations[name] = k.op(name != resources.Demote, func(ctx context.Context, a Agent) resources.Result { return result(f(a, ctx)) })
 	}
 	if _, ok := sample.(Promoter); ok {
 		plain(resources.Promote, func(a Agent, ctx context.Context) error { return a.(Promoter).Promote(ctx) })
@@ -198,10 +198,10 @@ func (k *kit) agent(sample Agent) *native.Agent {
 }
 
 // op makes an operation of a function on a filled agent. One that is not strict goes on with the default of an optional parameter
-// that is wrong: a stop must not fail for what it does not need.
+// that is wrong: a stop or demotion must not fail for what it does not need.
 func (k *kit) op(strict bool, f func(context.Context, Agent) resources.Result) native.Operation {
 	return func(ctx context.Context, req resources.Request) resources.Result {
-		agent, err := k.fill(req.Params, strict)
+		agent, err := k.fill(req, strict)
 		if err != nil {
 			return resources.Errorf(resources.NotConfigured, "%v", err)
 		}

@@ -14,9 +14,10 @@ import (
 
 // field is one parameter and the struct field that it fills.
 type field struct {
-	index     int
-	parameter resources.Parameter
-	min, max  int64
+	index        int
+	parameter    resources.Parameter
+	min, max     int64
+	unusedInStop bool
 }
 
 type fields []field
@@ -34,6 +35,7 @@ var (
 //	values:"a|b"                                  a choice
 //	min, max                                      of a whole number
 //	group                                         unique only together with others of this group
+//	stop:"unused"                                 a stop or demotion goes on if this required parameter is missing or invalid
 //
 // Fields are strings, bools, whole numbers, time.Duration and netip.Addr.
 func describe[T any]() fields {
@@ -77,6 +79,7 @@ func describe[T any]() fields {
 			panic(fmt.Sprintf("plugin: field %s.%s: a parameter needs a unique name and a supported type", t, f.Name))
 		}
 		x := field{index: i, parameter: p, min: bound(t, f, "min", -1<<63), max: bound(t, f, "max", 1<<63-1)}
+		x.unusedInStop = f.Tag.Get("stop") == "unused"
 		if p.Default != "" {
 			if err := x.set(reflect.New(t).Elem().Field(i), p.Default); err != nil {
 				panic(fmt.Sprintf("plugin: field %s.%s: invalid default: %v", t, f.Name, err))
@@ -154,11 +157,14 @@ func (x field) set(v reflect.Value, s string) error {
 }
 
 // fill puts parameters into the fields of an agent.
-func (fs fields) fill(agent Agent, meta *resources.MetaData, params map[string]string, strict bool) error {
+func (fs fields) fill(agent Agent, meta *resources.MetaData, req resources.Request, strict bool) error {
 	target := reflect.ValueOf(agent).Elem()
 	for _, x := range fs {
 		p := x.parameter
-		s := params[p.Name]
+		if x.unusedInStop && (req.Operation == resources.Stop || req.Operation == resources.Demote) {
+			p.Required = false
+		}
+		s := req.Params[p.Name]
 		if s == "" {
 			if p.Required {
 				return fmt.Errorf("parameter %s: is required but not set", p.Name)

@@ -119,7 +119,7 @@ func TestLife(t *testing.T) {
 	world.ill = true
 	want(t, 9, "it does not answer", "monitor", "name", "x")
 	world.ill = false
-	want(t, 0, "", "demote", "name", "x")
+	want(t, 0, "", "demote", "name", "x", "port", "99999999")
 	want(t, 0, "", "reload-agent", "name", "x")
 	want(t, 0, "", "stop", "name", "x", "port", "none") // a stop does without
 	want(t, 0, "", "stop", "name", "x")

@@ -159,8 +159,10 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 	}
 	address, err := netip.ParseAddr(strings.TrimSpace(req.Params["ip"]))
 	h := r.loops.Cancel(req.Resource)
-	if err != nil {
-		return res // no address, no rules
+	if err != nil { // any rules are found by the resource's name, in either family
+		_ = r.kernel.RemoveHolder(req.Resource, netip.IPv4Unspecified())
+		_ = r.kernel.RemoveHolder(req.Resource, netip.IPv6Unspecified())
+		return res
 	}
 	address = address.Unmap()
 	if h != nil {

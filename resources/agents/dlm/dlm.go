@@ -30,9 +30,9 @@ const (
 	noteName = "controller"
 	// retiredName is the note that a controller has ended without a lockspace in this boot.
 	retiredName = "retired"
-	// stopWait bounds each wait of a stop: for lockspaces that are still in use, and for the coordinator.
-	stopWait = 8 * time.Second
-	stopPoll = 100 * time.Millisecond
+	// retireWait bounds how long a successful stop tries to notify the coordinator.
+	retireWait = 8 * time.Second
+	stopPoll   = 100 * time.Millisecond
 )
 
 // Config is how the agent runs.
@@ -60,8 +60,6 @@ type Runner struct {
 	system  system
 	started chan struct{} // capacity 1: a controller was spawned
 
-	inUseWait time.Duration // stopWait, except in tests
-
 	// life is held while the controller is spawned or ended, and while its registration is changed.
 	life sync.Mutex
 
@@ -79,7 +77,7 @@ func New(c Config) *Runner {
 	r := &Runner{
 		host: c.Host, log: c.Logger, notes: native.NewNotes(c.RunDir, "dlm"), socket: controller.Socket(filepath.Join(c.RunDir, "dlm.sock")),
 		system:  system{controller.LoadModule, controller.Lockspaces, controller.Rival, controller.Spawn},
-		started: make(chan struct{}, 1), waitingSince: map[string]time.Time{}, inUseWait: stopWait,
+		started: make(chan struct{}, 1), waitingSince: map[string]time.Time{},
 	}
 	r.Agent = &native.Agent{
 		Meta:       meta,
@@ -165,7 +163,7 @@ func (r *Runner) monitor(ctx context.Context, _ resources.Request) resources.Res
 }
 
 func (r *Runner) stop(ctx context.Context, _ resources.Request) resources.Result {
-	for until := time.Now().Add(r.inUseWait); ; {
+	for {
 		exited, leaving, err := r.exit(ctx)
 		if err != nil {
 			return failure(err)
@@ -173,7 +171,7 @@ func (r *Runner) stop(ctx context.Context, _ resources.Request) resources.Result
 		if exited && len(r.system.lockspaces()) == 0 {
 			break
 		}
-		if (leaving || time.Now().Before(until)) && clock.Sleep(ctx, stopPoll) {
+		if clock.Sleep(ctx, stopPoll) {
 			continue
 		}
 		if exited {
@@ -186,7 +184,7 @@ func (r *Runner) stop(ctx context.Context, _ resources.Request) resources.Result
 		return resources.Errorf(resources.GenericError, "the lockspaces %s are still in use; order their file systems and lvmlockd after this resource", names)
 	}
 	if r.host != nil {
-		ctx, cancel := context.WithTimeout(ctx, stopWait)
+		ctx, cancel := context.WithTimeout(ctx, retireWait)
 		defer cancel()
 		if err := r.retire(ctx); err != nil { // Coordinate tries again
 			r.log.Warn("cannot tell the coordinator yet that the DLM has stopped", "cause", err)

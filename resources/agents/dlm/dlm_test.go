@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paceline/resources"
@@ -107,11 +108,28 @@ func TestStopWaitsForTheKernelToDiscardALockspace(t *testing.T) {
 	l.change(func() { two.lingers = 5 })
 	two.events <- "files"
 	l.await("two has left", func() bool { return two.spaces["files"] == 0 })
-	two.runner.inUseWait = 0
 	two.run(t.Context(), resources.Stop, resources.OK)
 	l.change(func() {
 		if two.attributes["terminate"] != "" {
 			t.Error("a node that has left in order requests its fencing")
+		}
+	})
+}
+
+func TestStopUsesItsWholeTimeout(t *testing.T) {
+	r := New(Config{RunDir: t.TempDir()})
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		r.system.lockspaces = func() []string {
+			if time.Since(began) < 55*time.Second {
+				return []string{"files"}
+			}
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if res := r.Run(ctx, resources.Request{Operation: resources.Stop}); res.Code != resources.OK {
+			t.Errorf("after %v: %+v", time.Since(began), res)
 		}
 	})
 }

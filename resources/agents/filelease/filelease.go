@@ -98,6 +98,9 @@ func New(c Config) *Runner {
 	return r
 }
 
+// notes name the lease that each resource last acquired, for a stop with invalid parameters.
+func (r *Runner) notes() native.Notes { return native.NewNotes(r.runDir, Agent.Type) }
+
 // lease is one file and who asks for it.
 type lease struct {
 	file, events   string
@@ -260,6 +263,7 @@ func (r *Runner) start(_ context.Context, req resources.Request) resources.Resul
 		}
 		return resources.Result{}
 	}
+	_ = r.notes().Save(req.Resource, map[string]string{"directory": req.Params["directory"], "name": req.Params["name"]}) // valid parameters suffice
 	f, err := os.OpenFile(l.file, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return fail(err)
@@ -339,6 +343,10 @@ func (l lease) release(id procfs.ID) error {
 
 func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Result {
 	l, res := r.open(req)
+	if started := (map[string]string{}); res.Code != resources.OK && r.notes().Load(req.Resource, &started) {
+		req.Params = started
+		l, res = r.open(req)
+	}
 	if res.Code != resources.OK {
 		return resources.Result{} // without a file it cannot be active
 	}

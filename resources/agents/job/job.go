@@ -161,7 +161,7 @@ func (r *Runner) processRequest(req resources.Request, operation string) resourc
 	return resources.Request{
 		Agent: process.Agent, Resource: req.Resource, Operation: operation, Timeout: req.Timeout, Node: req.Node,
 		Params: map[string]string{
-			"command": r.c.Program, "args": fmt.Sprintf("%s '%s'", attend, r.orderFile(req.Resource)), "kill_after": fmt.Sprintf("%dms", r.killAfter.Milliseconds()),
+			"command": r.c.Program, "args": fmt.Sprintf("%s '%s'", attend, r.orderFile(req.Resource)),
 		},
 	}
 }

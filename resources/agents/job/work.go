@@ -122,7 +122,7 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	ctx, done := context.WithTimeout(context.WithoutCancel(ctx), endBudget)
 	defer done()
 	stop := r.processRequest(req, resources.Stop)
-	stop.Timeout = endBudget
+	stop.Timeout, stop.Params["kill_after"] = endBudget, fmt.Sprintf("%dms", r.killAfter.Milliseconds())
 	left := r.processes.Run(ctx, stop) // also stops the leftovers of a finished command
 	res := resources.Result{Code: resources.OK, Output: tail(Log(r.c.LogDir, req.Resource, n.Key))}
 	switch {

@@ -252,32 +252,20 @@ func (s settings) refused(source string, err error) resources.Result {
 
 func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Result {
 	s, res := read(req)
-	if res.Code != resources.OK {
-		// A stop that fails costs the node, so only the folder matters; and where nothing can be mounted, nothing is.
-		if !filepath.IsAbs(s.directory) || s.directory == "/" {
-			return resources.Result{}
-		}
-		if s.force != "no" && s.force != "safe" {
-			s.force = "yes"
-		}
+	var record mountRecord
+	if r.notes.Load(req.Resource, &record) && res.Code != resources.OK {
+		s.directory = record.Directory
+	}
+	if !filepath.IsAbs(s.directory) || s.directory == "/" { // nothing can have been mounted there
+		return resources.Result{}
 	}
 	var last entry // of those that we unmount
-	var before []mountRecord
 	for range oursMax {
 		f, err := r.find(req.Resource, s)
 		if err != nil {
 			return resources.Errorf(resources.GenericError, "%v", err)
 		}
-		if f.noted != nil {
-			before = f.noted.Others
-		}
 		if len(f.ours) == 0 {
-			if f.noted != nil {
-				err = r.notes.Forget(req.Resource)
-			}
-			if err != nil {
-				r.log.Warn("cannot remove the resource's state file", "res", req.Resource, "cause", err) // of a mount that is no more: it tells nothing
-			}
 			break
 		}
 		e := f.ours[len(f.ours)-1]
@@ -289,13 +277,26 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 			return res
 		}
 	}
-	if last.point == "" || s.bind() {
-		return resources.Result{}
+	if record.Directory != s.directory {
+		if last.point == "" {
+			return resources.Result{}
+		}
+		record = mountRecord{Directory: s.directory}
 	}
 	for _, path := range []string{s.source(), last.source} { // a label may have no link
-		if _, ok := deviceNumber(path); ok {
-			return r.released(ctx, path, last, before)
+		if _, ok := deviceNumber(path); ok && last.point != "" && !s.bind() {
+			record = mountRecord{Directory: s.directory, Point: last.point, Device: last.device, Others: record.Others, Releasing: path}
+			_ = r.notes.Save(req.Resource, record) // only a repeated stop needs it
+			break
 		}
+	}
+	if record.Releasing != "" {
+		if res := r.released(ctx, record.Releasing, entry{point: record.Point, device: record.Device}, record.Others); res.Code != resources.OK {
+			return res
+		}
+	}
+	if err := r.notes.Forget(req.Resource); err != nil {
+		r.log.Warn("cannot remove the resource's state file", "res", req.Resource, "cause", err) // of a mount that is no more: it tells nothing
 	}
 	return resources.Result{}
 }
@@ -345,7 +346,9 @@ func (r *Runner) unmount(ctx context.Context, req resources.Request, s settings,
 		if last {
 			by := "the kernel (a loop device, a swap file, an export or a nested mount)"
 			if len(us) > 0 {
-				by = name(us)
+				if by = name(us); s.force == "no" {
+					by += " (not terminated, because force_unmount=no)"
+				}
 			}
 			res := resources.Errorf(resources.GenericError, "unmount %s: still in use by %s", e.point, by)
 			res.TimedOut = true
@@ -355,9 +358,6 @@ func (r *Runner) unmount(ctx context.Context, req resources.Request, s settings,
 		us, err = users(e.id, e.device)
 		if err != nil {
 			return resources.Errorf(resources.GenericError, "unmount %s: it is busy, and the processes that use it cannot be listed: %v", e.point, err)
-		}
-		if s.force == "no" && len(us) > 0 {
-			return resources.Errorf(resources.GenericError, "%s is in use by %s (not terminated, because force_unmount=no)", e.point, name(us))
 		}
 		if len(us) > 0 { // on a starved machine the next look may not end in time; then this one counts
 			native.Doing(ctx, "unmounting %s, which is in use by %s", e.point, name(us))
@@ -370,7 +370,7 @@ func (r *Runner) unmount(ctx context.Context, req resources.Request, s settings,
 			sig := unix.SIGTERM
 			if s.force == "yes" && !time.Now().Before(kill) {
 				sig = unix.SIGKILL
-			} else if signalled[u.ID] {
+			} else if signalled[u.ID] || s.force == "no" {
 				continue
 			}
 			r.log.Warn("terminating a process that keeps a mount busy", "res", req.Resource, "mount", e.point, "process", u.String(),
@@ -404,13 +404,13 @@ func early(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, end.Add(-min(lastWords, time.Until(end)/4)))
 }
 
-// killTime is when TERM has had its time: after termGrace, or half of what is left.
+// killTime is when TERM has had its time: after half of what is left.
 func killTime(ctx context.Context) time.Time {
-	grace := termGrace
+	left := resources.DefaultTimeout
 	if end, ok := ctx.Deadline(); ok {
-		grace = min(grace, time.Until(end)/2)
+		left = time.Until(end)
 	}
-	return time.Now().Add(grace)
+	return time.Now().Add(left / 2)
 }
 
 func name(us []user) string {
@@ -429,7 +429,7 @@ func name(us []user) string {
 // as long as a file system has the device, in whatever mount namespace.
 func (r *Runner) released(ctx context.Context, path string, e entry, before []mountRecord) resources.Result {
 	native.Doing(ctx, "waiting for %s to be released", path)
-	ctx, cancel := context.WithTimeout(ctx, freeGrace)
+	ctx, cancel := early(ctx)
 	defer cancel()
 	for {
 		fd, err := unix.Open(path, unix.O_RDONLY|unix.O_EXCL|unix.O_CLOEXEC, 0)

@@ -151,6 +151,7 @@ func TestBusy(t *testing.T) {
 		{"working directory", `cd "$D"`, "no", "working directory", true},
 		{"open file", `exec 4>"$D/file"; rm "$D/file"`, "no", "open file", true},
 		{"program", `cp /bin/sleep "$D/prog"; "$D/prog" 1000 & while [ "$(readlink /proc/$!/exe)" != "$D/prog" ]; do :; done`, "no", "executable", true},
+		{"ends by itself", `(cd "$D"; sleep 1 &)`, "no", "", false},
 		{"obeys TERM", `cd "$D"`, "safe", "", false},
 		{"ignores TERM", `trap '' TERM; cd "$D"`, "yes", "", false},
 		{"ignores TERM, not to be killed", `trap '' TERM; cd "$D"`, "safe", "working directory", true},
@@ -353,9 +354,14 @@ func TestBlockDevice(t *testing.T) {
 	if !strings.HasPrefix(res.Reason, dev+" is unmounted, but still in use in the mount namespace of ") {
 		t.Errorf("got %q", res.Reason)
 	}
+	run(t, r, req, "monitor", 1)
+	brief := req
+	brief.Timeout = 100 * time.Millisecond
+	run(t, r, brief, "stop", 1)
 	hold.Close()
 	_ = holder.Wait()
 	run(t, r, req, "stop", 0)
+	run(t, r, req, "monitor", 7)
 	res = run(t, r, request("device", dev, "directory", dir, "fstype", "xfs"), "start", 1)
 	if !strings.Contains(res.Reason, "wrong file system type, or the kernel rejected an option") {
 		t.Errorf("got %q", res.Reason)
@@ -587,5 +593,13 @@ func TestView(t *testing.T) {
 	must(t, unix.Unmount(dir, 0))
 	if on := look().at[dir]; len(on) != 0 {
 		t.Errorf("after the unmount: %+v", on)
+	}
+}
+
+func TestProcessesGetHalfOfTheTimeoutToExit(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	if got := time.Until(killTime(ctx)).Round(10 * time.Minute); got != 30*time.Minute {
+		t.Errorf("SIGKILL is due after %v", got)
 	}
 }

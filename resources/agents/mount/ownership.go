@@ -19,6 +19,8 @@ type mountRecord struct {
 	Root      string `json:"root"`
 	// Others are mounts of the same file system that were here before.
 	Others []mountRecord `json:"others,omitempty"`
+	// Releasing is the device, from the unmount until a stop has found it unused.
+	Releasing string `json:"releasing,omitempty"`
 }
 
 func recordOf(e entry) mountRecord {
@@ -101,6 +103,9 @@ func (r *Runner) isAccountedFor(x entry, before []mountRecord) bool {
 
 // inactive is the result for a resource that has nothing mounted.
 func (f found) inactive(s settings) resources.Result {
+	if f.noted != nil && f.noted.Releasing != "" {
+		return resources.Errorf(resources.GenericError, "%s was unmounted, but the stop did not finish, and it may still be in use", f.noted.Releasing)
+	}
 	if len(f.foreign) == 0 {
 		return resources.Result{Code: resources.NotRunning}
 	}

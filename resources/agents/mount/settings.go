@@ -35,7 +35,7 @@ var meta = resources.MetaData{
 		{Name: "fsck", Type: "boolean", Default: "no", ShortDesc: "Run fsck on a block device before mounting it, and apply the repairs that are safe"},
 		{
 			Name: "force_unmount", Type: "select", Default: "yes", Values: []string{"yes", "safe", "no"},
-			ShortDesc: "How a stop treats processes that keep the mount busy: yes sends SIGTERM and then SIGKILL, safe sends only SIGTERM, no lets the stop fail",
+			ShortDesc: "How a stop treats processes that keep the mount busy: yes sends SIGTERM, and SIGKILL after half of the timeout, safe sends only SIGTERM, no only waits",
 		},
 	},
 	Actions: []resources.Action{

@@ -16,6 +16,7 @@ import (
 	"paceline/resources/agents/vip"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/secret"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
@@ -99,17 +100,19 @@ var errOutside = errors.New("the postgres agent runs only inside the paceline da
 
 type operation func(ctx context.Context, req resources.Request, s settings) resources.Result
 
-// withSettings adapts an operation that takes parsed settings.
+// withSettings adapts an operation that takes parsed settings. A stop or demotion goes on with invalid ones: it finds the server and the
+// virtual IP by the resource's name.
 func (r *Runner) withSettings(f operation) native.Operation {
 	return func(ctx context.Context, req resources.Request) resources.Result {
 		s, err := parseRequest(req)
-		if err != nil {
+		stops := req.Operation == resources.Stop || req.Operation == resources.Demote
+		if err != nil && !stops {
 			return resources.Errorf(resources.NotConfigured, "%v", err)
 		}
 		if err := s.lookupOwner(); err != nil {
 			_, started := r.loadState(s)
 			switch {
-			case req.Operation != resources.Monitor && req.Operation != resources.Stop:
+			case req.Operation != resources.Monitor && !stops:
 				return resources.Errorf(resources.NotInstalled, "%v", err)
 			case started || s.checkNoServer() != nil: // the account was removed under the server, which must still be found and stopped
 				s.useOwnerOfData()
@@ -399,9 +402,10 @@ func (r *Runner) notify(context.Context, resources.Request) resources.Result {
 	return resources.Result{}
 }
 
-// startController starts or replaces the controller of a started instance.
+// startController starts or replaces the controller of a started instance. After a demotion with unusable parameters, that is left to Watch.
 func (r *Runner) startController(req resources.Request, s settings) {
-	if _, noted := r.loadState(s); !noted {
+	_, err := parseRequest(req)
+	if _, noted := r.loadState(s); !noted || err != nil || secret.Unresolved(req, "password") {
 		return
 	}
 	r.stopController(s)

@@ -381,12 +381,13 @@ func (s settings) place(have []netlink.Addr) (netlink.Link, int, resources.Resul
 
 func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Result {
 	r.announcers.Cancel(req.Resource)
-	s, res := read(req)
+	s, _ := read(req)
 	if !s.ip.IsValid() {
-		if res.Code == resources.OK || req.Params["ip"] == "" {
-			return resources.Errorf(resources.NotConfigured, "parameter ip: is required but not set")
+		var added addressRecord
+		if !r.notes.Load(req.Resource, &added) {
+			return resources.Result{}
 		}
-		return resources.Result{} // what is no address is on no interface
+		s.ip = added.Address.Addr()
 	}
 	have, _, err := r.find(req.Resource, s) // also with parameters that are wrong: a stop that fails costs the node
 	if err != nil {

@@ -14,6 +14,7 @@ package check
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -25,6 +26,7 @@ import (
 	"paceline/resources/agents/health/probe"
 	"paceline/resources/cluster/attribute"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/secret"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
 )
@@ -43,8 +45,8 @@ var attributeName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.:-]{0,127}$`)
 
 // check is the parameters and operations of one resource.
 type check struct {
-	Kind     string        `ra:"kind,required" values:"tcp|http|dns|command|process|link" short:"Type of check: tcp opens a connection, http requests a URL, dns resolves a name, command runs a command, process looks for a process, link tests whether an interface is up and has a carrier"`
-	Target   string        `ra:"target,required" short:"What to check: host:port for tcp, a URL for http, a name for dns, a shell command line for command, a process name for process, an interface for link"`
+	Kind     string        `ra:"kind,required" stop:"unused" values:"tcp|http|dns|command|process|link" short:"Type of check: tcp opens a connection, http requests a URL, dns resolves a name, command runs a command, process looks for a process, link tests whether an interface is up and has a carrier"`
+	Target   string        `ra:"target,required" stop:"unused" short:"What to check: host:port for tcp, a URL for http, a name for dns, a shell command line for command, a process name for process, an interface for link"`
 	Expect   string        `ra:"expect" short:"Text that the response must contain: in the server's greeting (tcp), the body (http), the addresses (dns) or the output (command)"`
 	Status   int           `ra:"status" min:"100" max:"599" short:"Expected HTTP status code; by default any code below 400"`
 	Server   string        `ra:"server" short:"Name server to query for dns, as host:port; by default the system resolver"`
@@ -166,20 +168,27 @@ func (x *check) Reload(ctx context.Context) error {
 
 func (x *check) Stop(ctx context.Context) error {
 	if x.Attribute != "" {
-		return x.trackers.stop(ctx, x)
+		return errors.Join(x.trackers.stop(ctx, x), x.keeper.End(ctx))
 	}
 	return x.keeper.End(ctx)
 }
 
 func (x *check) Monitor(ctx context.Context) (plugin.State, error) {
-	if x.Attribute != "" {
-		if x.trackers.resume(ctx, x) {
-			return plugin.Running, nil
-		}
+	req := plugin.Request(ctx)
+	if req.Interval > 0 && (secret.Unresolved(req, "target") || secret.Unresolved(req, "expect")) { // a tracker's loop would keep the reference
+		return plugin.Running, errors.New("the check cannot run without its secret")
+	}
+	if x.Attribute != "" && x.trackers.resume(ctx, x) {
+		return plugin.Running, nil
+	}
+	if x.Attribute != "" && req.Operation != resources.Stop {
 		return plugin.Stopped, nil
 	}
 	if active, err := x.keeper.Active(ctx); !active || err != nil {
 		return plugin.Stopped, err
+	}
+	if req.Operation == resources.Stop { // a hung service would use up the timeout
+		return plugin.Running, nil
 	}
 	var last error
 	for i := range x.Attempts {

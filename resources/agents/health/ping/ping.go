@@ -39,7 +39,7 @@ const hostsMax = 100
 
 // ping is the agent. Its parameters have the names that such agents usually give them.
 type ping struct {
-	Hosts      string        `ra:"host_list,required" short:"Host names or addresses to ping, separated by spaces; tcp:host:port tests a TCP connection instead"`
+	Hosts      string        `ra:"host_list,required" stop:"unused" short:"Host names or addresses to ping, separated by spaces; tcp:host:port tests a TCP connection instead"`
 	Name       string        `ra:"name" default:"pingd" short:"Node attribute that is set to the number of reachable hosts times multiplier"`
 	Multiplier int           `ra:"multiplier" default:"1" min:"1" max:"1000000" short:"Score of each reachable host"`
 	Dampen     time.Duration `ra:"dampen" default:"5s" short:"Delay before a change takes effect, so that all nodes report the loss of a host together"`
