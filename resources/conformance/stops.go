@@ -14,7 +14,8 @@ const Invalid = "%invalid-ß%"
 // which validate-all rejects that value. run runs one operation, and params are valid. If the resource does not start, only the stop of the
 // stopped resource is checked.
 //
-// The verdict is Skip if the agent refuses to work without a required or unique parameter, and Warn for any other fault.
+// The verdict is Warn for a fault. It is Skip if the agent refuses to work without a required parameter, or needs a unique one, which
+// identifies the service.
 func CheckStops(meta *resources.MetaData, params map[string]string, value string, run func(operation string, params map[string]string) resources.Result) []Finding {
 	var out []Finding
 	_, promotable := meta.Action(resources.Promote)
@@ -35,7 +36,7 @@ func CheckStops(meta *resources.MetaData, params map[string]string, value string
 			}
 			if res := run(operation, bad); res.Code != resources.OK {
 				f.Verdict, f.Detail = Warn, fmt.Sprintf("%s exited with %d: %s", operation, res.Code, res.Reason)
-				if p.Required || p.Unique {
+				if p.Required {
 					f.Verdict = Skip
 				}
 			} else if code := run(resources.Monitor, params).Code; code != want {
@@ -51,6 +52,9 @@ func CheckStops(meta *resources.MetaData, params map[string]string, value string
 			try(resources.Stop, resources.NotRunning)
 		}
 		run(resources.Stop, params)
+		if p.Unique && f.Verdict == Warn {
+			f.Verdict = Skip
+		}
 		out = append(out, f)
 	}
 	return out
