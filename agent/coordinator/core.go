@@ -38,8 +38,8 @@ type Core struct {
 	cfg  Config
 	term uint64
 
-	snap           Snapshot   // the newest committed state
-	beforeRemoval  []*cib.CIB // see noteRemovals
+	snap           Snapshot // the newest committed state
+	definitions    definitions
 	nodeIndex      nodeIndex
 	view           membership.View
 	voters         map[string]bool
@@ -165,6 +165,8 @@ func NewCore(cfg Config) *Core {
 		tied:      map[string]time.Time{},
 		remotes:   newRemoteTracker(),
 		jobs:      jobTracker{dispatched: map[string]string{}, pause: map[string]time.Time{}, read: map[string]readState{}},
+
+		definitions: definitions{migrating: map[string]*transition.Action{}},
 	}
 }
 
@@ -186,7 +188,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.reconcileRemotes(now)
 		c.reconcileVoters(now)
 		c.reconcileInventories(now)
-		c.keepEndTimeouts(now)
+		c.catchUpDefinitions(now)
 		c.advance(now)
 		c.tendFences(now)
 		c.stepSilences(now)
@@ -216,6 +218,7 @@ func (c *Core) take(now time.Time, ev Event) {
 		c.votersAre(e)
 	case SessionUp:
 		c.sessionUp(now, e)
+		c.inheritMigrations(e)
 		c.session(e.Node).inventory = e.Inventory
 	case Inventoried:
 		c.session(e.Node).inventory = e.Inventory

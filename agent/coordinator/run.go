@@ -94,6 +94,7 @@ func (c *Core) schedule(now time.Time) {
 	c.recordLeftAlone()
 	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
+	c.updateDefinitions(plan)
 	c.dropUnwanted()
 	c.supersede(m, flights, overlap)
 	if m == nil && len(flights) > 0 {
@@ -252,6 +253,7 @@ func (c *Core) forExecutor(planned *transition.Action) *transition.Action {
 	a.Meta, a.CloneLists = agentMeta(&a, &c.snap.CIB.Configuration), nil
 	c.addGuestMeta(&a)
 	c.trackHandover(&a)
+	c.followMigration(&a)
 	return &a
 }
 
@@ -282,7 +284,7 @@ func (c *Core) intent(now time.Time, o transition.Order) []cib.Change {
 	}
 	rec.SetEndTimeouts(a.StopTimeoutMS, a.DemoteTimeoutMS)
 	instance.On(st, name).Carry(&rec)
-	outcome.NoteDisks(c.snap.CIB, st, name, a.Agent, &rec)
+	outcome.Define(c.snap.CIB, st, name, a.Agent, a.Definition, &rec)
 	return []cib.Change{{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: name, Agent: a.Agent, Record: rec}}}
 }
 

@@ -70,7 +70,7 @@ func (e *Executor) askReloading(runner resources.Runner, a resources.Agent) relo
 // so does a migration that leaves the resource where it is.
 func takesParameters(a *transition.Action) bool {
 	switch a.Operation {
-	case resources.Start, resources.Promote, resources.MigrateTo, resources.MigrateFrom, resources.ReloadAgent:
+	case resources.Start, resources.Promote, resources.Demote, resources.MigrateTo, resources.MigrateFrom, resources.ReloadAgent:
 		return true
 	case resources.Monitor:
 		return a.IntervalMS == 0

@@ -89,6 +89,8 @@ const (
 	yields
 	// guards: safety rule 1 needs the ordering, so it is kept in any loop.
 	guards
+	// asStarted: the ordering comes from the definition that an instance runs with, and may contradict the configuration.
+	asStarted
 )
 
 // edge orders two actions.

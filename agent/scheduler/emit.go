@@ -89,7 +89,7 @@ func (w *world) cutLoops(list []*action) {
 			}
 		}
 		weakest.cut = true
-		if w.weight(weakest) < 0 || w.giveUpMigrations(loop) {
+		if w.weight(weakest) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
 			continue
 		}
 		w.problem(fmt.Sprintf("the order constraints form a loop; %s does not wait for %s", weakest.then.describe(),
@@ -195,7 +195,7 @@ func (w *world) weight(e *edge) int {
 	if e.flags&(forcesFirst|forcesThen) != 0 {
 		n++
 	}
-	if e.flags&needsFirst != 0 {
+	if e.flags&(needsFirst|asStarted) != 0 {
 		n += 2
 	}
 	if e.flags&(upward|restarts) != 0 {
@@ -253,15 +253,12 @@ func (w *world) fillOperation(t *transition.Action, a *action) {
 		task = a.cancelOf
 	}
 	meta := w.opMeta(r, task, a.interval)
-	if r.removed {
-		w.extendToRecordedTimeout(meta, a)
-	}
 	t.Agent = r.agent
 	if a.cancelOf != "" {
 		meta = map[string]string{"timeout": "0"}
 	}
 	if a.cancelOf == "" {
-		t.TimeoutMS = w.timeoutOf(meta)
+		t.TimeoutMS = a.timeout(w.timeoutOf(meta))
 	}
 	if v, ok := meta["start-delay"]; ok {
 		if ms, err := cib.ParseMilliseconds(v); err == nil && ms > 0 {
@@ -288,7 +285,7 @@ func (w *world) fillOperation(t *transition.Action, a *action) {
 	t.Digest = cib.ParametersDigest(w.digestParams(r, a.node, digested, a.interval))
 	if a.interval == 0 {
 		t.RestartDigest = t.Digest
-		w.endTimeouts(t, r)
+		w.define(t, r)
 	}
 	t.Meta = operationMeta(t, a, task, meta)
 	if c := r.inClone(); c != nil {
@@ -315,34 +312,6 @@ func (w *world) knownAs(a *action) string {
 		}
 	}
 	return name
-}
-
-// endTimeouts adds the budgets of what will end an operation's work, for when the configuration does not tell them any more.
-func (w *world) endTimeouts(t *transition.Action, r *rsc) {
-	of := func(task string) int64 {
-		if ms := w.timeoutOf(w.opMeta(r, task, 0)); ms != defaultTimeoutMS {
-			return ms
-		}
-		return 0
-	}
-	switch t.Operation {
-	case taskStop, taskNotify, taskDelete, taskCancel:
-		return
-	}
-	t.StopTimeoutMS = of(taskStop)
-	if r.promotable() || r.role == rolePromoted {
-		t.DemoteTimeoutMS = of(taskDemote)
-	}
-}
-
-// extendToRecordedTimeout gives the stop or demotion of a removed resource at least the timeout that is recorded on its node. The resource
-// was built from the history of the first node, which has none after a stop, and an outdated one after an old probe.
-func (w *world) extendToRecordedTimeout(meta map[string]string, a *action) {
-	for _, op := range endings(a.rsc.hist.on(a.node)) {
-		if op.Name == a.task && w.timeoutOf(map[string]string{"timeout": op.Timeout}) > w.timeoutOf(meta) {
-			meta["timeout"] = op.Timeout
-		}
-	}
 }
 
 // metaOnNode is the meta attribute that names an operation's node.

@@ -50,7 +50,7 @@ func (p *probeTemplates) fill(t *transition.Action, a *action) {
 		return
 	}
 	t.Agent, t.Params, t.Args, t.Own = from.Agent, from.Params, from.Args, from.Own
-	t.Digest, t.RestartDigest, t.Priority = from.Digest, from.RestartDigest, from.Priority
+	t.Digest, t.RestartDigest, t.Priority, t.Definition = from.Digest, from.RestartDigest, from.Priority, from.Definition
 	t.TimeoutMS, t.StartDelayMS, t.StopTimeoutMS, t.DemoteTimeoutMS = from.TimeoutMS, from.StartDelayMS, from.StopTimeoutMS, from.DemoteTimeoutMS
 	t.Meta, t.KnownAs, t.Router = p.metaOn(a.node, template), p.w.knownAs(a), p.w.routerOf(a)
 }

@@ -88,7 +88,7 @@ func (w *world) holdReboots() (held bool) {
 func (w *world) holderOfAddedDisk(vm *rsc) (*rsc, *node) {
 	added := settings.Of(&w.cib.Configuration).DiskDigests(vm.conf)
 	for _, n := range vm.running {
-		added = withoutDisks(added, bootedDisks(vm, n))
+		added = withoutDisks(added, vm.runsWith(n).Disks)
 	}
 	if len(added) == 0 {
 		return nil, nil
@@ -113,19 +113,9 @@ func diskInUseText(holder *rsc, n *node) string {
 	return fmt.Sprintf("%s still uses one of its disks on %s, until the next boot: run `paceline resource restart %[1]s`", holder.id, n.name)
 }
 
-// bootedDisks returns the digests of the disks that a VM has open on n.
-func bootedDisks(vm *rsc, n *node) []string {
-	for _, k := range slices.Backward(vm.hist.on(n)) {
-		if disks := settings.RecordedDisks(k.op); len(disks) > 0 {
-			return disks
-		}
-	}
-	return nil
-}
-
 // formerDisks returns the digests of the disks that a VM has open on n, but no longer has in the configuration.
 func (w *world) formerDisks(vm *rsc, n *node) []string {
-	disks := bootedDisks(vm, n)
+	disks := vm.runsWith(n).Disks
 	if len(disks) == 0 || vm.removed {
 		return disks
 	}
@@ -180,8 +170,8 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 		}
 		disks = settings.Of(&w.cib.Configuration).DiskDigests(r.conf)
 	}
-	return slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
-		return haveCommon(settings.RecordedDisks(k.op), disks) || k.interval == 0 && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
+	return haveCommon(old.runsWith(n).Disks, disks) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
+		return k.interval == 0 && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
 	})
 }
 

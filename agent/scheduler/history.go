@@ -266,12 +266,12 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 		switch {
 		case c == nil && number >= 0 && leaf.id == base:
 			// Was a clone once and is a plain resource now: its instance is a removed one, unless it is inactive.
-			return w.removed(h, records)
+			return w.removed(h)
 		case c == nil:
 			return leaf
 		case c.clone.unique:
 			if number < 0 && inBundle(leaf) {
-				return w.removed(h, records) // of several in the containers of a host nobody knows which it would be
+				return w.removed(h) // of several in the containers of a host nobody knows which it would be
 			}
 			if number < 0 {
 				return w.byRsc[base+":0"]
@@ -279,7 +279,7 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 			if r := w.byRsc[leaf.base+":"+strconv.Itoa(number)]; r != nil {
 				return r
 			}
-			return w.removed(h, records) // its clone has no such number any more
+			return w.removed(h) // its clone has no such number any more
 		default:
 			r := w.anonymousInstance(c, leaf, n, records)
 			if r != nil && r.histName == "" && number >= 0 && everActive(records) {
@@ -288,7 +288,7 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 			return r
 		}
 	}
-	return w.removed(h, records)
+	return w.removed(h)
 }
 
 // anonymousInstance gives history on a node to an instance: the one already there, else the first that is free. A second
@@ -369,7 +369,7 @@ func leafOf(kid *rsc, base string) *rsc {
 }
 
 // removed makes a resource for history whose configuration is gone: it is to be stopped and forgotten.
-func (w *world) removed(h *cib.ResourceHistory, records []*record) *rsc {
+func (w *world) removed(h *cib.ResourceHistory) *rsc {
 	id := h.ID
 	now := w.byRsc[id]
 	switch {
@@ -386,7 +386,6 @@ func (w *world) removed(h *cib.ResourceHistory, records []*record) *rsc {
 		conf.Meta = []cib.NVSet{{ID: id + "-meta", Pairs: []cib.NVPair{{Name: "container", Value: h.Container},
 			{Name: "internal-resource", Value: "true"}}}}
 	}
-	conf.Operations.Ops = endings(records)
 	r := w.build(conf, nil, "")
 	if now != nil {
 		w.byRsc[id], w.former[id] = now, r
@@ -415,24 +414,6 @@ func (w *world) removed(h *cib.ResourceHistory, records []*record) *rsc {
 	}
 	w.top = append(w.top, r)
 	return r
-}
-
-// endings returns the operations that end what was started and then removed, as they were configured at that time.
-func endings(records []*record) []*cib.Op {
-	var stop, demote int64
-	for _, k := range records {
-		if s, d := k.op.EndTimeouts(); s+d > 0 {
-			stop, demote = s, d
-		}
-	}
-	var out []*cib.Op
-	if stop > 0 {
-		out = append(out, &cib.Op{Name: taskStop, Timeout: strconv.FormatInt(stop, 10) + "ms"})
-	}
-	if demote > 0 {
-		out = append(out, &cib.Op{Name: taskDemote, Timeout: strconv.FormatInt(demote, 10) + "ms"})
-	}
-	return out
 }
 
 // orderFormer lets starts and probes wait for the stops of what was removed, if they are of something new, and of what was removed or

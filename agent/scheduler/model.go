@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/transition"
 )
 
 // world is everything Plan knows while it decides. It is built by unpack and filled by the later stages.
@@ -166,6 +167,8 @@ type rsc struct {
 	util     map[string]int
 	priority int
 	sticky   int
+
+	dependencies []transition.Dependency // as configured
 
 	clone  *cloneSpec
 	bundle *bundleSpec

@@ -227,17 +227,15 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	}
 	if unplanned && (len(instances) == 0 || instances[0].removed) {
 		h.addFrom(o.onNode[n], (*action).isProbe) // a new resource may be the same thing under another name; see orderFormer
+		h.addFrom(o.onNode[o.w.byName[op.Peer]], (*action).isProbe)
 	}
-	if op.Task != taskMonitor && !watches && slices.ContainsFunc(instances, untied) {
-		h.addFrom(o.onNode[n], endsRole) // it may need any of them, as a database needs its file system until it has stopped
+	if op.Task == taskMonitor && !watches {
+		h.addRemovedBefore(here)
 	}
 	o.holdDeparture(h, n)
 	o.holdDeparture(h, o.w.byName[op.Peer])
 	return same
 }
-
-// untied reports whether a resource was removed from the configuration, and its constraints and its group with it.
-func untied(r *rsc) bool { return r.removed && r.parent == nil && r.agent.Class != "stonith" }
 
 // instances returns the instances that a name in the history of a node may mean.
 func (o *overlap) instances(name string, n *node) []*rsc {

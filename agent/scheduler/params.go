@@ -15,7 +15,7 @@ func (w *world) checkParameters() {
 			continue
 		}
 		for _, n := range r.running {
-			if n.checked() {
+			if n.checked() || r.migratable && !n.lost() && r.defining(n) != nil { // a migration would keep the old parameters
 				w.checkOn(r, n)
 			}
 		}
@@ -55,7 +55,7 @@ func (w *world) checkOn(r *rsc, n *node) {
 			w.checkRecurring(r, n, k)
 		case k.probe() && slices.ContainsFunc(list[i:], func(later *record) bool { return later.task == taskStart }):
 			// What it found has ended; the record of that stop gave way to the start's.
-		case k.task == taskStart, k.task == taskPromote, k.task == taskMigrateFrom, k.probe() && k.rc != rcNotRunning:
+		case k.task == taskStart, k.task == taskPromote, k.task == taskDemote, k.task == taskMigrateFrom, k.probe() && k.rc != rcNotRunning:
 			w.checkStarted(r, n, k)
 		}
 	}

@@ -30,6 +30,8 @@ type Result struct {
 	capacities func() []Capacity
 	why        func(resource string) []Why
 	world      *world
+
+	definitions []cib.Change
 }
 
 // Scores lists what every node was worth to every instance when it was placed. It is made on demand: in a large cluster
@@ -99,12 +101,15 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.learnFromEvictions()
 	w.learnFromChases()
 	w.checkParameters()
+	w.findDependencies()
 	w.actAll()
 	w.actFences()
 	w.actUnfencing()
 	w.orderAll()
 	w.orderApart()
 	w.orderFormer()
+	w.orderRenamed()
+	w.orderAsStarted()
 	w.followBlocked()
 	w.orderLoad()
 	w.planMigrations()
@@ -125,9 +130,11 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderInstances()
 	w.orderExclusion()
 	w.orderAfterStale()
+	w.skipLateProbes()
 	g, unsafe := w.verified(w.emit())
 	res := &Result{Graph: g, Unsafe: unsafe, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
 	res.InitialInside, res.PlacementsInside = inside, w.inside(true)
+	res.definitions = w.definitionUpdates()
 	w.explain(res)
 	return res
 }

@@ -24,9 +24,8 @@ func StopOrder(c *cib.CIB, now time.Time) *transition.StopOrder {
 	for _, r := range w.all {
 		b.addResource(r)
 	}
-	ends := func(task string) bool { return task == taskStop || task == taskDemote }
 	for _, o := range w.orderings {
-		if o.first != nil && o.then != nil && ends(o.firstTask) && ends(o.thenTask) {
+		if o.ordersStops() {
 			b.link(b.end(o.first, o.firstTask), b.begin(o.then, o.thenTask), o.flags&forcesFirst != 0)
 		}
 	}

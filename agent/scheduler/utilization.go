@@ -251,16 +251,16 @@ func (w *world) orderLoad() {
 		return a
 	}
 	for _, r := range w.all {
-		if !r.primitive() || len(r.util) == 0 {
+		if !r.primitive() {
 			continue
 		}
 		for _, stop := range r.acting(taskStop) {
-			if stop.node != nil {
+			if stop.node != nil && (len(r.util) > 0 || r.runsWith(stop.node).UsesCapacity) {
 				w.order(stop, mark(stop.node), loadOnly)
 			}
 		}
 		for _, start := range r.acting(taskStart) {
-			if start.node != nil {
+			if start.node != nil && len(r.util) > 0 {
 				w.order(mark(start.node), start, loadOnly)
 			}
 		}

@@ -102,6 +102,8 @@ type Action struct {
 	Reason          string `json:"reason,omitempty"`   // why, as a sentence part: "web failed on node1"
 	// ReasonCode is the machine form of why where somebody decides on it: ReasonFailure, or none.
 	ReasonCode string `json:"reason_code,omitempty"`
+	// Definition is the configured one, if the action may start the instance or find it running. It is not sent to the node.
+	Definition *Definition `json:"-"`
 }
 
 // ReasonFailure is the code of a stop or demotion of what has failed, wherever it goes on.
@@ -163,6 +165,8 @@ type Result struct {
 	// MigrateSource and MigrateTarget name the nodes of a migration.
 	MigrateSource string `json:"migrate_source,omitempty"`
 	MigrateTarget string `json:"migrate_target,omitempty"`
+	// Definition is that of the action. The coordinator adds it.
+	Definition *Definition `json:"-"`
 }
 
 // Label names the action for people: "start web on node1".

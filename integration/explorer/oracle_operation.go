@@ -88,12 +88,6 @@ func (w *world) checkOperation(op *operation, x *instance) {
 	if c.leaf == nil || c.leaf.service != op.service {
 		return
 	}
-	if op.Operation == resources.Demote && op.place != c.old.Params(c.leaf.Resource)["place"] {
-		op.service.note(DemotedWithOldParameters)
-	}
-	if arrived := op.m.runningOn(op.service); op.Operation == resources.MigrateFrom && arrived != nil && arrived.place != op.place {
-		op.service.note(ArrivedWithOldParameters)
-	}
 	c.checkCount()
 	if c.starts() {
 		c.checkCapacity()
@@ -136,9 +130,6 @@ func (c *check) checkCapacity() {
 	for _, y := range c.m.instances {
 		if l := c.old.leafOf(y.service); l != nil && !y.tainted && !unmanagedAnywhere(c.now, l.ID) {
 			free -= c.old.cpu(l.Utilization)
-			if l.ID != baseID(y) {
-				c.service.note(BesideRenamed)
-			}
 		}
 	}
 	if need > free {

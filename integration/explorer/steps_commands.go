@@ -3,7 +3,6 @@ package explorer
 import (
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -114,11 +113,5 @@ func (w *world) configure(next *cib.Configuration) error {
 		return err
 	}
 	w.configurations = append(w.configurations, before.Configuration)
-	for _, l := range w.layout(w.state()).list {
-		renamed := func(x *instance) bool { return baseID(x) != l.ID && unmanagedOn(w.state(), l.ID, x.on.name) }
-		if slices.ContainsFunc(w.running(l.service), renamed) {
-			l.service.note(RenamedInMaintenance)
-		}
-	}
 	return nil
 }

@@ -138,7 +138,7 @@ func result(a *transition.Action, now time.Time, rc int, call int64) transition.
 		IntervalMS: a.IntervalMS, CallID: call, RC: rc, Status: cib.OpDone, TargetRC: a.TargetRC, Agent: a.Agent,
 		StartedMS: now.UnixMilli(), Digest: a.Digest, RestartDigest: a.RestartDigest,
 		MigrateSource: a.Meta["migrate_source"], MigrateTarget: a.Meta["migrate_target"],
-		StopTimeoutMS: a.StopTimeoutMS, DemoteTimeoutMS: a.DemoteTimeoutMS,
+		StopTimeoutMS: a.StopTimeoutMS, DemoteTimeoutMS: a.DemoteTimeoutMS, Definition: a.Definition,
 	}
 }
 

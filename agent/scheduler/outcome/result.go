@@ -45,7 +45,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 	}
 	rec := opRecord(r)
-	NoteDisks(c, st, rsc, r.Agent, &rec)
+	Define(c, st, rsc, r.Agent, r.Definition, &rec)
 	if r.Stays {
 		rec.SetRefusals(refusals(f, r, now))
 	}

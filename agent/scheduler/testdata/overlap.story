@@ -268,7 +268,7 @@ stop mail on a: waits
 start mail on b: waits
 its end calls for a new plan
 
-# The configuration no longer says what a removed resource needs, so nothing on its node is stopped before it is.
+# What a removed resource was ordered after is not stopped before it is.
 anew
 node a b
 option stonith-enabled false
@@ -277,9 +277,9 @@ primitive db
 primitive web
 locate disk a 100
 locate web b 100
-meta db target-role=Stopped
+locate db a 100
+order disk db
 run
-history db a start 0
 remove db
 meta disk target-role=Stopped
 meta web target-role=Stopped

@@ -1,0 +1,161 @@
+package scheduler
+
+import (
+	"cmp"
+	"slices"
+
+	"paceline/agent/transition"
+)
+
+// orderAsStarted orders stops and demotions by the recorded dependencies from and on outdated instances.
+func (w *world) orderAsStarted() {
+	if !slices.ContainsFunc(w.all, (*rsc).outdated) {
+		return
+	}
+	outdated, instances := w.activeRefs(), map[transition.Ref][]*rsc{}
+	for _, r := range w.all {
+		if r.primitive() {
+			instances[r.ref()] = append(instances[r.ref()], r)
+		}
+	}
+	for _, r := range w.all {
+		for _, n := range r.running {
+			seen := map[transition.Dependency]bool{}
+			for todo := r.runsWith(n).Dependencies; len(todo) > 0; todo = todo[1:] {
+				if d := todo[0]; !seen[d] && (r.outdated() || outdated[d.On]) {
+					seen[d] = true
+					todo = append(todo, w.orderDependency(r, n, d, instances)...)
+				}
+			}
+		}
+	}
+}
+
+// orderDependency applies one dependency of r on n. It returns the indirect ones that lead through instances which may keep running.
+func (w *world) orderDependency(r *rsc, n *node, d transition.Dependency, instances map[transition.Ref][]*rsc) (indirect []transition.Dependency) {
+	task := func(promoted transition.DependencyFlags) string {
+		if d.Flags&promoted != 0 {
+			return taskDemote
+		}
+		return taskStop
+	}
+	first := w.existing(r, task(transition.DependencyOfPromoted), n)
+	for _, on := range instances[d.On] {
+		if first == nil || !on.removed && slices.Contains(r.dependencies, d) { // the configuration still has it
+			continue
+		}
+		for _, m := range on.running {
+			if m != n && d.Flags&transition.DependencyLocal != 0 {
+				continue
+			}
+			flags := asStarted
+			if d.Flags&transition.DependencyLapsed != 0 {
+				flags = yields
+			} else if d.Flags&transition.DependencyMandatory != 0 && (m == n || on.inClone() == nil) && w.stillNeeds(r, on, m, instances) {
+				flags |= forcesFirst
+			}
+			w.order(first, w.existing(on, task(transition.DependencyOnPromoted), m), flags)
+			if on.outdated() {
+				continue
+			}
+			for _, next := range on.runsWith(m).Dependencies {
+				next.Flags &= transition.DependencyOnPromoted | transition.DependencyLapsed | d.Flags&transition.DependencyLocal
+				next.Flags |= d.Flags & (transition.DependencyOfPromoted | transition.DependencyLapsed)
+				indirect = append(indirect, next)
+			}
+		}
+	}
+	return indirect
+}
+
+// stillNeeds reports whether a former prerequisite may stop on n only if r does. A resource that remains configured is released from a
+// deleted prerequisite, but not from a renamed one. A removed resource that is left running holds only other removed ones.
+func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*rsc) bool {
+	if r.outdated() {
+		return r.managed || r.blocked || on.removed
+	}
+	return on.removed && slices.ContainsFunc(r.dependencies, func(d transition.Dependency) bool {
+		return slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
+			due := next.inClone() == nil || next.assigned == n || next.probed.has(n)
+			return due && next.agent == on.agent && !next.hasStarted() && w.sameService(next, on, n)
+		})
+	})
+}
+
+// orderRenamed restarts a service that is active under both its new and its removed name, because the stop of either ends it. The new name
+// stops first, so that no plan finds it recorded as running afterwards.
+func (w *world) orderRenamed() {
+	type service struct {
+		origin transition.Ref
+		node   *node
+	}
+	serviceOf := func(r *rsc, n *node) service {
+		return service{cmp.Or(r.runsWith(n).Origin, transition.RefOf(r.nameOn(n))), n}
+	}
+	removed := map[service][]*rsc{}
+	for _, r := range w.all {
+		for i := 0; r.removed && r.managed && i < len(r.running); i++ {
+			s := serviceOf(r, r.running[i])
+			removed[s] = append(removed[s], r)
+		}
+	}
+	for _, r := range w.all {
+		if r.removed || len(removed) == 0 {
+			continue
+		}
+		for _, n := range r.running {
+			for _, old := range removed[serviceOf(r, n)] {
+				stop, oldStop, oldDemote := w.existing(r, taskStop, n), w.existing(old, taskStop, n), w.existing(old, taskDemote, n)
+				w.order(w.existing(r, taskDemote, n), oldDemote, asStarted|forcesFirst)
+				w.order(oldDemote, stop, asStarted)
+				w.order(stop, oldStop, asStarted|forcesFirst)
+				w.order(oldStop, w.existing(r, taskStart, r.assigned), guards)
+				for _, k := range sinceStop(old, n) {
+					if k.interval > 0 && r.managed && !n.lost() { // it would report the first stop as a failure
+						cancel := w.cancel(old, n, k.task, k.interval, "it was renamed to "+r.id, false)
+						cancel.beforeStop = nil
+						w.order(cancel, w.existing(r, taskDemote, n), 0)
+						w.order(cancel, stop, 0)
+					}
+				}
+			}
+		}
+	}
+}
+
+func (e *edge) isAsStarted() bool { return e.flags&asStarted != 0 }
+
+// skipLateProbes lets the dependents of an outdated instance stop without the probes that wait for its stop, such as that of its new name.
+func (w *world) skipLateProbes() {
+	var todo []*action
+	late, seen := map[*action]bool{}, map[*action]bool{}
+	for _, a := range w.actions {
+		if a.task == taskStop && a.rsc != nil && a.rsc.outdated() && a.done() {
+			todo = append(todo, a)
+			for _, e := range a.out {
+				late[e.then] = e.then.isProbe()
+			}
+		}
+	}
+	for ; len(todo) > 0; todo = todo[1:] {
+		for _, e := range todo[0].in {
+			switch task := beginning(e.first.task); {
+			case late[e.first]:
+				e.cut = true
+			case (task == taskStop || task == taskDemote || task == taskNotify) && e.first.done() && !seen[e.first]:
+				seen[e.first], todo = true, append(todo, e.first)
+			}
+		}
+	}
+}
+
+// addRemovedBefore holds the removed resources that should have stopped before a probe which is in flight already. It may find one of them under a new name.
+func (h hold) addRemovedBefore(actions []*action) {
+	for _, a := range actions {
+		for _, e := range a.in {
+			if old := e.first.rsc; a.isProbe() && old != nil && old.removed && old.agent == a.rsc.agent {
+				h.add(old, endsRole)
+			}
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package outcome
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+// Define stores an instance's definition in the record of a one-time operation that may leave it active. An instance gets the configured
+// definition, which may be nil, when it starts or is found running. Each later record inherits it, also on the target of a migration.
+func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, configured *transition.Definition, rec *cib.OpRecord) {
+	if rec.IntervalMS != "0" || isStopped(rec) {
+		return
+	}
+	last := instance.On(st, resource).Latest()
+	if rec.Operation == resources.MigrateFrom && (last == nil || last.Operation != resources.MigrateFrom || !isPending(last)) {
+		last = instance.On(c.NodeState(rec.MigrateSource), resource).Latest()
+	}
+	d := transition.DefinitionOf(rec)
+	switch {
+	case last != nil && !isStopped(last) && (rec.Operation != resources.Start || isPending(last)):
+		d = transition.DefinitionOf(last)
+	case configured != nil:
+		d = *configured
+	}
+	if rec.Operation == resources.Monitor && instance.StateAfter(rec) != instance.Failed && (isStopped(last) || NewestCall(st, resource) == 0) {
+		d.Origin = origin(c, st, resource, agent, rec)
+	}
+	if agent == settings.VMAgent && len(d.Disks) == 0 {
+		if vm := c.Configuration.Resource(cib.BaseID(resource)); vm != nil {
+			d.Disks = settings.Of(&c.Configuration).DiskDigests(vm)
+		}
+	}
+	d.Store(rec)
+}
+
+// origin returns the resource that started a service which a probe has discovered: a removed one that is active on the node with the same agent
+// and parameters, reloadable ones aside.
+func origin(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, probe *cib.OpRecord) transition.Ref {
+	base, configured := cib.BaseID(resource), map[string]*cib.Resource(nil)
+	for _, h := range st.Resources {
+		at := slices.IndexFunc(h.Ops, func(op *cib.OpRecord) bool {
+			same := op.OpDigest == probe.OpDigest || op.ForceRestart != "" && op.RestartDigest == probe.RestartDigest
+			return same && h.Agent == agent && op.ID == h.ID+"_last_0" && !isStopped(op)
+		})
+		if at < 0 {
+			continue
+		}
+		if configured == nil {
+			configured = c.Configuration.ResourcesByID()
+		}
+		old := cib.BaseID(h.ID)
+		if r := configured[old]; (r == nil || r.Kind != cib.KindPrimitive) && h.ID[len(old):] == resource[len(base):] {
+			return cmp.Or(transition.DefinitionOf(h.Ops[at]).Origin, transition.RefOf(h.ID))
+		}
+	}
+	return ""
+}
+
+func isPending(op *cib.OpRecord) bool { return op.OpStatus == strconv.Itoa(cib.OpPending) }
+
+func isStopped(op *cib.OpRecord) bool {
+	return op != nil && instance.StateAfter(op) == instance.Stopped
+}
