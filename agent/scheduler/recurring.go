@@ -175,7 +175,7 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 	case r.reschedule[n][ms] && op.Name == taskMonitor:
 		a.require("its parameters changed")
 	}
-	if !r.managed && !r.isRunningOn(n) {
+	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n) {
 		a.need = false
 	}
 	w.order(start, a, needsFirst|forcesThen)

@@ -269,7 +269,7 @@ func (s *replayed) failedStep(k *record) {
 	case taskMigrateFrom:
 		w.migrateFromFailed(s, k)
 	default:
-		if k.rc == rcFailedPromoted || k.rc == rcPromoted && k.task == taskMonitor {
+		if k.rc == rcFailedPromoted || k.rc == rcPromoted && k.task == taskMonitor || instance.MayBePromoted(k.op) {
 			s.role = rolePromoted
 		} else if s.role < roleStarted {
 			s.role = roleStarted

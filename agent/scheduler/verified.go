@@ -3,6 +3,7 @@ package scheduler
 import (
 	"slices"
 
+	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/verify"
 	"paceline/agent/transition"
 )
@@ -86,7 +87,7 @@ func (r *rsc) copies() []*node {
 }
 
 func (r *rsc) mayBePromoted() bool {
-	return r.role == rolePromoted || r.failed && r.failedTask == taskDemote
+	return r.role == rolePromoted || r.failed && (r.failedTask == taskDemote || len(r.running) > 0 && instance.MayBePromoted(r.defining(r.current())))
 }
 
 // mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that takes no orders and is not fenced, that

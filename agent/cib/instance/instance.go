@@ -30,8 +30,11 @@ const (
 	StaleID   = "_stale_0"        // a pending probe that stands for Facts.Stale
 )
 
-// RecoveredAttribute has the call number of a recorded failure that an operation before this record's has repaired.
-const RecoveredAttribute = "paceline-recovered"
+// recoveredAttribute has the call number of a recorded failure that an operation before this record's has repaired.
+const recoveredAttribute = "paceline-recovered"
+
+// promotedNote is on the record of a failed operation of an instance that may have been promoted before it.
+var promotedNote = cib.Attr{Name: "paceline-promoted", Value: "true"}
 
 // Facts is what is known of an instance on a node. Records are nil where there is none.
 type Facts struct {
@@ -156,12 +159,24 @@ func repairs(op, failure *cib.OpRecord) bool {
 
 // NotesRecovery reports whether a record has replaced the one that showed a failure to be over.
 func NotesRecovery(op, failure *cib.OpRecord) bool {
-	return slices.Contains(op.Extra, cib.Attr{Name: RecoveredAttribute, Value: failure.CallID})
+	return slices.Contains(op.Extra, cib.Attr{Name: recoveredAttribute, Value: failure.CallID})
+}
+
+// MayBePromoted reports whether a one-time operation, which may be nil, may have left its instance promoted.
+func MayBePromoted(op *cib.OpRecord) bool {
+	if op == nil {
+		return false
+	}
+	state := StateAfter(op)
+	return state == Promoted || state == Failed && (op.Operation == "promote" || op.Operation == "demote" || op.RC == "9" || slices.Contains(op.Extra, promotedNote))
 }
 
 // Carry adds to a record that is about to replace Latest the facts that would be lost with it.
 func (f Facts) Carry(next *cib.OpRecord) {
+	if StateAfter(next) == Failed && next.Operation != "start" && MayBePromoted(f.Latest()) {
+		next.Extra = append(slices.Clip(next.Extra), promotedNote)
+	}
 	if f.Recovered && !NotesRecovery(next, f.Failure) {
-		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: RecoveredAttribute, Value: f.Failure.CallID})
+		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: recoveredAttribute, Value: f.Failure.CallID})
 	}
 }

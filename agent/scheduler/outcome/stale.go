@@ -55,7 +55,7 @@ func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 
 // activeCode returns the exit code of a monitor for the highest role that an operation may have left.
 func activeCode(op *cib.OpRecord) resources.ExitCode {
-	if op.Operation == resources.Promote || op.Operation == resources.Demote || op.RC == "9" || expects(op, resources.RunningPromoted) {
+	if instance.MayBePromoted(op) {
 		return resources.RunningPromoted
 	}
 	return resources.OK
