@@ -10,10 +10,10 @@ import (
 
 // awaitFormerCopy keeps the service of a removed resource from starting under another name until old has stopped. Unlike the orderings of
 // orderFormer, this can last indefinitely, so it needs evidence that the service is the same: other resources of the agent must still recover.
-func (w *world) awaitFormerCopy(old *rsc) {
+func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 	oldBase, _ := splitInstance(old.id)
-	for _, r := range w.all {
-		if r.removed || !r.primitive() || r.agent != old.agent || r.base == oldBase && r.inClone() != nil {
+	for _, r := range configured {
+		if r.agent != old.agent || r.base == oldBase && r.inClone() != nil {
 			continue
 		}
 		for _, n := range old.running {

@@ -420,6 +420,7 @@ func (w *world) removed(h *cib.ResourceHistory) *rsc {
 // redefined, if they are of the same agent. It may be the same thing under another name, or take over what the other had until now:
 // that would be found running, run twice, or lose to the stop what its start has just made.
 func (w *world) orderFormer() {
+	configured := slices.DeleteFunc(slices.Clone(w.all), func(r *rsc) bool { return r.removed || !r.primitive() })
 	for _, old := range w.all {
 		agent := old.agent
 		if len(old.otherAgent) > 0 {
@@ -432,11 +433,11 @@ func (w *world) orderFormer() {
 			continue
 		}
 		if old.removed && len(old.running) > 0 {
-			w.awaitFormerCopy(old)
+			w.awaitFormerCopy(old, configured)
 		}
 		for _, stop := range old.acting(taskStop) {
-			for _, r := range w.all {
-				if r == old || r.removed || !r.primitive() || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0) || w.ranBeside(r, old) {
+			for _, r := range configured {
+				if r == old || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0) || w.ranBeside(r, old) {
 					continue
 				}
 				for _, a := range r.acts {
