@@ -166,6 +166,7 @@ func (m *machine) unblock() {
 	}
 	m.w.logf("%s is reachable again", m.name)
 	m.blocked, m.isolated, m.w.lastActivity = false, false, time.Now()
+	m.w.expectReaction(dialTimeout + quietTime) // an attempt to open a session may have to time out first
 	for _, end := range m.links {
 		end.resume()
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // RemoteNode is a machine that runs resources without being a cluster member.
@@ -110,7 +111,7 @@ func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int) {
 		for _, h := range st.Resources {
 			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent {
 				if active, lost := connected(h); active {
-					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost
+					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost && !instance.Of(h).Recovered
 				}
 			}
 		}
