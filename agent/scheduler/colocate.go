@@ -364,6 +364,9 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		if src.scores[n.idx] == absent {
 			return 0
 		}
+		if src.guest != nil && src.guest.bundle && n.remote() && src.container.at(n) > 0 {
+			return 0 // the container would start elsewhere, and move to the remote node that it prefers once it runs
+		}
 		if g := src.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0].at(n) <= banned {
 			return banned // members stay together: where the first cannot go, none can
 		}
