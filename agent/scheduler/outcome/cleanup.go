@@ -2,6 +2,7 @@ package outcome
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
@@ -26,10 +27,10 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 	var drop []string
 	if f.Failure != nil {
 		drop = append(drop, f.Failure.ID)
-		for _, m := range f.Monitors {
-			if m.IntervalMS == f.Failure.IntervalMS && !f.Recovered {
-				drop = append(drop, m.ID) // it reports only changes, so it is ordered again
-			}
+	}
+	for _, m := range f.Monitors { // these are ordered again: a monitor reports only changes, and even a failed stop ends it
+		if f.Failure != nil && !f.Recovered && (m.IntervalMS == f.Failure.IntervalMS || f.Failure.Operation == resources.Stop) {
+			drop = append(drop, m.ID)
 		}
 	}
 	switch {
@@ -37,21 +38,29 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 		return []cib.Change{Reprobe(st, h)}
 	case !isFailure(f.Last):
 		return append(keepCall(st, h.ID, func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }), Reprobe(st, h, drop...))
-	case neverActive(f.Last), h.Agent == settings.RemoteAgent,
-		f.Last.Operation == resources.Stop && !isConfigured(c, h): // it cannot be probed, so the cleanup confirms that it has stopped
+	case neverActive(f.Last), h.Agent == settings.RemoteAgent:
 		return Forget(st, h.ID)
 	}
 	return append(assume(st, h, f.Last, activeCode(f.Last), drop...), reprobeTarget(c, st, h.ID)...)
 }
 
-// Release is Cleanup for an instance that an operator names in a refresh. That also ends a shutdown lock, and forgets a removed resource that the
-// cluster leaves running.
+// Release is Cleanup for a resource that an operator names in a refresh. That also forgets a removed resource that the cluster does not or cannot stop.
 func Release(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
-	offline := st.InCCM == "false"
-	if offline && st.Expected == "down" && !instance.Of(h).MayBeActive() || !offline && !isConfigured(c, h) && !stopsRemoved(c, st) {
+	if st.InCCM != "false" && !isConfigured(c, h) && (!stopsRemoved(c, st) || isFailure(instance.Of(h).Last)) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
 	return Cleanup(c, st, h)
+}
+
+// ReleaseOn is Release for an operator who names the node too. That also ends a shutdown lock, and confirms that an instance is not active where
+// its agent cannot run it.
+func ReleaseOn(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
+	f := instance.Of(h)
+	unusable := f.Last != nil && (f.Last.RC == "2" || f.Last.RC == "5" || f.Last.OpStatus == strconv.Itoa(cib.OpErrorHard))
+	if st.InCCM == "false" && st.Expected == "down" && !f.MayBeActive() || st.InCCM != "false" && unusable {
+		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
+	}
+	return Release(c, st, h)
 }
 
 // isFailure reports whether a one-time operation, which may be nil, is shown as failed.

@@ -134,6 +134,29 @@ func TestOnlyAnOrderedProbeEndsAStaleState(t *testing.T) {
 	}
 }
 
+func TestAnAgentThatCannotLookProvesNoStop(t *testing.T) {
+	c := withWeb(t, "batch-limit=1", webPrimitive, started)
+	for _, r := range []transition.Result{{Operation: "monitor", RC: 5}, {Operation: "monitor", RC: 2, Unasked: true}, {Operation: "stop", RC: 5}, {Operation: "monitor", RC: 5}} {
+		if c = answered(t, refreshed(t, c), r); web(c).State != instance.Failed || len(scheduler.Plan(c, at).Initial) != 1 {
+			t.Fatalf("after %+v: %+v", r, web(c))
+		}
+	}
+	st := c.Status.Nodes[0]
+	if c = answered(t, after(t, c, ReleaseOn(c, st, st.Resources[0])), transition.Result{Operation: "monitor", RC: 5, TargetRC: 7}); web(c).MayBeActive() {
+		t.Errorf("after the operator's confirmation: %+v", web(c))
+	}
+}
+
+func TestCleanupRepeatsTheStopOfARemovedResource(t *testing.T) {
+	c := answered(t, withWeb(t, "batch-limit=1", "", started), transition.Result{Operation: "stop", RC: 1})
+	if st := c.Status.Nodes[0]; stopsWhenDeleted(t, after(t, c, Cleanup(c, st, st.Resources[0]))) == nil {
+		t.Error("a cleanup forgets it")
+	}
+	if web(refreshed(t, c)).MayBeActive() {
+		t.Error("a refresh by name does not release it")
+	}
+}
+
 func TestARecoveredFailureStaysRecovered(t *testing.T) {
 	c := withWeb(t, "batch-limit=1", webPrimitive, started)
 	for _, r := range []transition.Result{{Operation: "monitor", IntervalMS: 1000, RC: 1}, {Operation: "stop"}, {Operation: "monitor", TargetRC: 7}, {Operation: "monitor"}} {

@@ -31,18 +31,20 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	}
 	f, h, failed := instance.On(st, rsc), &cib.ResourceHistory{ID: rsc, Agent: r.Agent}, IsFailure(r)
 	var drop []string
-	if code := resources.ExitCode(r.RC); Probe(r) && !r.Unasked {
+	if Probe(r) && !r.Unasked {
 		if f.Stale {
 			drop = append(drop, rsc+instance.StaleID)
 		}
 		switch {
 		case confirms(f, r):
 			return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
-		case !failed:
+		case !failed, isFailure(f.Last) && neverActive(f.Last):
 			r.TargetRC = int(resources.NotRunning) // as in the record of any probe, or an unexpected role would read as a failure
-		case isRunning(f) && (code == resources.NotInstalled || code == resources.InvalidArgument):
-			r.RC = int(resources.GenericError) // it would read as stopped, but the agent could not look
 		}
+	}
+	if code := resources.ExitCode(r.RC); r.Operation == resources.Monitor && r.IntervalMS == 0 && (code == resources.NotInstalled || code == resources.InvalidArgument) &&
+		f.MayBeActive() && (!isFailure(f.Last) || !neverActive(f.Last)) { // it would read as stopped, but the agent could not look
+		r.RC, r.Status, r.ExitReason = int(resources.GenericError), cib.OpErrorHard, strings.TrimSuffix(fmt.Sprintf("%s: %s", code, r.ExitReason), ": ")
 	}
 	rec := opRecord(r)
 	Define(c, st, rsc, r.Agent, r.Definition, &rec)

@@ -19,6 +19,8 @@ func ForgetAll(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Cha
 	all, refresh := len(wanted) == 0, outcome.Release
 	if all {
 		refresh = outcome.Cleanup
+	} else if node != "" {
+		refresh = outcome.ReleaseOn
 	}
 	for _, ns := range c.Status.Nodes {
 		if node != "" && ns.Uname != node || !since(ns.InCCM) && (all || node == "") {
