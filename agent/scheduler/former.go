@@ -13,12 +13,13 @@ import (
 func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 	oldBase, _ := splitInstance(old.id)
 	for _, r := range configured {
-		if r.agent != old.agent || r.base == oldBase && r.inClone() != nil {
+		if r.agent != old.agent {
 			continue
 		}
 		for _, n := range old.running {
-			held := duplicating(r, old, n)
-			if len(held) == 0 || !w.sameService(r, old, n) {
+			sibling := r.base == oldBase && r.inClone() != nil // another instance of its clone competes only for the promotion
+			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return sibling && a.task != taskPromote })
+			if len(held) == 0 || !sibling && !w.sameService(r, old, n) {
 				continue
 			}
 			for _, a := range held {
