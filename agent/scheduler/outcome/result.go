@@ -52,6 +52,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		rec.SetRefusals(refusals(f, r, now))
 	}
 	var out, counts []cib.Change
+	stopped := false
 	switch {
 	case failed:
 		failure := rec
@@ -68,13 +69,14 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	case r.Operation == resources.ReloadAgent:
 		reloaded(f.Last, r, &rec)
 	case instance.StateAfter(&rec) == instance.Stopped:
-		for _, m := range f.Monitors { // the executor ends the same ones
-			if r.Operation == resources.Stop || !expects(m, resources.NotRunning) {
-				drop = append(drop, m.ID)
-			}
-		}
+		stopped = true
 	case r.Unasked && r.Operation == resources.Monitor && f.Last != nil && f.Last.OpDigest == rec.OpDigest && f.Last.ForceRestart != "":
 		rec.ForceRestart, rec.RestartDigest = f.Last.ForceRestart, f.Last.RestartDigest // without them, every change would restart the resource
+	}
+	for _, m := range f.Monitors { // the executor ends the same ones, even if the stop fails
+		if r.Operation == resources.Stop || stopped && !expects(m, resources.NotRunning) {
+			drop = append(drop, m.ID)
+		}
 	}
 	if r.IntervalMS == 0 {
 		rec.ID = rsc + instance.LastID
