@@ -26,9 +26,9 @@ type flight struct {
 // gate ties an operation to a plan that was made while it was in flight.
 type gate struct {
 	flight
-	opens   *transition.Machine // nil: all of the plan had to wait, so no transition was started
-	number  int
-	assumed bool
+	opens    *transition.Machine // nil: all of the plan had to wait, so no transition was started
+	number   int
+	foreseen bool
 }
 
 // machines returns the transitions that have not ended, oldest first.
@@ -78,7 +78,7 @@ func (c *Core) supersede(m *transition.Machine, flights []flight, o scheduler.Ov
 	c.draining, c.machine, c.held = c.machines(), m, nil
 	c.gates = slices.DeleteFunc(c.gates, func(g gate) bool { return !slices.Contains(c.draining, g.opens) })
 	for i, f := range flights {
-		c.gates = append(c.gates, gate{flight: f, opens: m, number: i, assumed: o.Assumed[i]})
+		c.gates = append(c.gates, gate{flight: f, opens: m, number: i, foreseen: o.Foreseen[i]})
 	}
 	if m == nil {
 		c.held = slices.DeleteFunc(slices.Clone(o.Graph.Actions), func(a *transition.Action) bool { return a.Kind == transition.KindPseudo })
@@ -94,7 +94,7 @@ func (c *Core) openGates() bool {
 		if !ended {
 			return false
 		}
-		if g.opens == c.machine && (g.opens == nil || !succeeded || !g.assumed) {
+		if g.opens == c.machine && (g.opens == nil || !succeeded || !g.foreseen) {
 			c.resume(g.endReason())
 		}
 		if g.opens != nil {

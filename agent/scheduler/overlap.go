@@ -23,10 +23,10 @@ type Operation struct {
 type Overlap struct {
 	// Graph has the actions of the plan under the same IDs. One that is in flight already is a pseudo action here.
 	Graph *transition.Graph
-	// Gates has one entry for each operation, and so has Assumed: whether the plan has the operation among its actions, or it changes no fact.
+	// Gates has one entry for each operation, and so has Foreseen: whether the plan has the operation among its actions, or it changes no fact.
 	// The end of any other operation calls for a new plan.
-	Gates   []transition.Gate
-	Assumed []bool
+	Gates    []transition.Gate
+	Foreseen []bool
 	// Free are the real actions that wait for no gate, directly or through others.
 	Free []*transition.Action
 	// Relieved are those of Free that would wait but for an ordering that was waived.
@@ -39,7 +39,7 @@ type Overlap struct {
 // wrong about that resource, and everything that is tied to the resource waits until the operation has ended and the next plan is made.
 // A Result that Plan did not make knows no ties, so all of it waits.
 func (r *Result) Beside(ops []Operation) Overlap {
-	out := Overlap{Graph: r.Graph, Gates: make([]transition.Gate, len(ops)), Assumed: make([]bool, len(ops))}
+	out := Overlap{Graph: r.Graph, Gates: make([]transition.Gate, len(ops)), Foreseen: make([]bool, len(ops))}
 	if len(ops) > 0 && r.world != nil {
 		o := newOverlap(r.world, &out)
 		o.fill(ops)
@@ -161,7 +161,7 @@ func (o *overlap) fill(ops []Operation) {
 			same = o.holdOperation(h, op, n)
 		}
 		o.holdForcers(h, same)
-		o.out.Assumed[i] = same != nil || op.Task == taskNotify
+		o.out.Foreseen[i] = same != nil || op.Task == taskNotify
 		for a := range h {
 			o.out.Gates[i].Holds = append(o.out.Gates[i].Holds, a.id)
 		}

@@ -68,7 +68,7 @@ func (s *story) beside(f []string) error {
 		}
 		fmt.Fprintf(&s.out, "%s: %s\n", a.Label(), state)
 	}
-	if !o.Assumed[0] {
+	if !o.Foreseen[0] {
 		s.out.WriteString("its end calls for a new plan\n")
 	}
 	return nil

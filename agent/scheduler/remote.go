@@ -211,7 +211,7 @@ func (w *world) isVacated(n *node) bool {
 
 // mayHide tells whether something may run on a node that was never searched for there.
 func (w *world) mayHide(n *node) bool {
-	return w.opts.probes && n.discovery && slices.ContainsFunc(w.all, func(r *rsc) bool { return r.primitive() && w.unsearched(r, n) })
+	return w.opts.probes && n.discovery && slices.ContainsFunc(w.all, func(r *rsc) bool { return r.primitive() && w.unsearched(r, n) && !r.stale.has(n) })
 }
 
 // leaves tells whether a node asked to be let go. If something still runs on a remote node that is lost then, that calls for its fencing (lostWith).

@@ -67,8 +67,8 @@ func (w *world) shutdownOf(n *node) *action {
 
 // Unwatched is what the cluster leaves to an operator, who may start, stop or move it.
 type Unwatched struct {
-	Nodes      map[string]bool // in maintenance
-	Primitives map[string]bool // unmanaged, blocked, or active on such a node
+	Nodes      map[string]bool // in maintenance, or remote and disconnected
+	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
 }
 
 // Unwatched returns what the plan leaves to an operator.
@@ -78,7 +78,7 @@ func (r *Result) Unwatched() Unwatched {
 		return out
 	}
 	for _, n := range r.world.nodes {
-		if n.maintenance {
+		if n.maintenance || n.kind == kindRemote && n.conn != nil && n.conn.assigned == nil {
 			out.Nodes[n.name] = true
 		}
 	}

@@ -113,6 +113,19 @@ func TestARefreshChangesNothing(t *testing.T) {
 	}
 }
 
+// A coordinator of an earlier release reads a stale mark as an operation, and never removes it.
+func TestAStaleMarkIsHarmlessAsAnOperation(t *testing.T) {
+	c, _ := refreshed(t, settledCluster(t, "clone ms a meta promotable=true\ngroup g b c"), []string{"a", "b", "c", "d"}, "")
+	for _, st := range c.Status.Nodes {
+		for _, h := range st.Resources {
+			h.Ops[slices.IndexFunc(h.Ops, instance.IsStaleMark)].ID = h.ID + "_unknown"
+		}
+	}
+	if g := Plan(c, propertyTime).Graph; g.Real() > 0 {
+		t.Errorf("the plan has %d actions: %v", g.Real(), beforeFound(g, nil))
+	}
+}
+
 func TestARefreshDelaysNoUnrelatedStop(t *testing.T) {
 	c := settledCluster(t, "clone k a\norder o Mandatory: k b\norder p Mandatory: k c")
 	setMeta(c.Resource("c"), []string{"target-role=Stopped"})

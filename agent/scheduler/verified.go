@@ -90,7 +90,7 @@ func (r *rsc) mayBePromoted() bool {
 	return r.role == rolePromoted || r.failed && (r.failedTask == taskDemote || len(r.running) > 0 && instance.MayBePromoted(r.defining(r.current())))
 }
 
-// mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that takes no orders and is not fenced, that
+// mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that is joining and is not fenced, that
 // takes evidence: a stale state.
 func (w *world) mayBeOn(r *rsc, n *node) bool {
 	switch {
@@ -100,5 +100,5 @@ func (w *world) mayBeOn(r *rsc, n *node) bool {
 		return true
 	}
 	asked := n.reached() && !n.pending && !booting(n) && !(guestIsNew(n) && slices.ContainsFunc(r.likes(), func(l *rsc) bool { return l.active(false) }))
-	return w.opts.probes && !n.unclean && (asked || (n.online || n.conn != nil) && r.stale.has(n))
+	return w.opts.probes && !n.unclean && (asked || n.reached() && r.stale.has(n))
 }

@@ -52,16 +52,21 @@ func (w *world) isUnwatched(l *leaf, m *machine) bool {
 	return s.Maintenance() || s.NodeTrue(c.NodeByName(m.name), c.NodeState(m.name), "maintenance") || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
 }
 
-// changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, or in maintenance.
+// changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, on a remote node whose
+// connection is stopped, or in maintenance.
 func (w *world) changeByHand(s Step) error {
 	c, service, m := w.state(), w.service(s.arg(1)), w.findMachine(w.node(s.arg(2)))
 	layout := w.layout(c)
 	l := layout.leafOf(service)
-	if m == nil || !m.member || !m.powered || l == nil || !layout.simple(l) || w.inFlight > 0 || !w.progress().Idle {
+	if m == nil || m.host != nil || !m.powered || l == nil || !layout.simple(l) || w.inFlight > 0 || !w.progress().Idle {
 		return errNotNow
 	}
 	st := c.NodeState(m.name)
-	if left := m.executor == nil && st != nil && st.Expected == "down"; !left && (!settings.Online(st) || !w.isUnwatched(l, m)) {
+	left := m.executor == nil && st != nil && st.Expected == "down"
+	if connection := c.Configuration.Resource(m.name); !m.member {
+		left = connection != nil && layout.Stopped(connection, nil)
+	}
+	if !left && (!settings.Online(st) || !w.isUnwatched(l, m)) {
 		return errNotNow
 	}
 	x := m.runningOn(service)

@@ -27,7 +27,7 @@ const (
 const (
 	LastID    = "_last_0"         // the last one-time operation, or the pending one
 	FailureID = "_last_failure_0" // the last failure
-	StaleID   = "_stale_0"        // a pending probe that stands for Facts.Stale
+	StaleID   = "_stale_0"        // not an operation; it stands for Facts.Stale
 )
 
 // recoveredAttribute has the call number of a recorded failure that an operation before this record's has repaired.

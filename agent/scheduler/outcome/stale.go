@@ -19,9 +19,9 @@ func Reprobe(st *cib.NodeState, h *cib.ResourceHistory, drop ...string) cib.Chan
 	if h.IsCompact() {
 		return cib.Change{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: h.ID, Operation: resources.Monitor, IntervalMS: "0"}}
 	}
-	return put(st, h, cib.OpRecord{
-		ID: h.ID + instance.StaleID, Key: OpKey(h.ID, resources.Monitor, 0), Operation: resources.Monitor, IntervalMS: "0",
-		CallID: "-1", RC: "193", OpStatus: strconv.Itoa(cib.OpPending),
+	return put(st, h, cib.OpRecord{ // a canceled notification, which a coordinator of an earlier release ignores
+		ID: h.ID + instance.StaleID, Operation: resources.Notify, IntervalMS: "0", CallID: "0", RC: "0", OpStatus: strconv.Itoa(cib.OpCancelled),
+		ExitReason: "not an operation: a probe is due",
 	}, drop...)
 }
 
