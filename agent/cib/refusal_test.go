@@ -13,7 +13,7 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	for _, text := range []string{"", "x", "1@2", "0@5@n", "1@x@n", "1@5@", "-1@5@n"} {
-		op := OpRecord{Extra: []Attr{{Name: refusalsAttribute, Value: text}}}
+		op := OpRecord{Extra: []Attr{{Name: RefusalsAttribute, Value: text}}}
 		if got := op.Refusals(); got != nil {
 			t.Errorf("%q: %v", text, got)
 		}

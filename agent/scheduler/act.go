@@ -80,6 +80,9 @@ func remainder(r *rsc, n *node) string {
 			return in.id + ", which runs inside it, is active there"
 		}
 	}
+	if slices.ContainsFunc(r.hist.on(n), (*record).inconclusive) {
+		return "its probe failed there"
+	}
 	return "an incomplete migration left it there"
 }
 

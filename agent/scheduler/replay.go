@@ -30,6 +30,9 @@ func (w *world) replay(r *rsc, n *node, records []*record) {
 			s.clear()
 		}
 	}
+	if s.fail == failRestart && n.online && !n.maintenance && !r.exchangeable() && slices.ContainsFunc(records, (*record).inconclusive) {
+		s.role, s.dangling = roleStopped, true // it is stopped here, which is no reason to restart it elsewhere
+	}
 	s.finish()
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // A stale instance (see instance.Facts) is planned in its last observed state, so that it keeps its place and its capacity. It is probed
@@ -20,6 +21,8 @@ func (r *rsc) markStale(n *node) {
 		l.known.remove(n)
 	}
 }
+
+func (h *record) inconclusive() bool { return h.probe() && instance.IsInconclusive(h.op) }
 
 // expectedCode returns the answer to a probe that confirms what the plan assumes.
 func (r *rsc) expectedCode(n *node) int {

@@ -126,6 +126,24 @@ func TestAStaleMarkIsHarmlessAsAnOperation(t *testing.T) {
 	}
 }
 
+func TestAFailedProbeOnAPassiveNodeSparesTheHealthyCopy(t *testing.T) {
+	for _, rc := range []int{rcUnknownError, rcInsufficient, rcNotConfigured} {
+		c, _ := refreshed(t, settledCluster(t, "group g a b\norder o Mandatory: g c\norder p Mandatory: d g"), []string{"a"}, "n3")
+		var changes []string
+		for range 3 {
+			g := Plan(c, propertyTime).Graph
+			changes = append(changes, beforeFound(g, nil)...)
+			var err error
+			if c, _, err = outcome.Execute(c, g, propertyTime, func(a *transition.Action) outcome.Verdict { return outcome.Verdict{Failed: a.IsProbe(), RC: rc} }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !slices.Equal(changes, []string{"stop a on n3"}) {
+			t.Errorf("exit code %d causes: %v", rc, changes)
+		}
+	}
+}
+
 func TestARefreshDelaysNoUnrelatedStop(t *testing.T) {
 	c := settledCluster(t, "clone k a\norder o Mandatory: k b\norder p Mandatory: k c")
 	setMeta(c.Resource("c"), []string{"target-role=Stopped"})

@@ -33,8 +33,11 @@ const (
 // recoveredAttribute has the call number of a recorded failure that an operation before this record's has repaired.
 const recoveredAttribute = "paceline-recovered"
 
-// promotedNote is on the record of a failed operation of an instance that may have been promoted before it.
-var promotedNote = cib.Attr{Name: "paceline-promoted", Value: "true"}
+// These notes are on the record of a failed operation, and keep the state before it.
+var (
+	promotedNote = cib.Attr{Name: "paceline-before", Value: "promoted"}
+	stoppedNote  = cib.Attr{Name: "paceline-before", Value: "stopped"}
+)
 
 // Facts is what is known of an instance on a node. Records are nil where there is none.
 type Facts struct {
@@ -171,10 +174,33 @@ func MayBePromoted(op *cib.OpRecord) bool {
 	return state == Promoted || state == Failed && (op.Operation == "promote" || op.Operation == "demote" || op.RC == "9" || slices.Contains(op.Extra, promotedNote))
 }
 
+// IsInconclusive reports whether a record, which may be nil, is of a failure that is no sign of activity, where the instance was last seen
+// stopped: that of a probe, or of an operation that the agent could not attempt.
+func IsInconclusive(op *cib.OpRecord) bool {
+	return op != nil && StateAfter(op) == Failed && slices.Contains(op.Extra, stoppedNote)
+}
+
+// WasStopped reports whether the last conclusive observation found the instance stopped.
+func (f Facts) WasStopped() bool {
+	return f.State == Stopped && f.Pending == nil || IsInconclusive(f.Last)
+}
+
+// Uninstalled reports whether the last probe missed an agent or a program that the node had before.
+func (f Facts) Uninstalled() bool {
+	return f.Last != nil && f.Last.RC == "5" && slices.Contains(f.Last.Extra, stoppedNote)
+}
+
 // Carry adds to a record that is about to replace Latest the facts that would be lost with it.
 func (f Facts) Carry(next *cib.OpRecord) {
-	if StateAfter(next) == Failed && next.Operation != "start" && MayBePromoted(f.Latest()) {
+	switch {
+	case next.Operation == "monitor" && next.RC == "5" && f.WasStopped() && (f.Uninstalled() || f.Last.RC != "5" && f.Last.LastRun != ""):
+		next.Extra = append(slices.Clip(next.Extra), stoppedNote)
+	case StateAfter(next) != Failed:
+	case next.Operation != "start" && MayBePromoted(f.Latest()):
 		next.Extra = append(slices.Clip(next.Extra), promotedNote)
+	case next.Operation == "monitor" && next.RC != "9" && f.WasStopped(),
+		(next.RC == "2" || next.RC == "5") && (next.Operation == "start" && f.State == Stopped || IsInconclusive(f.Last)):
+		next.Extra = append(slices.Clip(next.Extra), stoppedNote)
 	}
 	if f.Recovered && !NotesRecovery(next, f.Failure) {
 		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: recoveredAttribute, Value: f.Failure.CallID})

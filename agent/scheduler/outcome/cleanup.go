@@ -38,6 +38,8 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 		return []cib.Change{Reprobe(st, h)}
 	case !isFailure(f.Last):
 		return append(keepCall(st, h.ID, func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }), Reprobe(st, h, drop...))
+	case instance.IsInconclusive(f.Last):
+		return assume(st, h, f.Last, resources.NotRunning, drop...)
 	case neverActive(f.Last), h.Agent == settings.RemoteAgent:
 		return Forget(st, h.ID)
 	}

@@ -147,6 +147,27 @@ func TestAnAgentThatCannotLookProvesNoStop(t *testing.T) {
 	}
 }
 
+func TestAGoodProbeReplacesAFailedOne(t *testing.T) {
+	for _, rc := range []int{1, 5, 6} {
+		c := answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), transition.Result{Operation: "monitor", RC: rc, Unasked: true})
+		if c = answered(t, c, transition.Result{Operation: "monitor"}); web(c).Failure != nil || scheduler.Plan(c, at).Graph.Real() > 0 {
+			t.Errorf("after exit code %d: %+v", rc, web(c))
+		}
+	}
+}
+
+func TestAMissingPackageOnAPassiveNode(t *testing.T) {
+	stopped := answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), transition.Result{Operation: "stop"})
+	missing := transition.Result{Operation: "monitor", RC: 5, TargetRC: 7}
+	if f := web(answered(t, stopped, missing)); !f.Uninstalled() || f.MayBeActive() {
+		t.Errorf("after a probe: %+v", f)
+	}
+	c := answered(t, answered(t, stopped, transition.Result{Operation: "start", RC: 5}), transition.Result{Operation: "stop", RC: 5})
+	if f := web(answered(t, refreshed(t, c), missing)); f.Uninstalled() || f.MayBeActive() {
+		t.Errorf("after a start, a stop and a cleanup: %+v", f)
+	}
+}
+
 func TestCleanupRepeatsTheStopOfARemovedResource(t *testing.T) {
 	c := answered(t, withWeb(t, "batch-limit=1", "", started), transition.Result{Operation: "stop", RC: 1})
 	if st := c.Status.Nodes[0]; stopsWhenDeleted(t, after(t, c, Cleanup(c, st, st.Resources[0]))) == nil {

@@ -35,6 +35,9 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		if f.Stale {
 			drop = append(drop, rsc+instance.StaleID)
 		}
+		if old := f.Failure; !failed && old != nil && old.Key == OpKey(rsc, resources.Monitor, 0) && f.Last != nil && old.CallID == f.Last.CallID {
+			drop = append(drop, old.ID) // the answer replaces the failure of the last probe
+		}
 		switch {
 		case confirms(f, r):
 			return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
@@ -42,9 +45,11 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 			r.TargetRC = int(resources.NotRunning) // as in the record of any probe, or an unexpected role would read as a failure
 		}
 	}
-	if code := resources.ExitCode(r.RC); r.Operation == resources.Monitor && r.IntervalMS == 0 && (code == resources.NotInstalled || code == resources.InvalidArgument) &&
-		f.MayBeActive() && (!isFailure(f.Last) || !neverActive(f.Last)) { // it would read as stopped, but the agent could not look
+	if code := resources.ExitCode(r.RC); r.Operation == resources.Monitor && r.IntervalMS == 0 && overstates(code, f) {
 		r.RC, r.Status, r.ExitReason = int(resources.GenericError), cib.OpErrorHard, strings.TrimSuffix(fmt.Sprintf("%s: %s", code, r.ExitReason), ": ")
+		if !f.WasStopped() {
+			r.ExitReason += fmt.Sprintf("; it may still be running, so only if you have stopped it, run: paceline resource refresh %s %s", cib.BaseID(rsc), st.Uname)
+		}
 	}
 	rec := opRecord(r)
 	Define(c, st, rsc, r.Agent, r.Definition, &rec)
@@ -86,6 +91,15 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 	}
 	return append(out, counts...)
+}
+
+// overstates reports whether the exit code of a probe would say more than that the agent does not work on this node. "Not installed" would make an
+// active instance count as stopped, and "not configured" would stop the copy on another node.
+func overstates(code resources.ExitCode, f instance.Facts) bool {
+	if code == resources.NotInstalled || code == resources.InvalidArgument {
+		return f.MayBeActive() && !f.WasStopped() && (!isFailure(f.Last) || !neverActive(f.Last))
+	}
+	return code == resources.NotConfigured && f.WasStopped()
 }
 
 // confirms reports whether a probe has found an instance as an operation left it. The record of that operation stays, because it says more.

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // failure is a Failure with the name of the instance it happened to.
@@ -60,6 +61,7 @@ func recorded(c *cib.CIB) []failure {
 					newest = map[string]int{}
 				}
 				f.Resource, f.Node, f.instance = BaseID(h.ID), ns.Uname, h.ID
+				f.absent = f.absent && !instance.Of(h).Uninstalled()
 				f.Count = counts[h.ID]
 				if f.Count == "" {
 					f.Count = counts[f.Resource]
