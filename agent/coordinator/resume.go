@@ -42,22 +42,24 @@ func (c *Core) recallUnwatched() {
 }
 
 // probeResumed marks as stale what a plan manages again, and reports whether that invalidates the plan. A primitive is probed on all nodes,
-// because it may have been moved.
+// because it may have been moved. What stays unwatched is probed on a node that is about to leave, because that is the last chance.
 func (c *Core) probeResumed(plan *scheduler.Result) bool {
 	before, now := c.unwatched, plan.Unwatched()
 	maps.DeleteFunc(before.Primitives, func(id string, _ bool) bool { return now.Primitives[id] })
-	var batch []cib.Change
 	for _, st := range c.snap.CIB.Status.Nodes {
+		var batch []cib.Change
+		leaves := now.Leaving[st.Uname] && !before.Leaving[st.Uname]
 		switch {
 		case st.InCCM != "true": // it is probed when it joins
-		case before.Nodes[st.Uname] && !now.Nodes[st.Uname]:
-			batch = append(batch, outcome.Resumed(st, nil)...)
+		case before.Nodes[st.Uname] && !now.Nodes[st.Uname], leaves && now.Nodes[st.Uname]:
+			batch = outcome.Resumed(st, nil)
+		case leaves:
+			batch = append(outcome.Resumed(st, before.Primitives), outcome.Resumed(st, now.Primitives)...)
 		case len(before.Primitives) > 0:
-			batch = append(batch, outcome.Resumed(st, before.Primitives)...)
+			batch = outcome.Resumed(st, before.Primitives)
 		}
 		if len(batch) > 0 { // one entry for each node keeps entries small
 			c.commit(cib.Change{Batch: batch}, nil)
-			batch = nil
 		}
 	}
 	if len(c.commits) == 0 { // until then, a commit that fails is repeated

@@ -43,7 +43,9 @@ func (w *whole) forgetting(resources ...string) []cib.Change {
 	var out []cib.Change
 	for _, st := range c.Status.Nodes {
 		for _, r := range resources {
-			out = append(out, outcome.Release(c, st, instance.History(st, r))...)
+			if h := instance.History(st, r); h != nil {
+				out = append(out, outcome.Release(c, st, h)...)
+			}
 		}
 	}
 	return out

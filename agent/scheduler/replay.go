@@ -72,7 +72,7 @@ func (s *replayed) step(k *record) {
 	if k.status == cib.OpCancelled {
 		return
 	}
-	if !k.expired && (!k.failed || !k.probe() || k.fail != failIgnore) && k.tells() {
+	if !k.expired && (!k.failed || !k.probe() || k.fail != failIgnore || k.expectsActive()) && k.tells() {
 		s.known()
 	}
 	switch {

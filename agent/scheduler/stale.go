@@ -24,6 +24,11 @@ func (r *rsc) markStale(n *node) {
 
 func (h *record) inconclusive() bool { return h.probe() && instance.IsInconclusive(h.op) }
 
+// expectsActive reports whether a record is of a probe of an instance that was active.
+func (h *record) expectsActive() bool {
+	return h.probe() && (h.target == rcOK || h.target == rcPromoted)
+}
+
 // expectedCode returns the answer to a probe that confirms what the plan assumes.
 func (r *rsc) expectedCode(n *node) int {
 	switch {
@@ -72,17 +77,21 @@ func (w *world) shutdownOf(n *node) *action {
 type Unwatched struct {
 	Nodes      map[string]bool // in maintenance, or remote and disconnected
 	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
+	Leaving    map[string]bool // members that are shutting down
 }
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}}
 	if r.world == nil {
 		return out
 	}
 	for _, n := range r.world.nodes {
 		if n.maintenance || n.kind == kindRemote && n.conn != nil && n.conn.assigned == nil {
 			out.Nodes[n.name] = true
+		}
+		if n.shutdown && n.online && !n.remote() {
+			out.Leaving[n.name] = true
 		}
 	}
 	for _, p := range r.world.all {

@@ -55,6 +55,7 @@ func (c *check) starts() bool { return c.Operation == resources.Start && !c.x.ru
 func (c *check) others() []*instance {
 	return slices.DeleteFunc(c.w.running(c.service), func(y *instance) bool {
 		watched := settings.Online(c.then.NodeState(y.on.name)) && !unmanagedOn(c.then, c.leaf.ID, y.on.name)
+		watched = watched || y.leftBehind
 		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
 		return y == c.x || y.byHand && (!watched || y.ordered >= c.Revision) || assumed

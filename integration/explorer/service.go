@@ -79,6 +79,8 @@ type instance struct {
 	crashed   bool // it has ended, and no stop or probe has followed
 	tainted   bool // it has had a fault, so the cluster may be wrong about it
 	byHand    bool // an operator has started it or changed its role
+
+	leftBehind bool // it was like this when its node asked to leave, so the cluster could have found it
 }
 
 func (x *instance) healthy() bool { return x != nil && !x.tainted && !x.sick }

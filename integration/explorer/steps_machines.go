@@ -126,6 +126,7 @@ func (m *machine) leave(s Step) error {
 	if err := w.commitNow(cib.Change{SetTransient: &cib.SetTransient{NodeID: m.name, Name: "shutdown", Value: &now}}, "a node leaves"); err != nil {
 		return err
 	}
+	present := slices.Clone(m.instances)
 	var poll func()
 	poll = func() {
 		switch {
@@ -136,6 +137,9 @@ func (m *machine) leave(s Step) error {
 			w.logf("%s was released", m.name)
 			w.noteCause()
 			m.fenceable = m.fenceable || len(m.instances) > 0 // once they are managed again: docs/how-to/maintenance.md
+			for _, x := range present {
+				x.leftBehind = true
+			}
 			m.stopDaemon(time.Minute, membership.Left)
 			if s.Verb == "reboot" {
 				w.faulted = w.faulted || len(m.instances) > 0

@@ -84,7 +84,7 @@ func (w *world) changeByHand(s Step) error {
 		return errNotNow
 	}
 	w.logf("   on %s", m.name)
-	x.byHand, x.tainted, x.ordered = true, true, w.revision()
+	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, false, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
 	service.byHand = true
 	w.noteCause()

@@ -66,7 +66,7 @@ func (w *world) told(c *cib.CIB, ch *cib.Change) {
 			if r.Resource == "power" && r.Record.Operation == "start" && r.Record.RC == "0" {
 				w.after(2*heartbeat, func() { w.takes.measured = w.takes.measured || w.connected() })
 			}
-			if forgets(c, r) || outcome.IsAssumed(&r.Record) {
+			if forgets(c, r) || redefines(c, r) || outcome.IsAssumed(&r.Record) {
 				return
 			}
 			if number > 0 && r.Record.OpStatus != fmt.Sprint(cib.OpTimeout) && !seen[k] {
@@ -102,4 +102,14 @@ func forgets(c *cib.CIB, r *cib.RecordOp) bool {
 		}
 	}
 	return false
+}
+
+// redefines reports whether a record is written back only to update the definition in it.
+func redefines(c *cib.CIB, r *cib.RecordOp) bool {
+	last, next := instance.On(c.NodeState(r.NodeID), r.Resource).Last, r.Record
+	if last == nil || slices.Equal(last.Extra, next.Extra) {
+		return false
+	}
+	next.Extra = last.Extra
+	return reflect.DeepEqual(*last, next)
 }
