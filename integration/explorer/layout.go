@@ -220,18 +220,6 @@ func (l *layout) migrates(x *leaf) bool {
 	return l.MetaTrue(x.Resource, x.ancestors, "allow-migrate", false)
 }
 
-// historyOf returns the records of an instance, or of all instances of a primitive, on a node.
-func historyOf(c *cib.CIB, id, node string) (records []*cib.OpRecord) {
-	if st := c.NodeState(node); st != nil {
-		for _, h := range st.Resources {
-			if h.ID == id || cib.BaseID(h.ID) == id {
-				records = append(records, h.Ops...)
-			}
-		}
-	}
-	return records
-}
-
 func unmanagedOn(c *cib.CIB, id, node string) bool {
 	return slices.Contains(settings.Unmanaged(c, node), id)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
@@ -60,8 +61,7 @@ func (w *world) told(c *cib.CIB, ch *cib.Change) {
 			w.recordLostRun(ch.SetTicket)
 		}
 		if r := ch.RecordOp; r != nil {
-			var number int64
-			fmt.Sscan(r.Record.CallID, &number)
+			number := instance.Call(&r.Record)
 			k := call{r.NodeID, r.Resource, r.Record.Operation, r.Record.IntervalMS}
 			if r.Resource == "power" && r.Record.Operation == "start" && r.Record.RC == "0" {
 				w.after(2*heartbeat, func() { w.takes.measured = w.takes.measured || w.connected() })
@@ -71,8 +71,7 @@ func (w *world) told(c *cib.CIB, ch *cib.Change) {
 			}
 			if number > 0 && r.Record.OpStatus != fmt.Sprint(cib.OpTimeout) && !seen[k] {
 				seen[k] = true
-				var interval int64
-				fmt.Sscan(r.Record.IntervalMS, &interval)
+				interval, _ := strconv.ParseInt(r.Record.IntervalMS, 10, 64)
 				w.fact(invariants.Fact{Kind: invariants.Recorded, Node: w.byID(r.NodeID).name, Resource: r.Resource, Operation: r.Record.Operation, Interval: interval, Call: number})
 			}
 		}
