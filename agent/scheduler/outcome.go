@@ -133,8 +133,8 @@ func (w *world) answerTo(k *record) onFail {
 	}
 	fail := w.onFailOf(k.rsc, k.task, k.interval)
 	if m := w.shortestMonitor(k.rsc); m != nil && k.expectsActive() && w.onFailText(k.rsc, taskMonitor, 0) == "" {
-		if its := w.onFailOf(k.rsc, taskMonitor, opInterval(m)); its == failIgnore || its == failBlock {
-			fail = its // a probe recovers nothing that the monitor would leave alone
+		if its := w.onFailOf(k.rsc, taskMonitor, opInterval(m)); its == failIgnore {
+			fail = its // on-fail=block does not apply, because the probe after a cleanup ends it
 		}
 	}
 	if w.hopeless(k) || fail == failFence && w.neverStarted(k) { // then the agent is at fault: the node has done nothing

@@ -144,8 +144,8 @@ func TestAFailedProbeOnAPassiveNodeSparesTheHealthyCopy(t *testing.T) {
 	}
 }
 
-func TestAProbeRecoversNothingThatItsMonitorLeavesAlone(t *testing.T) {
-	for onFail, recovers := range map[string]bool{"ignore": false, "block": false, "restart": true} {
+func TestAProbeIgnoresWhatItsMonitorIgnores(t *testing.T) {
+	for onFail, recovers := range map[string]bool{"ignore": false, "block": true, "restart": true} {
 		c, _ := refreshed(t, settledCluster(t, "primitive e ocf:test:svc op monitor interval=10s on-fail="+onFail), []string{"e"}, "n2")
 		c, _, err := outcome.Execute(c, Plan(c, propertyTime).Graph, propertyTime, func(*transition.Action) outcome.Verdict { return outcome.Verdict{Failed: true} })
 		if g := Plan(c, propertyTime).Graph; err != nil || (g.Real() > 0) != recovers {
