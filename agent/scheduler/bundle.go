@@ -338,7 +338,7 @@ func (w *world) actBundle(r *rsc) {
 	if inner == nil {
 		return
 	}
-	w.wrap(r, inner, taskStart, taskRunning, 0)
+	w.wrap(r, inner, taskStart, taskRunning, needsFirst)
 	w.wrap(r, inner, taskStop, taskStopped, 0)
 	if inner.clone.promotable {
 		w.pairs(r)

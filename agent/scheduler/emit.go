@@ -84,12 +84,12 @@ func (w *world) cutLoops(list []*action) {
 		loop := findLoop(rest)
 		weakest := loop[0]
 		for _, e := range loop {
-			if w.weight(e) < w.weight(weakest) {
+			if w.weight(e, loop) < w.weight(weakest, loop) {
 				weakest = e
 			}
 		}
 		weakest.cut = true
-		if w.weight(weakest) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
+		if w.weight(weakest, loop) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
 			continue
 		}
 		w.problem(fmt.Sprintf("the order constraints form a loop; %s does not wait for %s", weakest.then.describe(),
@@ -163,7 +163,7 @@ func findLoop(rest []*action) []*edge {
 
 // weight tells how much would be lost with an ordering. What migrates is never down: that something else stops after it, or comes
 // into the room that it leaves, matters little, unless it needs that resource on its source.
-func (w *world) weight(e *edge) int {
+func (w *world) weight(e *edge, loop []*edge) int {
 	f, t := e.first, e.then
 	if w.isSpeculative(e) {
 		return -3
@@ -177,7 +177,7 @@ func (w *world) weight(e *edge) int {
 	if e.flags == yields {
 		return -1
 	}
-	if t.rsc != nil && t.rsc != f.rsc && (f.rsc != nil && f.rsc.migrating && f.task == taskStop && beginning(t.task) == taskStop && !e.protectsSource() ||
+	if t.rsc != nil && t.rsc != f.rsc && (f.rsc != nil && f.rsc.migrating && f.task == taskStop && beginning(t.task) == taskStop && !e.protectsSource(f) ||
 		f.rsc == nil && t.rsc.migrating && e.flags == 0) {
 		return -1
 	}
@@ -188,8 +188,9 @@ func (w *world) weight(e *edge) int {
 		return -1 // a search that only comes back when something has stopped cannot come before that
 	case f.task == taskDelete && f.node != t.node:
 		return -1 // the history on one node does not affect a start on another
-	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node:
-		return -1 // found on a remote node that it is banned from, and whose connection may depend on it
+	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node &&
+		slices.ContainsFunc(loop, func(k *edge) bool { return t.node.hangsOn(k.first.rsc) }):
+		return -1 // found on a remote node that it is banned from, and whose connection depends on it
 	}
 	n := 0
 	if e.flags&(forcesFirst|forcesThen) != 0 {

@@ -13,7 +13,7 @@ type lessons struct {
 	futile   map[string]bool      // the keys of blocked starts and promotions, which are no reason to restart anything
 	starved  map[string]bool      // top-level resources that may have taken the capacity of what they are ordered after
 	crowding map[[2]string]bool   // stopped primitives, and the nodes on which their start would stop another
-	chased   map[[2]string]bool   // optional colocations, by ID and dependent, that must not influence their primary
+	chased   map[[2]string]bool   // colocations, by ID and dependent, that must not influence their primary
 	unready  map[[2]string]string // stopped primitives, the nodes on which their blocked start would keep another from running, and why it is blocked
 }
 
@@ -89,7 +89,7 @@ func (w *world) learnFromEvictions() {
 }
 
 // learnFromChases finds the colocations whose primary moves, or is promoted elsewhere, in vain. The dependent leaves the node that they were to share,
-// follows to the node that they were not to share, or has another instance there already.
+// follows to the node that they were not to share, has another instance there already, or does not care for the role.
 func (w *world) learnFromChases() {
 	for _, c := range w.colocations {
 		c.pri.leaves(func(p *rsc) {
@@ -103,7 +103,8 @@ func (w *world) learnFromChases() {
 			switch {
 			case moves && served && before && c.score > 0:
 				w.pinned[p.id] = "another instance is on " + n.name + " already"
-			case !c.mandatory() && before != after && before == (c.score > 0) && c.dep.active(false):
+			case !moves && before && c.score > 0 && c.priRole == roleUnknown && instanceRole(c.pri) == rolePromoted,
+				!c.mandatory() && before != after && before == (c.score > 0) && c.dep.active(false):
 				w.chased[[2]string{c.id, c.dep.id}] = true
 			}
 		})

@@ -366,9 +366,9 @@ func (w *world) actMigration(r *rsc) {
 
 // migrationInputs lets a migration wait for what its start would wait for, and for the stops of what cannot migrate.
 func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
-	for _, e := range slices.Concat(start.in, w.groupStartInputs(r)) {
+	for _, e := range slices.Concat(start.in, r.inheritedStartInputs()) {
 		f := e.first
-		if f.rsc == r && f.task != taskMonitor || e.flags&(upward|hidden) != 0 {
+		if f.rsc == r && f.task != taskMonitor && f.task != taskCancel || e.flags&(upward|hidden) != 0 {
 			continue
 		}
 		if e.flags == sameNode && f.rsc != nil && beginning(f.task) == taskStop {
@@ -405,17 +405,15 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 	}
 }
 
-// groupStartInputs returns the edges by which r's group waits for other resources, such as its storage. A migration cannot wait for the group's start
-// itself, which follows the stops of all members.
-func (w *world) groupStartInputs(r *rsc) []*edge {
-	if r.parent == nil || r.parent.kind != cib.KindGroup || r.inClone() != nil {
-		return nil
-	}
-	var out []*edge
-	for _, start := range r.parent.acting(taskStart) {
-		for _, e := range start.in {
-			if f := e.first.rsc; f != nil && f != r.parent && f.parent != r.parent {
-				out = append(out, e)
+// inheritedStartInputs returns the edges by which r's group or clone waits for other resources, such as its storage. A migration cannot wait for
+// that start itself, which follows the stops of all members.
+func (r *rsc) inheritedStartInputs() (out []*edge) {
+	for p := r.parent; p != nil; p = p.parent {
+		for _, start := range p.acting(taskStart) {
+			for _, e := range start.in {
+				if f := e.first.rsc; f != nil && f.uber() != r.uber() {
+					out = append(out, e)
+				}
 			}
 		}
 	}

@@ -18,20 +18,16 @@ func (e *edge) awaitsOtherNodes() bool {
 	return (t.task == taskMigrateTo || t.task == taskMigrateFrom || t.task == taskStart) && movesAlong(t) && !needsAny(f.rsc, taskStart, t.rsc.assigned)
 }
 
-// protectsSource reports whether an edge from the stop of a migrating resource keeps what it needs running on its source until it has left.
-func (e *edge) protectsSource() bool {
-	stop := e.first
-	protects := func(e *edge) bool {
-		t := e.then
-		return e.flags&forcesFirst != 0 && t.rsc != nil && beginning(t.task) == taskStop && !movesAlong(t) && needsAny(t.rsc, taskStop, stop.node)
-	}
+// protectsSource reports whether an edge that follows the stop of a migrating resource keeps what it needs running on its source until it has left.
+func (e *edge) protectsSource(stop *action) bool {
+	t := e.then
 	switch {
-	case stop.rsc.partialTo != nil: // it has left already
+	case stop.rsc.partialTo != nil || t.rsc == nil: // it has left already
 		return false
-	case e.then.rsc == stop.rsc.parent:
-		return slices.ContainsFunc(e.then.out, protects)
+	case t.task == taskStopped && t.rsc == e.first.rsc.parent:
+		return slices.ContainsFunc(t.out, func(next *edge) bool { return next.protectsSource(stop) })
 	}
-	return protects(e)
+	return e.flags&forcesFirst != 0 && beginning(t.task) == taskStop && !movesAlong(t) && needsAny(t.rsc, taskStop, stop.node)
 }
 
 // isOfMigratingGroup reports whether an action belongs to a group that moves only by live migration. Such a group is running, and has stopped, only

@@ -255,7 +255,7 @@ func (w *world) orderRestartsAfterProbes() {
 	}
 }
 
-// forcedStops returns the stops of the other resources that restart when r starts.
+// forcedStops returns the stops and demotions of the other resources that restart when r starts.
 func forcedStops(r *rsc) (stops []*action) {
 	seen := map[*action]bool{}
 	for x := r; x != nil; x = x.parent {
@@ -284,7 +284,7 @@ func collectForcedStops(r *rsc, start *action, seen map[*action]bool, stops *[]*
 			continue
 		}
 		t.rsc.leaves(func(l *rsc) {
-			for _, s := range l.acting(taskStop) {
+			for _, s := range append(l.acting(taskStop), l.acting(taskDemote)...) {
 				if s.need {
 					*stops = append(*stops, s)
 				}

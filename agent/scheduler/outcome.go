@@ -2,8 +2,10 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // OCF exit codes that decisions hang on.
@@ -132,12 +134,13 @@ func (w *world) answerTo(k *record) onFail {
 		return failIgnore
 	}
 	fail := w.onFailOf(k.rsc, k.task, k.interval)
-	if m := w.shortestMonitor(k.rsc); m != nil && k.expectsActive() && w.onFailText(k.rsc, taskMonitor, 0) == "" {
-		if its := w.onFailOf(k.rsc, taskMonitor, opInterval(m)); its == failIgnore {
-			fail = its // on-fail=block does not apply, because the probe after a cleanup ends it
+	if m := w.shortestMonitor(k.rsc); m != nil && k.expectsActive() && slices.Contains(k.op.Extra, instance.ResumedNote) && w.onFailText(k.rsc, taskMonitor, 0) == "" {
+		if its := w.onFailOf(k.rsc, taskMonitor, opInterval(m)); its == failIgnore || its == failBlock {
+			fail = its
 		}
 	}
-	if w.hopeless(k) || fail == failFence && w.neverStarted(k) { // then the agent is at fault: the node has done nothing
+	retired := k.rsc.removed && k.rc == rcNotInstalled                        // no recovery waits for a fencing
+	if w.hopeless(k) || fail == failFence && (retired || w.neverStarted(k)) { // then the agent is at fault: the node has done nothing
 		return failBlock
 	}
 	return k.sparingNode(fail)

@@ -210,7 +210,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	}
 	h.addFrom(here, anyAction)
 	same = o.match(op, here)
-	unplanned := same == nil && !watches // a recurring monitor changes no role
+	unplanned := same == nil && (!watches || op.TargetRC == rcNotRunning) // a recurring monitor changes no role, but that of the Stopped role must be canceled
 	for _, r := range instances {
 		if unplanned {
 			o.holdTied(h, r)
@@ -321,7 +321,7 @@ func (o *overlap) holdForcers(h hold, same *action) {
 				todo = append(todo, e.then)
 			}
 		}
-		if a == same || !a.holdable() || a.task != taskStop && a.task != taskDemote || a.rsc.assigned != a.node || a.rsc.failed {
+		if a == same || !a.holdable() || !a.interruptsInPlace() {
 			continue
 		}
 		for _, first := range forcers(a.rsc, inverse(a.task)) {

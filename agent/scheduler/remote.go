@@ -148,7 +148,7 @@ func (w *world) bindContainers() {
 			c, r.containerRemoved = gone, true // its history came first
 		}
 		if c != nil && c.removed {
-			s := orderSpec{id: "#within-" + c.id, kind: orderOptional, symmetric: true, firstTask: taskStart, thenTask: taskStart}
+			s := orderSpec{id: "#within-" + c.id, symmetric: true, firstTask: taskStart, thenTask: taskStart}
 			w.orderPair(s, c, r, "") // both are gone: what is inside stops first
 		}
 		if c == nil || r.containerRemoved || c.parent != nil && c.parent.kind == cib.KindBundle {

@@ -144,12 +144,35 @@ func TestAFailedProbeOnAPassiveNodeSparesTheHealthyCopy(t *testing.T) {
 	}
 }
 
-func TestAProbeIgnoresWhatItsMonitorIgnores(t *testing.T) {
-	for onFail, recovers := range map[string]bool{"ignore": false, "block": true, "restart": true} {
-		c, _ := refreshed(t, settledCluster(t, "primitive e ocf:test:svc op monitor interval=10s on-fail="+onFail), []string{"e"}, "n2")
-		c, _, err := outcome.Execute(c, Plan(c, propertyTime).Graph, propertyTime, func(*transition.Action) outcome.Verdict { return outcome.Verdict{Failed: true} })
-		if g := Plan(c, propertyTime).Graph; err != nil || (g.Real() > 0) != recovers {
-			t.Errorf("on-fail=%s: %d actions, %v: %v", onFail, g.Real(), beforeFound(g, nil), err)
+// The probe after maintenance stands in for the monitor. The one after a cleanup or refresh recovers in any case.
+func TestOnFailOfAProbe(t *testing.T) {
+	for _, onFail := range []string{"ignore", "block", "restart"} {
+		for _, resumed := range []bool{true, false} {
+			c := settledCluster(t, "primitive e ocf:test:svc op monitor interval=10s on-fail="+onFail)
+			marks := refresh(c, "e", "n2")
+			if resumed {
+				marks = outcome.Resumed(c.NodeState("n2"), map[string]bool{"e": true})
+			}
+			c, err := cib.Apply(c, cib.Change{Batch: marks})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c, _, err = outcome.Execute(c, Plan(c, propertyTime).Graph, propertyTime, func(*transition.Action) outcome.Verdict { return outcome.Verdict{Failed: true} })
+			if g := Plan(c, propertyTime).Graph; err != nil || (g.Real() > 0) != (!resumed || onFail == "restart") {
+				t.Errorf("on-fail=%s, resumed %v: %v: %v", onFail, resumed, beforeFound(g, nil), err)
+			}
+		}
+	}
+}
+
+func TestAnUninstalledResourceIsDeletedWithoutFencing(t *testing.T) {
+	for rc, fences := range map[int]bool{rcNotInstalled: false, rcUnknownError: true} {
+		c := settledCluster(t, "")
+		c.Configuration.Resources = slices.DeleteFunc(c.Configuration.Resources, func(r *cib.Resource) bool { return r.ID == "a" })
+		c.Configuration.Options = nil // enables fencing
+		c, _, err := outcome.Execute(c, Plan(c, propertyTime).Graph, propertyTime, func(*transition.Action) outcome.Verdict { return outcome.Verdict{Failed: true, RC: rc} })
+		if got := slices.ContainsFunc(Plan(c, propertyTime).Graph.Actions, func(a *transition.Action) bool { return a.Kind == transition.KindFence }); err != nil || got != fences {
+			t.Errorf("exit code %d: fencing %v, %v", rc, got, err)
 		}
 	}
 }

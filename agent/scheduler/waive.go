@@ -103,12 +103,17 @@ func (o *overlap) waiveRemoteProbes() {
 		}
 		for _, p := range o.onNode[n] {
 			for _, e := range p.out {
-				if t := e.then; p.isProbe() && t.node != n && t.rsc != n.conn && t.rsc != n.conn.container {
+				if t := e.then; p.isProbe() && t.node != n && t.rsc != n.conn && t.rsc != n.conn.container && !t.interruptsInPlace() {
 					o.waive(e)
 				}
 			}
 		}
 	}
+}
+
+// interruptsInPlace reports whether an action stops or demotes a healthy instance that stays on its node.
+func (a *action) interruptsInPlace() bool {
+	return (a.task == taskStop || a.task == taskDemote) && a.node != nil && a.rsc.assigned == a.node && !a.rsc.failed
 }
 
 // booting tells whether the cluster has fenced a remote node or started the container of a guest, and has had no connection to it since.

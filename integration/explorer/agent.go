@@ -323,6 +323,7 @@ func (op *operation) setScore(score string, tries int, done func()) {
 	}
 	w.commit(cib.Change{SetTransient: set}, 0, "a promotion score", func(_ coordinator.Snapshot, err error) {
 		if err == nil {
+			w.lastCause = w.revision()
 			done()
 		} else {
 			w.after(200*time.Millisecond, func() { op.setScore(score, tries-1, done) })

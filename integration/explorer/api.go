@@ -139,7 +139,7 @@ func begin[Body any](w *world, method, path string, body Body) *request {
 		defer func() {
 			if cause := recover(); cause != nil {
 				stack := debug.Stack()
-				w.post(name, func() { w.violate(RulePanic, "", w.state(), "%s: %v\n%s", path, cause, stack) })
+				w.post(name, func() { w.violate(RulePanic, w.state(), "%s: %v\n%s", path, cause, stack) })
 			}
 		}()
 		answer := httptest.NewRecorder()

@@ -30,7 +30,6 @@ var (
 	play    = flag.String("play", "", "a scenario file or a seed for TestPlay")
 	full    = flag.Bool("monitors", false, "trace monitors and notifications too")
 	ignore  = flag.String("ignore", "", "rules that do not end a run, separated by commas")
-	known   = flag.Bool("known", false, "report known violations too")
 )
 
 func TestMain(m *testing.M) {
@@ -85,12 +84,7 @@ func TestExplore(t *testing.T) {
 			continue
 		}
 		group := string(v.Rule)
-		if k := v.Known(); k != nil {
-			group = "known: " + k.Name + ": " + group
-		}
-		if groups[group] = append(groups[group], seed); v.Known() != nil && !*known {
-			continue
-		}
+		groups[group] = append(groups[group], seed)
 		t.Errorf("seed %d: %s: %.300s", seed, group, v.Detail)
 		if len(groups[group]) <= *shrinks {
 			report(t, fmt.Sprintf("%s-%d", v.Rule, seed), Shrink(t, s, v, options(NoTrace).Ignore))
@@ -170,21 +164,6 @@ func TestRegressions(t *testing.T) {
 			must(t, out.Refusal)
 			if out.Violation != nil {
 				t.Errorf("%s\n%s", out.Violation, strings.Join(out.Trace, "\n"))
-			}
-		})
-	}
-}
-
-// An entry of the list must not outlive its fault.
-func TestKnownViolationsStillOccur(t *testing.T) {
-	for i, k := range KnownViolations {
-		t.Run(k.Name, func(t *testing.T) {
-			out := Run(t, readScenario(t, "testdata/known/"+k.Name+".txt"), Options{})
-			must(t, out.Refusal)
-			if v := out.Violation; v == nil {
-				t.Errorf("no rule is violated: delete the entry from KnownViolations, and move its scenario to testdata")
-			} else if v.Known() != &KnownViolations[i] {
-				t.Errorf("the entry does not explain the violation: %s %q", v, v.Circumstances)
 			}
 		})
 	}

@@ -16,6 +16,7 @@ type layout struct {
 	list        []*leaf            // in the order of the configuration
 	leaves      map[string]*leaf   // by ID
 	under       map[string][]*leaf // by the ID of any resource, tag or template
+	tagged      map[string]string  // the resource of each tag that has only one
 	orders      []ordering         // the mandatory ones
 	serialized  []ordering
 	colocations []colocation
@@ -49,6 +50,7 @@ type ordering struct {
 	id, first, then             string
 	firstPromoted, thenPromoted bool
 	symmetrical                 bool
+	partial                     bool // some instances of first are enough, and their restart does not restart then
 }
 
 type colocation struct {
@@ -69,7 +71,11 @@ func (w *world) layout(c *cib.CIB) *layout {
 			l.addLeaf(&leaf{Resource: r, service: w.service(name), ancestors: slices.Clone(ancestors)})
 		}
 	})
+	l.tagged = map[string]string{}
 	for _, tag := range c.Configuration.Tags {
+		if len(tag.Refs) == 1 {
+			l.tagged[tag.ID] = tag.Refs[0]
+		}
 		for _, id := range tag.Refs {
 			l.under[tag.ID] = append(l.under[tag.ID], l.under[id]...)
 		}
@@ -88,6 +94,12 @@ func (w *world) layout(c *cib.CIB) *layout {
 			l.ticketFences = l.ticketFences || k.Ticket.LossPolicy == "fence"
 		}
 	}
+	// An interleaved instance runs only beside its counterpart, which need not be everywhere, and is not placed for its sake.
+	l.pathDependent = l.pathDependent || slices.ContainsFunc(l.orders, func(o ordering) bool {
+		limited := func(x *leaf) bool { return x.bundle != nil || x.clone != nil && (o.firstPromoted || l.number(x.clone, "clone-max", 0) > 0) }
+		interleaved := func(x *leaf) bool { return x.clone != nil && l.MetaTrue(x.clone, nil, "interleave", false) }
+		return slices.ContainsFunc(l.under[o.then], interleaved) && slices.ContainsFunc(slices.Concat(l.under[o.first], l.under[o.then]), limited)
+	})
 	// A constraint may name a role that its resource has lost with its clone.
 	lacks := func(id string, hasRole bool) bool {
 		return hasRole && slices.ContainsFunc(l.under[id], func(x *leaf) bool { return !x.monitored() })
@@ -118,9 +130,30 @@ func (l *layout) addLeaf(x *leaf) {
 
 // tie records that one resource may be affected by what happens to another.
 func (l *layout) tie(dependent, needed string) {
-	for _, x := range l.under[dependent] {
-		l.needs[x.service] = append(l.needs[x.service], l.under[needed]...)
+	for _, x := range l.constrained(dependent) {
+		l.needs[x.service] = append(l.needs[x.service], l.constrained(needed)...)
 	}
+}
+
+// constrained lists the primitives that a constraint on a resource is about. One on a part of a clone applies to the clone.
+func (l *layout) constrained(id string) []*leaf {
+	if list := l.under[id]; len(list) > 0 && list[0].clone != nil {
+		return l.under[list[0].clone.ID]
+	}
+	return l.under[id]
+}
+
+// dependents lists the primitives that need one, directly or not.
+func (l *layout) dependents(x *leaf) []*leaf {
+	list := []*leaf{x}
+	for i := 0; i < len(list); i++ {
+		for _, k := range l.list {
+			if slices.Contains(l.needs[k.service], list[i]) && !slices.Contains(list, k) {
+				list = append(list, k)
+			}
+		}
+	}
+	return list[1:]
 }
 
 func (l *layout) tieSets(sets []cib.ResourceSet) {
@@ -140,11 +173,13 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 	l.tie(o.Then, o.First)
 	l.tieSets(o.Sets)
 	add := func(first, firstAction, then, thenAction string) {
+		first = cmp.Or(l.tagged[first], first)
 		pair := ordering{first: first, then: then, firstPromoted: firstAction == "promote", thenPromoted: thenAction == "promote"}
 		rising := []string{"", "start", "promote"}
 		mandatory := (o.Kind == "" || o.Kind == "Mandatory") && o.Score != "0"
 		if repeated := seen[pair]; !repeated && slices.Contains(rising, firstAction) && slices.Contains(rising, thenAction) {
 			seen[pair] = true
+			pair.partial = o.RequireAll == "false" || slices.ContainsFunc(l.under[first], func(x *leaf) bool { return x.clone != nil && l.number(x.clone, "clone-min", 0) > 0 })
 			if pair.id, pair.symmetrical = o.ID, o.Symmetrical != "false"; mandatory {
 				l.orders = append(l.orders, pair)
 			}

@@ -108,7 +108,7 @@ func (m *machine) startDaemon() {
 		})
 	}
 	if err != nil {
-		w.violate(RulePanic, "", w.state(), "cannot start the executor of %s: %v", m.name, err)
+		w.violate(RulePanic, w.state(), "cannot start the executor of %s: %v", m.name, err)
 	}
 	if !m.isolated {
 		m.gossip(100*time.Millisecond, membership.Alive)

@@ -33,11 +33,11 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
-	if w.neutral && s.name != bystander {
+	if w.lastChange = time.Now(); w.neutral && s.name != bystander {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
 	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
-		w.violate(RuleRestarted, s.name, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
+		w.violate(RuleRestarted, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
 	}
 	if s.lastStop = (stopRecord{}); c.Operation == resources.Stop && c.x.healthy() && c.x.started {
 		s.lastStop = stopRecord{c.x, c.then}
@@ -52,6 +52,9 @@ func (c *check) isolatedCase() bool {
 // checkEpisode judges all that one step has caused between two rests.
 func (w *world) checkEpisode(step Step) {
 	l := w.layout(w.state())
+	if l.limited && slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 || x.clone != nil }) {
+		return // they may compete for capacity, and the plans of one step need not agree on the loser
+	}
 	restarted := l.under[step.arg(0)]
 	if step.Verb != "restart" && step.Verb != "param" {
 		restarted = nil
@@ -63,7 +66,7 @@ func (w *world) checkEpisode(step Step) {
 			(l.pathDependent || l.number(x.Resource, "resource-stickiness", 0) == 0)
 		if !x.service.disturbed && !named && !returns && x.bundle == nil {
 			w.checkBounce(l, x, step)
-			w.checkMoves(x, step)
+			w.checkMoves(l, x, step)
 		}
 	}
 }
@@ -80,21 +83,23 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		for _, down := range w.episode[:i] {
 			same := up.service == x.service && down.service == x.service && up.on == down.on && down.operation == opposite[up.operation]
 			if same && down.healthy && up.on.member && (step.Verb != "reboot" || up.on.name != w.lastNode) {
-				w.violate(RuleBounce, x.service.name, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
+				w.violate(RuleBounce, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
 			}
 		}
 	}
 }
 
-func (w *world) checkMoves(x *leaf, step Step) {
-	if !x.single() || w.faulted || step.Verb == "reboot" || step.Verb == "restart" {
+// checkMoves demands that a service starts at most once, unless more news follows the step: a node returns, or agents set promotion scores.
+func (w *world) checkMoves(l *layout, x *leaf, step Step) {
+	rescored := len(l.needs[x.service]) > 0 && slices.ContainsFunc(w.episode, func(c change) bool { return c.operation == resources.Promote })
+	if !x.single() || w.faulted || w.fenced || rescored || step.Verb == "reboot" || step.Verb == "restart" {
 		return
 	}
 	starts := 0
 	for _, c := range w.episode {
 		if c.service == x.service && c.operation == resources.Start {
 			if starts++; starts > 1 {
-				w.violate(RuleMovesTwice, x.service.name, c.input, "%s causes a second start of %s, on %s", step.Verb, x.ID, c.on.name)
+				w.violate(RuleMovesTwice, c.input, "%s causes a second start of %s, on %s", step.Verb, x.ID, c.on.name)
 			}
 		}
 	}

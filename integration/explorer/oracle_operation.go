@@ -3,6 +3,7 @@ package explorer
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -14,6 +15,7 @@ import (
 // observed is what the oracles remember of a run.
 type observed struct {
 	faulted      bool // a fault has been injected
+	fenced       bool // a running machine has been fenced
 	unwatched    bool // something was changed by hand, and the monitors may not have run since
 	wasImpaired  bool // the last settle ended with work left to do
 	ticketLost   bool // the ticket has been revoked
@@ -24,6 +26,7 @@ type observed struct {
 	openRequests int
 	inFlight     int // operations, without recurring monitors
 	lastActivity time.Time
+	lastChange   time.Time // of what runs
 	reactionBy   time.Time // see expectReaction
 	lastCause    uint64    // the revision at the last command or fault
 	lastCauseAt  time.Time // of the last command or fault
@@ -45,7 +48,7 @@ type check struct {
 }
 
 func (c *check) violate(rule Rule, format string, args ...any) {
-	c.w.violate(rule, c.service.name, c.then, "%s of %s on %s: %s", c.Operation, c.Resource, c.m.name, fmt.Sprintf(format, args...))
+	c.w.violate(rule, c.then, "%s of %s on %s: %s", c.Operation, c.Resource, c.m.name, fmt.Sprintf(format, args...))
 }
 
 // starts reports whether the operation creates an instance.
@@ -148,13 +151,16 @@ func (w *world) checkFencing(m *machine) {
 	c, justBooted := w.state(), time.Second
 	if m.powered {
 		w.noteCause()
+		w.fenced = true
 		w.faulted = w.faulted || !m.member // its connection may fail before it is stopped
 	}
 	if !m.member {
-		justBooted = 10 * time.Second
+		if justBooted = 10 * time.Second; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
+			return
+		}
 		canConnect := func(k *machine) bool {
 			inMode := func(mode string) bool { return w.layout(c).NodeTrue(c.NodeByName(k.name), c.NodeState(k.name), mode) }
-			return k.reachable() && !k.leaving && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance")
+			return k.reachable() && !k.leaving && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance") && !w.repels(k, m)
 		}
 		if !slices.ContainsFunc(w.members, canConnect) { // see docs/how-to/remote-nodes.md
 			return
@@ -169,8 +175,19 @@ func (w *world) checkFencing(m *machine) {
 	}
 	justLost := slices.ContainsFunc(w.ghosts, func(g ghost) bool { return g.on == m && time.Since(g.at) < 10*time.Second })
 	if m.powered && !m.fenceable && !justLost && time.Since(m.bootedAt) > justBooted {
-		w.violate(RuleFenced, "", w.lastInput, "%s is healthy", m.name)
+		w.violate(RuleFenced, w.lastInput, "%s is healthy", m.name)
 	}
+}
+
+// repels reports whether a member may be banned from connecting to a remote node: by its health, or because the connection has failed there.
+func (w *world) repels(member, remote *machine) bool {
+	c := w.state()
+	for name, value := range w.layout(c).Values(slices.Concat(c.NodeByName(member.name).Attributes, c.NodeState(member.name).Attributes)) {
+		if strings.HasPrefix(name, "#health") && value != "green" || strings.HasPrefix(name, "fail-count-"+remote.name+"#start") {
+			return true
+		}
+	}
+	return false
 }
 
 // checkFailure is called when the coordinator records a failure.
@@ -181,6 +198,6 @@ func (w *world) checkFailure(e coordinator.Happened) {
 	// A fault spreads to other services through a remote node, a guest, or an interrupted migration.
 	spreads := len(w.machines) > len(w.members) || w.migrated
 	if !w.faulted || s != nil && !s.disturbed && !spreads {
-		w.violate(RuleFalseFailure, name, w.lastInput, "%s", e.Text)
+		w.violate(RuleFalseFailure, w.lastInput, "%s", e.Text)
 	}
 }

@@ -65,7 +65,7 @@ func (c *check) checkStartOrder(o ordering) {
 }
 
 func (c *check) checkStopOrder(o ordering) {
-	if !o.symmetrical || !c.ends() || o.firstPromoted != (c.Operation == resources.Demote) || !slices.Contains(c.old.under[o.first], c.leaf) {
+	if !o.symmetrical || o.partial || !c.ends() || o.firstPromoted != (c.Operation == resources.Demote) || !slices.Contains(c.old.under[o.first], c.leaf) {
 		return
 	}
 	remains := func(y *instance) bool { return y != c.x && (y.promoting || !o.firstPromoted) }
@@ -76,12 +76,21 @@ func (c *check) checkStopOrder(o ordering) {
 		for _, y := range c.w.running(k.service) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
+			excused = excused || y.on.host != nil && y.on.fenceable // the stop of a guest's container is its fencing
+			excused = excused || c.recoversGroup() && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}
 		}
 	}
 }
+
+// recoversGroup reports whether a member of the operation's group has failed. Its recovery does not wait for a dependent that cannot stop.
+func (c *check) recoversGroup() bool {
+	return len(c.leaf.ancestors) > 0 && slices.ContainsFunc(c.old.under[c.leaf.ancestors[0].ID], func(x *leaf) bool { return x.service.disturbed })
+}
+
+func (c *check) mayBeBlocked(x *leaf) bool { return x.service.disturbed || c.exempt(x) }
 
 // checkStorage treats what a virtual machine is ordered after and colocated with as its storage, unless that migrates itself.
 func (c *check) checkStorage(o ordering) {

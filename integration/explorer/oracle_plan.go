@@ -22,16 +22,16 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 		before := predecessors(plan.Graph, a)
 		for _, b := range actions {
 			if b.Kind == transition.KindResource && b != a && !before[b.ID] && cib.BaseID(b.Resource) == l.ID && w.mustPrecede(b, a, l) {
-				w.violate(RuleUnordered, l.service.name, c, "%s does not wait for %s", a.Label(), b.Label())
+				w.violate(RuleUnordered, c, "%s does not wait for %s", a.Label(), b.Label())
 			}
 		}
 	}
 	for _, unsafe := range plan.Unsafe {
-		w.violate(RuleUnordered, "", c, "the verifier holds back %s", unsafe)
+		w.violate(RuleUnordered, c, "the verifier holds back %s", unsafe)
 	}
 	for _, problem := range plan.Problems {
 		if strings.Contains(problem, "form a loop") || strings.Contains(problem, "keep requiring") {
-			w.violate(RuleLoop, "", c, "%s", problem)
+			w.violate(RuleLoop, c, "%s", problem)
 		}
 	}
 }

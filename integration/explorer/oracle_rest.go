@@ -34,7 +34,7 @@ func (w *world) checkRest() {
 		w.compareWithNewCluster(c, l)
 	}
 	for _, s := range w.services {
-		s.circumstances, s.byHand = nil, false
+		s.byHand = false
 	}
 }
 
@@ -49,13 +49,13 @@ func (w *world) checkStatus(c *cib.CIB, l *layout) {
 		shown[x.service] = append(shown[x.service], p.Node)
 		matches := func(y *instance) bool { return y.on.name == p.Node && y.promoted == (p.Role == "Promoted") }
 		if x.bundle == nil && !slices.ContainsFunc(w.running(x.service), matches) {
-			w.violate(RulePhantom, x.service.name, c, "the status shows %s as %s on %s", p.Resource, p.Role, p.Node)
+			w.violate(RulePhantom, c, "the status shows %s as %s on %s", p.Resource, p.Role, p.Node)
 		}
 	}
 	for _, m := range w.machines {
 		for _, x := range m.instances {
 			if x.configured && x.running() && !slices.Contains(shown[x.service], m.name) {
-				w.violate(RuleLeak, x.service.name, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
+				w.violate(RuleLeak, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
 			}
 		}
 	}
@@ -76,24 +76,24 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 			}
 			// The monitor of the promoted role may remain after a demotion, because the executor suspends it.
 			if promoted := item.Role == executor.RolePromoted; has(monitorInterval) == promoted || promoted && !has(promotedMonitorInterval) {
-				w.violate(RuleMonitors, x.service.name, c, "%s is %s on %s, and has the monitors %+v", item.Resource, item.Role, m.name, item.Recurring)
+				w.violate(RuleMonitors, c, "%s is %s on %s, and has the monitors %+v", item.Resource, item.Role, m.name, item.Recurring)
 			}
 		}
 	}
 }
 
 func (w *world) checkInstances(c *cib.CIB, l *layout, x *leaf) {
-	list, name := w.running(x.service), x.service.name
+	list := w.running(x.service)
 	frozen := l.freezes && w.ticketLost // surplus instances stay when their clone shrinks
 	if !frozen && (x.single() && len(list) > 1 || x.clone != nil && len(list) > l.number(x.clone, "clone-max", len(list))) {
-		w.violate(RulePlacement, name, c, "%s runs %d times", x.ID, len(list))
+		w.violate(RulePlacement, c, "%s runs %d times", x.ID, len(list))
 	}
 	for _, y := range list {
 		if y.place != l.Params(x.Resource)["place"] && !l.freezes {
-			w.violate(RuleParameters, name, c, "%s runs on %s with place=%s", x.ID, y.on.name, y.place)
+			w.violate(RuleParameters, c, "%s runs on %s with place=%s", x.ID, y.on.name, y.place)
 		}
 		if l.Stopped(x.Resource, x.ancestors) && !l.freezes {
-			w.violate(RulePlacement, name, c, "%s is to be stopped, and runs on %s", x.ID, y.on.name)
+			w.violate(RulePlacement, c, "%s is to be stopped, and runs on %s", x.ID, y.on.name)
 		}
 	}
 }
@@ -114,28 +114,28 @@ func (w *world) nodesOf(l *layout, id, role string) (service string, nodes []str
 
 func (w *world) checkConstraints(c *cib.CIB, l *layout) {
 	for _, k := range l.colocations {
-		dependent, mine := w.nodesOf(l, k.resource, k.role)
+		_, mine := w.nodesOf(l, k.resource, k.role)
 		primary, its := w.nodesOf(l, k.with, k.withRole)
 		for _, node := range mine {
 			together := slices.Contains(its, node)
 			if primary != "" && k.attribute == "" && (k.score == "INFINITY" && !together || k.score == "-INFINITY" && together) {
-				w.violate(RulePlacement, dependent, c, "colocation %s: %s runs on %v, and %s on %v", k.id, k.resource, mine, k.with, its)
+				w.violate(RulePlacement, c, "colocation %s: %s runs on %v, and %s on %v", k.id, k.resource, mine, k.with, its)
 			}
 		}
 	}
 	for _, k := range c.Configuration.Constraints {
 		if ban := k.Location; ban != nil && ban.Score == "-INFINITY" {
-			if name, nodes := w.nodesOf(l, ban.Resource, ban.Role); slices.Contains(nodes, ban.Node) {
-				w.violate(RulePlacement, name, c, "ban %s: %s runs on %s", ban.ID, ban.Resource, ban.Node)
+			if _, nodes := w.nodesOf(l, ban.Resource, ban.Role); slices.Contains(nodes, ban.Node) {
+				w.violate(RulePlacement, c, "ban %s: %s runs on %s", ban.ID, ban.Resource, ban.Node)
 			}
 		}
 	}
 	role := map[bool]string{true: "Promoted"}
 	for _, o := range l.orders {
 		needed, first := w.nodesOf(l, o.first, role[o.firstPromoted])
-		dependent, then := w.nodesOf(l, o.then, role[o.thenPromoted])
+		_, then := w.nodesOf(l, o.then, role[o.thenPromoted])
 		if needed != "" && o.symmetrical && len(first) == 0 && len(then) > 0 {
-			w.violate(RulePlacement, dependent, c, "order %s: %s runs without %s", o.id, o.then, o.first)
+			w.violate(RulePlacement, c, "order %s: %s runs without %s", o.id, o.then, o.first)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
 	}
 	for _, p := range run.Rest.Initial {
 		if x := l.leaves[cib.BaseID(p.Resource)]; x != nil && len(w.running(x.service)) == 0 {
-			w.violate(RuleStaysDown, x.service.name, c, "%s runs nowhere, and would run in a new cluster", x.ID)
+			w.violate(RuleStaysDown, c, "%s runs nowhere, and would run in a new cluster", x.ID)
 		}
 	}
 }

@@ -88,11 +88,6 @@ func (w *world) playNeutral(s Step) {
 	parts, _ := s.parts() // Parse has checked them
 	w.neutral = true
 	for _, part := range parts {
-		if part.Verb == "stall" {
-			for _, service := range w.services {
-				service.note(SessionStalled)
-			}
-		}
 		w.perform(part)
 	}
 	w.settle()

@@ -16,11 +16,10 @@ type service struct {
 	flaps  int  // it crashes after so many more starts
 	busy   bool // its stop fails while the next member of its group runs
 
-	disturbed     bool // it has had a fault, so a failure is no surprise
-	circumstances []Circumstance
-	byHand        bool      // an operator has changed it since the cluster was last found in order
-	recoveredAt   time.Time // its first start after a power cut
-	lastStop      stopRecord
+	disturbed   bool      // it has had a fault, so a failure is no surprise
+	byHand      bool      // an operator has changed it since the cluster was last found in order
+	recoveredAt time.Time // its first start after a power cut
+	lastStop    stopRecord
 }
 
 // delayKey selects the operations that are slow. An empty node means all.
@@ -47,13 +46,6 @@ func (w *world) service(name string) *service {
 
 // serviceOf returns the name of a resource's service. A scenario renames a resource by appending x.
 func serviceOf(resource string) string { return strings.TrimRight(cib.BaseID(resource), "x") }
-
-// note records a circumstance for the list of known violations.
-func (s *service) note(c Circumstance) {
-	if !slices.Contains(s.circumstances, c) {
-		s.circumstances = append(s.circumstances, c)
-	}
-}
 
 // identity distinguishes the instances on one machine.
 type identity struct {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/transition"
 )
 
 const (
@@ -37,7 +36,7 @@ func (w *world) settle() {
 			for _, a := range slices.Concat(p.InFlight, p.Waiting) {
 				labels = append(labels, a.Label())
 			}
-			w.violate(RuleStuck, "", w.state(), "not idle after %v: actions %q, fencing %+v", settleMax, labels, p.Fences)
+			w.violate(RuleStuck, w.state(), "not idle after %v: actions %q, fencing %+v", settleMax, labels, p.Fences)
 			return
 		}
 	}
@@ -55,17 +54,10 @@ func (w *world) atRest() bool {
 	return w.inFlight+w.openRequests == 0 && w.progress().Idle
 }
 
-// onlyReconnects reports whether the cluster does nothing but retry the connection to a remote node that is out of service. With
-// start-failure-is-fatal=false, it does so without a limit.
+// onlyReconnects reports whether the cluster does nothing but retry a remote node that it can neither reach nor fence. With
+// start-failure-is-fatal=false or reconnect_interval, it does so without a limit.
 func (w *world) onlyReconnects() bool {
-	fatal, _ := w.layout(w.state()).Option("start-failure-is-fatal")
-	p := w.progress()
-	for _, a := range slices.Concat(p.InFlight, p.Waiting) {
-		if m := w.findMachine(a.Resource); a.Kind != transition.KindPseudo && (m == nil || !m.outOfService()) {
-			return false
-		}
-	}
-	return fatal == "false" && len(p.InFlight) > 0
+	return w.findMachine(remoteNode) != nil && w.impaired() && time.Since(w.lastChange) > time.Minute
 }
 
 func (m *machine) outOfService() bool {
@@ -84,13 +76,7 @@ func (w *world) impaired() bool {
 
 func (w *world) checkRepetition() {
 	for _, id := range w.progress().Kept { // the coordinator's last resort must not hide the cause
-		suspect := serviceOf(id)
-		for _, c := range w.episode[w.stepBegins:] {
-			if len(c.service.circumstances) > 0 {
-				suspect = c.service.name
-			}
-		}
-		w.violate(RuleEndless, suspect, w.lastInput, "the coordinator has recognized a scheduling loop of %s", id)
+		w.violate(RuleEndless, w.lastInput, "the coordinator has recognized a scheduling loop of %s", id)
 	}
 	recent := w.episode[w.stepBegins:]
 	if len(recent) <= 2*repeatMax {
@@ -98,17 +84,10 @@ func (w *world) checkRepetition() {
 	}
 	counts := map[change]int{}
 	for _, c := range recent {
-		counts[change{operation: c.operation, service: c.service, on: c.on}]++
-	}
-	var worst *change
-	for _, c := range recent {
-		// Of the services in a cycle, one with a noted circumstance is the likely cause.
-		if n := counts[change{operation: c.operation, service: c.service, on: c.on}]; n > repeatMax && worst == nil || n >= repeatMax && worst != nil && len(c.service.circumstances) > 0 {
-			worst = &c
+		key := change{operation: c.operation, service: c.service, on: c.on}
+		if counts[key]++; counts[key] > repeatMax {
+			w.violate(RuleEndless, w.lastInput, "%s of %s on %s repeats without a new cause", c.operation, c.service.name, c.on.name)
 		}
-	}
-	if worst != nil {
-		w.violate(RuleEndless, worst.service.name, w.lastInput, "%s of %s on %s repeats without a new cause", worst.operation, worst.service.name, worst.on.name)
 	}
 }
 
@@ -145,7 +124,7 @@ func (w *world) heal() {
 		}
 	}
 	if !w.layout(w.state()).freezes {
-		w.violate(RuleFailuresRecur, serviceOf(failed), w.state(), "%s still fails after several cleanups", failed)
+		w.violate(RuleFailuresRecur, w.state(), "%s still fails after several cleanups", failed)
 	}
 }
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Shrink deletes steps, then statements, then single attributes, while the same rule is violated and the violation is as known as before.
+// Shrink deletes steps, then statements, then single attributes, while the same rule is violated.
 func Shrink(t *testing.T, s Scenario, v *Violation, ignore []Rule) Scenario {
-	k := shrinker{t: t, best: s, rule: v.Rule, known: v.Known(), ignore: ignore}
+	k := shrinker{t: t, best: s, rule: v.Rule, ignore: ignore}
 	for _, size := range []int{8, 4, 2} {
 		k.deleteSteps(size)
 	}
@@ -31,14 +31,13 @@ type shrinker struct {
 	t      *testing.T
 	best   Scenario
 	rule   Rule
-	known  *Known
 	ignore []Rule
 }
 
 // try keeps a scenario if it shows the violation.
 func (k *shrinker) try(s Scenario) bool {
 	v := Run(k.t, s, Options{Ignore: k.ignore}).Violation
-	if v == nil || v.Rule != k.rule || v.Known() != k.known {
+	if v == nil || v.Rule != k.rule {
 		return false
 	}
 	k.best = s

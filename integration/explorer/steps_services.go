@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 )
 
@@ -68,6 +69,11 @@ func (w *world) changeByHand(s Step) error {
 	}
 	if !left && (!settings.Online(st) || !w.isUnwatched(l, m)) {
 		return errNotNow
+	}
+	if slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+		return k.Location != nil && k.Location.Discovery != "" && k.Location.Discovery != "always" && slices.Contains(layout.under[k.Location.Resource], l)
+	}) {
+		return errNotNow // the cluster was told not to look
 	}
 	x := m.runningOn(service)
 	switch action := s.arg(0); {

@@ -74,7 +74,7 @@ func (t *term) notify(ev coordinator.Event) {
 func (t *term) step() {
 	defer func() {
 		if cause := recover(); cause != nil {
-			t.w.violate(RulePanic, "", t.w.state(), "%v\n%s", cause, debug.Stack())
+			t.w.violate(RulePanic, t.w.state(), "%v\n%s", cause, debug.Stack())
 			t.end()
 		}
 	}()
@@ -136,13 +136,13 @@ func (t *term) carryOut(effect coordinator.Effect) {
 		t.say(e)
 	case coordinator.Ended:
 	default:
-		t.w.violate(RulePanic, "", t.w.state(), "the explorer does not carry out %T: add it to term.carryOut", effect)
+		t.w.violate(RulePanic, t.w.state(), "the explorer does not carry out %T: add it to term.carryOut", effect)
 	}
 }
 
 func (t *term) say(e coordinator.Say) {
 	if strings.HasPrefix(e.Text, "the scheduler failed") {
-		t.w.violate(RulePanic, "", t.w.state(), "%s %v", e.Text, e.Attrs)
+		t.w.violate(RulePanic, t.w.state(), "%s %v", e.Text, e.Attrs)
 	} else if e.Level == "error" || e.Level == "warn" || t.w.options.Detail == FullTrace {
 		t.w.logf("  log: %s %v", e.Text, e.Attrs)
 	}

@@ -62,24 +62,20 @@ const (
 
 // Violation is the first breach of a rule in a run.
 type Violation struct {
-	Rule          Rule
-	Detail        string
-	Circumstances []Circumstance // of the service concerned
-	Input         *cib.CIB       // what the offending plan was made from
-	At            time.Time
+	Rule   Rule
+	Detail string
+	Input  *cib.CIB // what the offending plan was made from
+	At     time.Time
 }
 
 func (v *Violation) String() string { return fmt.Sprintf("%s: %s", v.Rule, v.Detail) }
 
-// violate ends the run. service is empty if the violation concerns none.
-func (w *world) violate(rule Rule, service string, input *cib.CIB, format string, args ...any) {
+// violate ends the run.
+func (w *world) violate(rule Rule, input *cib.CIB, format string, args ...any) {
 	if w.violation != nil || w.ctx.Err() != nil || slices.Contains(w.options.Ignore, rule) {
 		return
 	}
 	v := &Violation{Rule: rule, Detail: fmt.Sprintf(format, args...), Input: input, At: time.Now()}
-	if s := w.services[service]; s != nil {
-		v.Circumstances = slices.Clone(s.circumstances)
-	}
-	w.logf("VIOLATION %s %q", v, v.Circumstances)
+	w.logf("VIOLATION %s", v)
 	w.violation = v
 }

@@ -39,12 +39,17 @@ var (
 	stoppedNote  = cib.Attr{Name: "paceline-before", Value: "stopped"}
 )
 
+// ResumedNote is on a stale mark that no operator has asked for, and on the failure of its probe. That probe stands in for the recurring monitor.
+var ResumedNote = cib.Attr{Name: "paceline-resumed", Value: "true"}
+
 // Facts is what is known of an instance on a node. Records are nil where there is none.
 type Facts struct {
 	// State does not include the effect of Pending.
 	State State
 	// Stale means that State may have changed unobserved. Nothing may rely on it until a probe has answered.
 	Stale bool
+	// Resumed means that the stale mark has ResumedNote.
+	Resumed bool
 	// Last is the result of the last one-time operation. While another is Pending, only State tells of it.
 	Last, Pending *cib.OpRecord
 	// Failure is the last one that was not cleaned up. Once Recovered, it is only a report.
@@ -77,7 +82,7 @@ func Of(h *cib.ResourceHistory) (f Facts) {
 	for _, op := range h.Ops {
 		switch {
 		case IsStaleMark(op):
-			f.Stale = true
+			f.Stale, f.Resumed = true, slices.Contains(op.Extra, ResumedNote)
 		case strings.HasSuffix(op.ID, FailureID):
 			f.Failure = op
 		case op.IntervalMS != "" && op.IntervalMS != "0":

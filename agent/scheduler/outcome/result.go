@@ -60,6 +60,9 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	stopped := false
 	switch {
 	case failed:
+		if f.Resumed && Probe(r) {
+			rec.Extra = append(rec.Extra, instance.ResumedNote)
+		}
 		failure := rec
 		if failure.ID = rsc + instance.FailureID; r.Output != "" {
 			failure.SetOutput(string(cib.Redactor(c.Secrets())([]byte(r.Output))))

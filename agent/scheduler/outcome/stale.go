@@ -34,7 +34,10 @@ func put(st *cib.NodeState, h *cib.ResourceHistory, record cib.OpRecord, drop ..
 func Resumed(st *cib.NodeState, only map[string]bool) (changes []cib.Change) {
 	for _, h := range st.Resources {
 		if (only == nil || only[cib.BaseID(h.ID)]) && h.Agent.Class != "stonith" && h.Agent != settings.RemoteAgent && !instance.Of(h).Stale {
-			changes = append(changes, Reprobe(st, h))
+			mark := Reprobe(st, h)
+			if changes = append(changes, mark); mark.RecordOp != nil {
+				mark.RecordOp.Record.Extra = []cib.Attr{instance.ResumedNote}
+			}
 		}
 	}
 	return changes
@@ -75,7 +78,7 @@ func assume(st *cib.NodeState, h *cib.ResourceHistory, from *cib.OpRecord, rc re
 		CallID: strconv.FormatInt(NewestCall(st, h.ID), 10), RC: strconv.Itoa(int(rc)), OpStatus: strconv.Itoa(cib.OpDone),
 		TransitionKey: TransitionKey(transition.Numbers{Action: assumedAction}, int(rc)),
 		OpDigest:      from.OpDigest, RestartDigest: from.RestartDigest, ForceRestart: from.ForceRestart,
-		Extra: slices.DeleteFunc(slices.Clone(from.Extra), func(a cib.Attr) bool { return a.Name == cib.RefusalsAttribute }),
+		Extra: slices.DeleteFunc(slices.Clone(from.Extra), func(a cib.Attr) bool { return a.Name == cib.RefusalsAttribute || a == instance.ResumedNote }),
 	}
 	instance.On(st, h.ID).Carry(&record)
 	return []cib.Change{put(st, h, record), Reprobe(st, h, drop...)}
