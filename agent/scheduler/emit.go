@@ -184,7 +184,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 	switch {
 	case f.endsGuest(), f.pseudo && endsRole(f) && f.node != nil && f.node.kind == kindGuest:
 		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
-	case f.isProbe() && beginning(t.task) == taskStop && e.flags == 0:
+	case f.isProbe() && (beginning(t.task) == taskStop || t.task == taskDemote) && e.flags == 0:
 		return -1 // a search that only comes back when something has stopped cannot come before that
 	case f.task == taskDelete && f.node != t.node:
 		return -1 // the history on one node does not affect a start on another

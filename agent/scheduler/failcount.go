@@ -219,6 +219,8 @@ func (w *world) clearFailures(r *rsc, n *node) {
 		for _, stop := range r.acting(taskStop) {
 			w.order(a, stop, 0)
 		}
+	} else if r.failedOn[n] && !isRemoteAgent(r.agent) {
+		w.order(w.existing(r, taskStop, n), a, 0) // until then, the failure is the only reason to recover it
 	}
 	if r.isRemote {
 		for _, start := range r.acting(taskStart) {

@@ -2,21 +2,21 @@ package scheduler
 
 import "slices"
 
-// holdStorage blocks the stop of an instance under a resource that is ordered after its clone or bundle and cannot stop, as in maintenance. The
+// holdStorage blocks the stop or demotion of an instance under a resource that is ordered after its clone or bundle and cannot stop, as in maintenance. The
 // ordering alone would not, because other instances keep running. Nor does a resource start where the instance that it must be with cannot.
 // It reports whether it blocked anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
-		if o.firstTask != taskStop || o.thenTask != taskStop || o.flags&forcesFirst == 0 || o.first == nil || !o.then.hasInstances() ||
+		if !o.ordersStops() || o.flags&forcesFirst == 0 || !o.then.hasInstances() ||
 			slices.ContainsFunc(o.then.tickets, func(t *rscTicket) bool { return !t.ticket.granted || t.ticket.standby }) { // another site may be waiting
 			continue
 		}
-		for _, stop := range leafActions(o.first, taskStop) {
+		for _, stop := range leafActions(o.first, o.firstTask) {
 			if n := stop.node; n.lost() || !stop.rsc.isRunningOn(n) || !stop.stuck() && !stop.isBlocked() {
 				continue
 			}
-			for _, under := range leafActions(o.then, taskStop) {
-				if under.done() && !under.pseudo && under.place() == stop.place() {
+			for _, under := range leafActions(o.then, o.thenTask) {
+				if under.done() && !under.pseudo && under.place() == stop.place() && (!under.rsc.failed || under.task == taskStop && stop.task == taskStop) {
 					under.block(stop.rsc.id + " still runs there, and cannot be stopped")
 					held = true
 				}

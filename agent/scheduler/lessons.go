@@ -33,7 +33,10 @@ func (w *world) learnFromBlocks() {
 	})
 	for _, a := range w.actions {
 		switch r := a.rsc; {
-		case !a.isBlocked() || a.node == nil || r == nil:
+		case a.node == nil || r == nil:
+		case w.opts.placement != "default" && a.onlyBalances() && len(forcedStops(r)) > 0: // their stop changes the order of placement
+			w.pinned[r.id] = "a move would restart its dependents"
+		case !a.isBlocked():
 		case a.restartsOthers:
 			w.futile[a.key] = true
 		case a.task == taskStart && crowded && len(r.util) > 0:
@@ -42,6 +45,12 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
 		}
 	}
+}
+
+// onlyBalances reports whether an action stops a healthy resource for a move to a node with the same score.
+func (a *action) onlyBalances() bool {
+	r := a.rsc
+	return a.task == taskStop && a.done() && !r.failed && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node)
 }
 
 // learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them.

@@ -141,7 +141,7 @@ func (a *action) forces(other *action) bool {
 		return a.arrivalFor(other) != nil
 	}
 	for _, k := range a.rsc.instances() {
-		if k.active(false) {
+		if k.active(false) && (task != taskDemote || instanceRole(k) == rolePromoted) {
 			for _, b := range k.acting(task) {
 				if !b.need {
 					return false

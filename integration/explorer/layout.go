@@ -94,9 +94,18 @@ func (w *world) layout(c *cib.CIB) *layout {
 			l.ticketFences = l.ticketFences || k.Ticket.LossPolicy == "fence"
 		}
 	}
+	// Placement is greedy: two resources are brought together for a third only if both are single and may move.
+	for _, a := range l.colocations {
+		fixed := slices.ContainsFunc(l.under[a.with], func(x *leaf) bool {
+			return !x.single() || l.number(x.Resource, "resource-stickiness", 0) >= cib.Infinity
+		})
+		l.pathDependent = l.pathDependent || fixed && slices.ContainsFunc(l.colocations, func(b colocation) bool { return b.resource == a.resource && b.with != a.with })
+	}
 	// An interleaved instance runs only beside its counterpart, which need not be everywhere, and is not placed for its sake.
 	l.pathDependent = l.pathDependent || slices.ContainsFunc(l.orders, func(o ordering) bool {
-		limited := func(x *leaf) bool { return x.bundle != nil || x.clone != nil && (o.firstPromoted || l.number(x.clone, "clone-max", 0) > 0) }
+		limited := func(x *leaf) bool {
+			return x.bundle != nil || x.clone != nil && (o.firstPromoted || l.number(x.clone, "clone-max", 0) > 0)
+		}
 		interleaved := func(x *leaf) bool { return x.clone != nil && l.MetaTrue(x.clone, nil, "interleave", false) }
 		return slices.ContainsFunc(l.under[o.then], interleaved) && slices.ContainsFunc(slices.Concat(l.under[o.first], l.under[o.then]), limited)
 	})
@@ -193,10 +202,12 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 	}
 	for i, set := range o.Sets {
 		for j, id := range set.Resources {
-			if j > 0 && set.Sequential != "false" {
-				add(set.Resources[j-1], set.Action, id, set.Action)
+			for k, first := range set.Resources[:j] {
+				if k == j-1 && set.Sequential != "false" || o.Kind == "Serialize" {
+					add(first, set.Action, id, set.Action)
+				}
 			}
-			if i > 0 && o.Sets[i-1].RequireAll != "false" {
+			if i > 0 && (o.Sets[i-1].RequireAll != "false" || o.Kind == "Serialize") {
 				for _, first := range o.Sets[i-1].Resources {
 					add(first, o.Sets[i-1].Action, id, set.Action)
 				}
