@@ -3,6 +3,8 @@ package scheduler
 import (
 	"cmp"
 	"slices"
+
+	"paceline/agent/cib"
 )
 
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
@@ -12,7 +14,7 @@ type lessons struct {
 	pinned   map[string]string    // resources that stay on their node if they may, and why
 	futile   map[string]bool      // the keys of blocked starts and promotions, which are no reason to restart anything
 	starved  map[string]bool      // top-level resources that may have taken the capacity of what they are ordered after
-	crowding map[[2]string]bool   // stopped primitives, and the nodes on which their start would stop another
+	crowding map[[2]string]bool   // primitives, and the nodes on which their start would stop another
 	chased   map[[2]string]bool   // colocations, by ID and dependent, that must not influence their primary
 	unready  map[[2]string]string // stopped primitives, the nodes on which their blocked start would keep another from running, and why it is blocked
 }
@@ -80,7 +82,7 @@ func (w *world) avoidUnready(r *rsc) {
 	}
 }
 
-// learnFromEvictions finds the stopped resources that take the capacity of a running one, which then has no node, although their priority is not higher.
+// learnFromEvictions finds the starting or moving resources that take the capacity of a running one, which then has no node, although their priority is not higher.
 // That happens to parts of a group or clone, which are placed with its rank.
 func (w *world) learnFromEvictions() {
 	evicted := map[*node]*rsc{}
@@ -90,7 +92,7 @@ func (w *world) learnFromEvictions() {
 		}
 	}
 	for _, r := range slices.Backward(w.all) {
-		if old := evicted[r.assigned]; old != nil && r.primitive() && len(r.running) == 0 && len(r.util) > 0 && r.uber().priority <= old.uber().priority {
+		if old := evicted[r.assigned]; old != nil && r.primitive() && !r.isRunningOn(r.assigned) && len(r.util) > 0 && r.uber().priority <= old.uber().priority {
 			w.crowding[[2]string{r.base, r.assigned.name}] = true
 			delete(evicted, r.assigned) // one may be enough
 		}
@@ -109,10 +111,11 @@ func (w *world) learnFromChases() {
 			n, before, after, served := hostOf(p.assigned), false, false, false
 			c.dep.leaves(func(d *rsc) { before, after = before || d.isRunningOn(n), after || d.assigned == n })
 			c.pri.leaves(func(l *rsc) { served = served || l.base == p.base && l.assigned == n && l.isRunningOn(n) })
+			begun := p.parent != nil && p.parent.kind == cib.KindGroup && instanceRole(p.parent) == rolePromoted
 			switch {
 			case moves && served && before && c.score > 0:
 				w.pinned[p.id] = "another instance is on " + n.name + " already"
-			case !moves && before && c.score > 0 && c.priRole == roleUnknown && instanceRole(c.pri) == rolePromoted,
+			case !moves && before && c.score > 0 && c.priRole == roleUnknown && instanceRole(c.pri) == rolePromoted && !begun,
 				!c.mandatory() && before != after && before == (c.score > 0) && c.dep.active(false):
 				w.chased[[2]string{c.id, c.dep.id}] = true
 			}

@@ -77,10 +77,10 @@ func (w *world) unpackReconnect(r *rsc) {
 }
 
 // mustFenceFirst tells whether a lost connection is not made again, however much time has passed, because its node has
-// not been fenced yet.
+// not been fenced yet. Without fencing, the connection has to be stopped first.
 func (w *world) mustFenceFirst(k *record) bool {
 	n := w.byName[k.rsc.id]
-	return k.task == taskMonitor && k.rsc.reconnect > 0 && w.opts.fencing && n != nil && !n.fencedOnce
+	return k.task == taskMonitor && k.rsc.reconnect > 0 && n != nil && !n.fencedOnce && (w.opts.fencing || !stoppedOn(k.rsc, k.node))
 }
 
 // loseConnection does what a connection's failure calls for: its node is fenced, and it is made again at once, or only

@@ -66,7 +66,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 	}
 	var own, together []*node
 	for _, n := range list {
-		if !fitsOn(n, need) || len(r.running) == 0 && w.crowding[[2]string{r.base, n.name}] {
+		if !fitsOn(n, need) || !r.isRunningOn(n) && w.crowding[[2]string{r.base, n.name}] {
 			continue
 		}
 		own = append(own, n)

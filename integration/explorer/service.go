@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/resources"
 )
 
 // service is what an agent manages. Agents identify it by the parameter svc, whatever its resource is called.
@@ -124,7 +125,7 @@ func (m *machine) runningOn(s *service) *instance {
 func (w *world) hurt(x *instance, crash bool) {
 	x.service.disturbed, x.sick, x.tainted, x.crashed = true, true, true, crash
 	w.faulted = true
-	w.expectReaction(monitorInterval + 2*time.Second)
+	w.expectReaction(monitorInterval + 2*time.Second + x.service.delays[delayKey{resources.Monitor, ""}])
 	if w.layout(w.state()).notifies { // a stop that is announced and then called off suspends the monitors for a minute
 		w.expectReaction(65 * time.Second)
 	}

@@ -24,15 +24,7 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 		}
 		return clearRecord(st, h.ID)
 	}
-	var drop []string
-	if f.Failure != nil {
-		drop = append(drop, f.Failure.ID)
-	}
-	for _, m := range f.Monitors { // these are ordered again: a monitor reports only changes, and even a failed stop ends it
-		if f.Failure != nil && !f.Recovered && (m.IntervalMS == f.Failure.IntervalMS || f.Failure.Operation == resources.Stop) {
-			drop = append(drop, m.ID)
-		}
-	}
+	drop := failureRecords(f)
 	switch {
 	case !isFailure(f.Last) && drop == nil:
 		return []cib.Change{Reprobe(st, h)}
@@ -44,6 +36,21 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 		return Forget(st, h.ID)
 	}
 	return append(assume(st, h, f.Last, activeCode(f.Last), drop...), reprobeTarget(c, st, h.ID)...)
+}
+
+// failureRecords returns the IDs of the failure and, unless it was recovered, of the monitors that must be ordered again: a monitor reports only
+// changes, and even a failed stop ends it.
+func failureRecords(f instance.Facts) []string {
+	if f.Failure == nil {
+		return nil
+	}
+	ids := []string{f.Failure.ID}
+	for _, m := range f.Monitors {
+		if !f.Recovered && (m.IntervalMS == f.Failure.IntervalMS || f.Failure.Operation == resources.Stop) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // Release is Cleanup for a resource that an operator names in a refresh. That also forgets a removed resource that the cluster does not or cannot stop.

@@ -78,9 +78,11 @@ func clearRecord(st *cib.NodeState, resource string) []cib.Change {
 	if f.Failure == nil {
 		return nil
 	}
+	drop := failureRecords(f)
+	stays := func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }
 	for _, op := range slices.Backward(h.Ops) {
-		if op != f.Failure {
-			return append(keepCall(st, resource, func(op *cib.OpRecord) bool { return op != f.Failure }), put(st, h, *op, f.Failure.ID))
+		if stays(op) {
+			return append(keepCall(st, resource, stays), put(st, h, *op, drop...))
 		}
 	}
 	return Forget(st, resource)

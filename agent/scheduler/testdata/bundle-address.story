@@ -173,6 +173,7 @@ monitor pod-podman-0 every 60000ms on a
     after start pod-podman-0 on a
     after stop pod-podman-0 on a
 clear_failcount pod-podman-0 on a: the parameters of pod-podman-0 have changed since it failed
+    after stop pod-podman-0 on a
 stop pod-0 on a: pod-podman-0 stops
 start pod-0 on a: pod-podman-0 starts
     after start pod-podman-0 on a

@@ -15,6 +15,7 @@ monitor web every 10000ms on a
     after start web on a
     after stop web on a
 clear_failcount web on a: the parameters of web have changed since it failed
+    after stop web on a
 # web restarts on a: it failed: monitor on a: error
 
 # Where something else is changed the failure still counts, until it is cleared.
@@ -31,6 +32,7 @@ monitor web every 10000ms on b: it is not monitored yet
 cancel web every 20000ms on a: it is no longer needed
     after stop web on a
 clear_failcount web on a: the definition of web has changed
+    after stop web on a
 # web moves from a to b: it is banned from a: it failed there 1 times (migration-threshold 1)
 # web cannot run on a: it failed there 1 times (migration-threshold 1)
 

@@ -242,6 +242,7 @@ start vm on a: it is the only eligible node
 cancel vm every 10000ms on a: it is no longer needed
     after stop vm on a
 clear_failcount vm on a: the definition of vm has changed
+    after stop vm on a
 start web on inside: vm starts
     after start inside on a
     after start vm on a
