@@ -19,13 +19,13 @@ type policies struct {
 	number uint64            // of the newest Inform
 	since  uint64            // its revision
 	config uint64            // its configuration revision
-	modes  string            // its status inputs: transient maintenance, graces and automatic tickets
+	modes  string            // its status inputs: access tokens, transient maintenance, graces and automatic tickets
 	alone  map[string]string // by node: the resources that it leaves alone
 }
 
 // broadcastPolicy sends the current policy to all sessions if it has changed.
 func (c *Core) broadcastPolicy() {
-	modes := ""
+	_, modes := settings.RemoteAccess(c.snap.CIB)
 	s := settings.Of(&c.snap.CIB.Configuration)
 	for _, st := range c.snap.CIB.Status.Nodes {
 		if s.NodeTrue(nil, st, "maintenance") {

@@ -8,21 +8,35 @@ import (
 	"sync"
 	"time"
 
-	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
+	"paceline/agent/sys/beat"
 )
 
 // serveAccess answers people and programs outside the cluster, while there is a token with which they may ask: without one
 // the port does not speak their protocol at all. Whenever the tokens change, it wakes who waits for that.
-func (n *node) serveAccess() {
+// It sends each new value of web-listen to web, unless that is nil.
+func (n *node) serveAccess(web chan<- string) {
 	states := n.store.Watch(n.ctx)
-	var known []*cib.AccessToken
+	var known, listening string
 	var running sync.WaitGroup
 	defer running.Wait()
 	var stop context.CancelFunc
 	for {
-		wanted := len(known) > 0
+		p := n.exec.Policy()
+		if c := n.State(); c != nil && n.Snapshot().Revision >= p.Revision {
+			p.WebListen, p.Tokens = settings.RemoteAccess(c)
+		}
+		if p.Tokens != known {
+			known = p.Tokens
+			n.d.notify.Notify()
+		}
+		changed := web
+		if p.WebListen == listening {
+			changed = nil
+		}
+		wanted := known != ""
 		switch {
 		case wanted && stop == nil:
 			ctx, cancel := context.WithCancel(n.ctx)
@@ -39,15 +53,13 @@ func (n *node) serveAccess() {
 			stop = nil
 		}
 		select {
-		case s, ok := <-states:
+		case changed <- p.WebListen:
+			listening = p.WebListen
+		case _, ok := <-states:
 			if !ok {
 				states = nil
-				continue
 			}
-			if s.CIB != nil && !slices.Equal(s.CIB.Status.Access, known) {
-				known = s.CIB.Status.Access
-				n.d.notify.Notify()
-			}
+		case <-beat.Tick(time.Second):
 		case <-n.ctx.Done():
 			if stop != nil {
 				stop()

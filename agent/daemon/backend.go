@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,19 @@ func (n member) Snapshot(context.Context) (status.Snapshot, error) {
 	if c == nil {
 		c = &cib.CIB{}
 	}
-	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: c}, nil
+	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: c, Behind: n.behind()}, nil
+}
+
+// behind reports whether this node's copy of the state is known not to be current. A node that was replaced while it was down still has a
+// vote in its own log.
+func (n *node) behind() bool {
+	return !n.Leads() && (!n.Voter() || n.exec.Policy().Revision > n.store.Snapshot().Revision)
+}
+
+// currentState is State, but from the coordinator if this node's copy is behind.
+func (n *node) currentState() *cib.CIB {
+	snap, _ := n.d.server.Snapshot(n.ctx) // it fails only while the node starts or stops
+	return cmp.Or(snap.CIB, n.State())
 }
 
 // Changed pokes when something may have changed.

@@ -50,7 +50,7 @@ func (n member) Reach(_ context.Context, name string) (http.RoundTripper, error)
 	if m, known := n.View().Member(name); known && m.Status == membership.Alive {
 		return n.Transport(name), nil
 	}
-	if r, ok := settings.RemoteNodeByName(n.State(), name); ok {
+	if r, ok := settings.RemoteNodeByName(n.currentState(), name); ok {
 		return n.remoteTransport(r)
 	}
 	return nil, api.Errorf(api.CodeUnreachable, "reach "+name, "it is unreachable from %s", n.file.Node)
@@ -70,7 +70,7 @@ func (n *node) source() diagnostics.Source {
 	opt := &n.d.opt
 	s := diagnostics.Source{Node: n.file.Node, Version: opt.Version, ConfigFile: opt.filePath(), DataDir: opt.DataDir,
 		TraceDir: opt.traceDir(), JobLogs: opt.jobLogs()}
-	if c := n.State(); c != nil {
+	if c := n.currentState(); c != nil {
 		s.Secrets = c.Secrets()
 	}
 	stored, _ := n.secrets.SecretValues() // no agent has seen a value that cannot be decrypted

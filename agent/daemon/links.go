@@ -21,7 +21,7 @@ import (
 func (n *node) linked(late bool) (memberlist.Transport, error) {
 	f := n.file
 	c := links.Config{
-		Own: f.Addresses(), Late: late, Times: links.Profile(f.Profile), Keys: n.keys.Gossip, Dial: peer.DialTCP, Listen: peer.ListenTCP,
+		Own: f.Addresses(), Late: late, Times: links.Profile(f.Profile), Keys: n.keys.Gossip, Dial: links.OnlyWith(f.Addresses(), peer.DialTCP), Listen: peer.ListenTCP,
 		Changed: n.linkChanged, Logger: n.log,
 	}
 	open := links.Kernel(f.GossipPort)

@@ -364,10 +364,11 @@ func (n *node) serve() {
 		}
 	})
 	n.wg.Go(func() { n.serveJoins(joins) })
-	n.wg.Go(n.serveAccess)
+	var web chan<- string
 	if n.d.opt.Page != nil {
-		n.servePage()
+		web = n.servePage()
 	}
+	n.wg.Go(func() { n.serveAccess(web) })
 }
 
 // raftStream gives raft its streams over the peer port, each over the link that it asks for.

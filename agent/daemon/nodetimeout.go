@@ -21,7 +21,7 @@ func proposeNodeTimeout(profile string) api.Duration {
 
 // timeoutProblems reports what keeps node-timeout from having its effect on this node.
 func (n *node) timeoutProblems() []api.Problem {
-	timeout := n.exec.NodeTimeout()
+	timeout := n.exec.Policy().NodeTimeout
 	var out []api.Problem
 	if p := n.profile.gossip; timeout > 0 && timeout < p.ProbeInterval+p.Suspicion(3) && n.Leads() {
 		out = append(out, api.Problem{

@@ -19,9 +19,9 @@ import (
 // nodes.
 type Page func(ctx context.Context, enter func(ctx context.Context, token, address string) (*api.Client, error), logins api.Logins, log *slog.Logger) http.Handler
 
-// servePage serves the web UI at the addresses in the option web-listen. Its users are treated like any remote user: their requests go
+// servePage serves the web UI at the addresses sent to its result. Its users are treated like any remote user: their requests go
 // through ServeRemote, over an in-process connection that has the browser's address.
-func (n *node) servePage() {
+func (n *node) servePage() chan<- string {
 	users := newPipeListener()
 	logins := website.NewLogins(n.file.Node, n, n.asked, n.log)
 	site := website.New(website.Config{
@@ -36,23 +36,7 @@ func (n *node) servePage() {
 			n.log.Error("the API for web UI users has stopped", "err", err)
 		}
 	})
-	n.wg.Go(func() {
-		last := ""
-		for s := range n.store.Watch(n.ctx) {
-			if s.CIB == nil {
-				continue
-			}
-			value, _ := s.CIB.Configuration.Option("web-listen")
-			if value == last {
-				continue
-			}
-			select {
-			case options <- value:
-				last = value
-			case <-n.ctx.Done():
-			}
-		}
-	})
+	return options
 }
 
 // withAPI adds the API and /metrics to the web UI's port. They require an access token; a browser's login does not count.

@@ -50,7 +50,7 @@ func (n *node) startRemotes() {
 	})
 	n.remotes.Connections = remote.NewConnections(remote.Config{
 		Name: n.file.Node, Cluster: n.file.Cluster, Timing: remote.Timing{Silence: n.profile.gossip.Detect(2), Patience: n.profile.timing.Restart},
-		NodeTimeout: func() time.Duration { return n.exec.NodeTimeout() }, // the executor is started later
+		NodeTimeout: func() time.Duration { return n.exec.Policy().NodeTimeout }, // the executor is started later
 		Peer:        n.peer, Dial: n.dialRemoteAddress, Around: n.relayRoutes, Redeem: n.redeemRemote, Known: n.knowsRemote,
 		Leaving: n.remoteLeaves, Logger: n.log,
 		Answer: func(node string) http.Handler { return n.secrets.ServeRemote(node, n.d.server.RemoteNodeHandler(node)) },
@@ -224,7 +224,7 @@ func (n *node) tokenForRemote(ctx context.Context, name string, ttl time.Duratio
 		return api.TokenReply{}, api.Errorf(api.CodeUsage, what, "invalid node name: use at most 63 letters, digits, dots, dashes and underscores")
 	}
 	port := connection.DefaultPort
-	if c := n.State(); c != nil {
+	if c := n.currentState(); c != nil {
 		if known := c.NodeByName(name); known != nil && known.Type != cib.NodeRemote {
 			return api.TokenReply{}, api.Errorf(api.CodeRefused, what, "%s is already a cluster node", name).WithHint("give the remote node another name")
 		}

@@ -1,7 +1,5 @@
 package executor
 
-import "time"
-
 // HoldLease keeps this node from acting on no-quorum-policy for one more lease. The caller guarantees that no other node can start
 // what runs here before a device has fenced this node (coordinator.Takeover.HoldsLease), and calls again as long as that is so.
 //
@@ -21,9 +19,9 @@ func (e *Executor) Frozen() bool {
 	return e.lease.frozen
 }
 
-// NodeTimeout returns the cluster option as the last coordinator stated it; 0 if it is not set.
-func (e *Executor) NodeTimeout() time.Duration {
+// Policy returns the last coordinator's policy. It must not be changed.
+func (e *Executor) Policy() Policy {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.lease.policy.NodeTimeout
+	return e.lease.policy
 }

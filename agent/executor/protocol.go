@@ -65,6 +65,11 @@ type Policy struct {
 	Grace time.Duration `json:"grace,omitempty"`
 	// NodeTimeout is the cluster option, for nodes that hold no log; 0 if it is not set.
 	NodeTimeout time.Duration `json:"node_timeout,omitempty"`
+	// Revision is that of the coordinator's state. WebListen is the cluster option, and Tokens has the IDs of the access tokens. All three
+	// are for nodes that receive no commits.
+	Revision  uint64 `json:"revision,omitempty"`
+	WebListen string `json:"web_listen,omitempty"`
+	Tokens    string `json:"tokens,omitempty"`
 	// Tickets names what runs only while the site holds a ticket.
 	Tickets []TicketDependency `json:"tickets,omitempty"`
 	// Frozen names what needs a ticket to be started or promoted, but keeps running without it. It is separate from Tickets because

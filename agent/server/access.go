@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -51,23 +52,35 @@ type authorizer struct {
 
 func (r *authorizer) coverHistory() { r.coversHistory, r.mask = true, nil }
 
-// authorizer resolves the caller's current rights. It rejects a revoked or expired token.
-func (s *handler) authorizer(ctx context.Context, q *request) (*authorizer, error) {
+// authorize sets q.may to the caller's current rights, and refuses a request that they do not cover, or a revoked or expired token.
+//
+// A partitioned voter cannot know of a revocation. To a token or a role, it shows only the status and configuration that it last knew.
+func (s *handler) authorize(ctx context.Context, e endpoint, q *request) error {
 	who := &q.who.caller
 	if s.Cluster == nil {
-		return &authorizer{Rights: access.All(who.Name), who: *who}, nil // there are no rules yet
+		q.may = &authorizer{Rights: access.All(who.Name), who: *who} // there are no rules yet
+		return permit(q.may, e, q)
 	}
-	snap, err := s.State.Snapshot(ctx)
+	read, partitioned := s.rules, false
+	if who.Super && who.Scope == nil || q.who.remoteNode != "" && e.right == rightOpen { // no rule applies
+		read = s.local.Snapshot
+	} else if e.method == http.MethodPost || e.right == rightReadAll || e.right == rightWriteAll {
+		partitioned = s.partitioned(ctx)
+	}
+	snap, err := read(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := who.current(snap.CIB, time.Now()); err != nil {
-		return nil, err
+		return err
 	}
 	r := &authorizer{Rights: access.Of(&snap.CIB.Configuration, who.User), who: *who, cib: snap.CIB, revision: snap.ConfigRevision}
+	if partitioned && (who.Token != "" || !r.Unlimited()) {
+		return unverified()
+	}
 	r.history = sync.OnceValue(func() *historyView { return s.historyViewOf(ctx, r) })
-	r.limited = !r.ReadsAll(snap.CIB)
-	return r, nil
+	r.limited, q.may = !r.ReadsAll(snap.CIB), r
+	return permit(r, e, q)
 }
 
 // permit refuses a request that the user may not make, whatever its content.

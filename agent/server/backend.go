@@ -53,6 +53,8 @@ type Cluster struct {
 	Alerts      Alerts
 	Sites       Sites
 	SiteAudit   SiteAudit
+
+	local State // this node's own copy; set by the server, which replaces State with currentState
 }
 
 // State is the replicated state.

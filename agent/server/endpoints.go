@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -145,10 +146,13 @@ func (s *handler) health(ctx context.Context, _ *request) (any, error) {
 	return h, nil
 }
 
-func (s *handler) cib(ctx context.Context, _ *request) (any, error) {
+func (s *handler) cib(ctx context.Context, q *request) (any, error) {
 	snap, err := s.State.Snapshot(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if q.may.Unlimited() && snap.Revision > 0 && q.URL.RawQuery == fmt.Sprint("have=", snap.Revision) { // see snapshot
+		snap.CIB = nil
 	}
 	return &api.CIBReply{Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, CIB: snap.CIB}, nil
 }

@@ -90,10 +90,10 @@ func withOtherNodes(e *api.Error, at status.LogLocation) *api.Error {
 	return e.WithHint("each node keeps its own log; try --node %s", cib.ShellWord(at.Nodes[other]))
 }
 
-// hasState reports whether this node has a copy of the cluster state.
+// hasState reports whether this node receives the commits.
 func (s *handler) hasState(ctx context.Context) bool {
-	snap, err := s.State.Snapshot(ctx)
-	return err == nil && snap.Revision > 0
+	snap, err := s.local.Snapshot(ctx)
+	return err == nil && snap.Revision > 0 && !snap.Behind
 }
 
 // readLog answers a member's request at nodeLogsPath.

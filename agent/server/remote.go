@@ -103,15 +103,15 @@ func (s *Server) bearer(r *http.Request, guesses *guesses, now time.Time) (ident
 // tokenOf finds a token by its hash; nil if there is none. A node that does not coordinate waits a moment before it says so:
 // a token that was just made is known to the coordinator first.
 func (s *Server) tokenOf(ctx context.Context, hash string) (*cib.AccessToken, error) {
-	ctx, cancel := context.WithTimeout(ctx, tokenWait)
+	wait, cancel := context.WithTimeout(ctx, tokenWait)
 	defer cancel()
-	changed := s.daemon.Changed(ctx)
+	changed := s.daemon.Changed(wait)
 	for {
 		c, err := s.member()
 		if err != nil {
 			return nil, err
 		}
-		snap, err := c.State.Snapshot(ctx)
+		snap, err := (&handler{s, c}).rules(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -125,7 +125,7 @@ func (s *Server) tokenOf(ctx context.Context, hash string) (*cib.AccessToken, er
 		}
 		select {
 		case <-changed:
-		case <-ctx.Done():
+		case <-wait.Done():
 			return nil, nil // the time is up, and nobody knows it
 		}
 	}

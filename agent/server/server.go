@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paceline/agent/api"
@@ -50,6 +51,7 @@ type Server struct {
 	mux        *http.ServeMux
 	last       lastPlan
 	validation lastValidation
+	fetched    atomic.Pointer[fetchedState]
 	pasts      historyCache
 	refusals   rateLimiter
 	purging    sync.Mutex // held from reading a cache's orders to committing one more
@@ -86,6 +88,8 @@ type handler struct {
 // member returns what the node answers with now as a member of its cluster.
 func (s *Server) member() (*Cluster, error) {
 	if c := s.cluster(); c != nil {
+		c = new(*c)
+		c.local, c.State = c.State, currentState{c.State, &handler{s, c}}
 		return c, nil
 	}
 	if s.arbitrator != nil && s.arbitrator.Sites(context.Background()) != nil {
@@ -121,7 +125,7 @@ const (
 	atCoordinator where = iota
 	here                // the node that was asked
 	hereIfOwn           // the node that was asked if the request is about itself, else the coordinator
-	hereIfState         // the node that was asked if it has a copy of the state, else the coordinator
+	hereIfState         // the node that was asked if it receives the commits, else the coordinator
 )
 
 // request is one request on its way through the server.
@@ -255,11 +259,7 @@ func (q *request) wait() time.Duration {
 
 // reply answers a request on this node.
 func (s *handler) reply(ctx context.Context, e endpoint, q *request) error {
-	var err error
-	if q.may, err = s.authorizer(ctx, q); err != nil {
-		return err
-	}
-	if err := permit(q.may, e, q); err != nil {
+	if err := s.authorize(ctx, e, q); err != nil {
 		return err
 	}
 	if e.lasts {

@@ -59,7 +59,7 @@ func (s *handler) localStatus(ctx context.Context, stale string) (*api.Status, e
 		return nil, err
 	}
 	live.Stale = cmp.Or(live.Stale, stale)
-	snap, err := s.State.Snapshot(ctx)
+	snap, err := s.local.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -26,16 +26,13 @@ func (s *handler) whilePermitted(ctx context.Context, e endpoint, q *request) (c
 			case <-changed:
 			case <-tick.C:
 			}
-			snap, err := h.State.Snapshot(ctx)
+			snap, err := h.rules(ctx)
 			if err == nil {
 				err = again.who.current(snap.CIB, time.Now())
 			}
-			if err == nil && snap.ConfigRevision != judged {
+			if err == nil && (snap.ConfigRevision != judged || e.where == here) { // this node may have lost its coordinator
 				judged = snap.ConfigRevision
-				var may *authorizer
-				if may, err = h.authorizer(ctx, again); err == nil {
-					err = permit(may, e, again)
-				}
+				err = h.authorize(ctx, e, again)
 			}
 			if err != nil {
 				cancel(err)

@@ -189,12 +189,7 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 		if s.Cluster, err = s.member(); err != nil {
 			continue
 		}
-		var may *authorizer
-		if may, err = s.authorizer(ctx, q); err == nil {
-			q.may = may
-			err = permit(may, endpoint{}, q)
-		}
-		if err == nil {
+		if err = s.authorize(ctx, endpoint{}, q); err == nil {
 			began := time.Now()
 			st, err = s.currentStatus(ctx, q.who)
 			took = time.Since(began)

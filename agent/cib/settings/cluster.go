@@ -44,3 +44,12 @@ func FencingTimeout(c *cib.CIB) time.Duration {
 	}
 	return fencingTimeoutDefault
 }
+
+// RemoteAccess returns the option web-listen, and the IDs of the access tokens as one string.
+func RemoteAccess(c *cib.CIB) (webListen, tokens string) {
+	for _, t := range c.Status.Access {
+		tokens += t.ID
+	}
+	webListen, _ = c.Option("web-listen")
+	return webListen, tokens
+}

@@ -213,7 +213,9 @@ func runOf(node string, r *executor.RunResult) coordinator.RunReported {
 }
 
 func (m *Monitor) policyOf(c *cib.CIB, node string) executor.Policy {
+	web, tokens := settings.RemoteAccess(c)
 	return executor.Policy{
+		Revision: m.snapshot().Revision, WebListen: web, Tokens: tokens,
 		NoQuorum: settings.NoQuorumPolicy(c), Unmanaged: settings.Unmanaged(c, node), WatchdogFencing: settings.WatchdogFencing(c),
 		Tickets: ticketDependencies(c), Frozen: frozen(c), StopOrder: m.stopOrders.get(c), NodeTimeout: settings.NodeTimeout(c),
 	}

@@ -16,6 +16,8 @@ type Snapshot struct {
 	Revision       uint64 // of the whole CIB
 	ConfigRevision uint64 // of the last change of the configuration
 	CIB            *cib.CIB
+	// Behind marks the copy of a node that has no vote, or knows that it has missed commits. It may be empty, or of any age.
+	Behind bool
 }
 
 // Live is a daemon's in-memory state, which is not in the CIB.

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"context"
+	"fmt"
+
+	"paceline/agent/api"
+	"paceline/agent/server/status"
+)
+
+// Only voters receive commits. Any other member fetches the state from the coordinator when a request needs it.
+
+// currentState is the State of all handlers. Its snapshot is Behind only if no coordinator responds.
+type currentState struct {
+	State
+	h *handler
+}
+
+// fetchedState is the last response of a coordinator.
+type fetchedState struct {
+	api.CIBReply
+	from string
+}
+
+func (c currentState) Snapshot(ctx context.Context) (status.Snapshot, error) {
+	return c.h.snapshot(ctx, false)
+}
+
+// snapshot returns the newest state that this node can get. With patient, it waits for an election.
+func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, error) {
+	snap, err := s.local.Snapshot(ctx)
+	if !snap.Behind {
+		return snap, err
+	}
+	if live, err := s.daemon.Live(ctx); !patient && live.Coordinator == "" {
+		return snap, err
+	}
+	search, cancel := context.WithTimeout(ctx, api.RouteWait)
+	defer cancel()
+	root := identity{user: "pacelined"}
+	root.Super = true
+	if route, err := s.route(search, root); err == nil && !route.Local {
+		got, have := &fetchedState{from: route.Coordinator}, s.fetched.Load()
+		if have == nil || have.from != got.from {
+			have = got
+		}
+		if s.fetch(search, route, root, fmt.Sprint("/v1/cib?have=", have.Revision), got) == nil {
+			if got.CIB == nil {
+				got = have
+			}
+			s.fetched.Store(got)
+			return status.Snapshot{Revision: got.Revision, ConfigRevision: got.ConfigRevision, CIB: got.CIB}, nil
+		}
+	}
+	return s.local.Snapshot(ctx)
+}
+
+// rules returns the state against which tokens and roles are checked.
+func (s *handler) rules(ctx context.Context) (status.Snapshot, error) {
+	snap, err := s.snapshot(ctx, true)
+	if snap.Behind {
+		err = unverified()
+	}
+	return snap, err
+}
+
+func unverified() error {
+	return api.Errorf(api.CodeNoCoordinator, "", "this node cannot reach a coordinator, so it cannot check your current permissions").
+		WithHint("use another node, or run the command as root on this one")
+}
+
+// partitioned reports whether the others may be committing without this voter, which is impossible if there are only two.
+func (s *handler) partitioned(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, api.RouteWait)
+	defer cancel()
+	if _, err := s.Peers.Route(ctx); err == nil {
+		return false
+	}
+	live, _ := s.daemon.Live(ctx)
+	return live.Quorum.Total != 2
+}
+
+// Snapshot returns the state that handlers see, for the daemon's own use.
+func (s *Server) Snapshot(ctx context.Context) (status.Snapshot, error) {
+	c, err := s.member()
+	if err != nil {
+		return status.Snapshot{}, err
+	}
+	return c.State.Snapshot(ctx)
+}
