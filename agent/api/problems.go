@@ -89,6 +89,7 @@ var ProblemKinds = []ProblemKind{
 	{"pill-gap", "A node does not read the shared disks, so a poison pill cannot fence it.", true},
 	{"plan", "The scheduler found a problem while planning, such as an invalid value or conflicting constraints.", false},
 	{"port-closed", "A port between two nodes is blocked, so one cannot reach the other.", false},
+	{"self-fencing", "A network outage can still reset a node, although watchdog fencing is disabled or suspended.", false},
 	{"power-on-failed", "A node was powered off for a reboot, and powering it on again failed.", false},
 	{"quorum-margin", "Losing one more voter loses quorum.", true},
 	{"recovery-blocked", "The resources of a failed node cannot fail over until the node is fenced or an operator confirms that it is off.", false},

@@ -101,6 +101,7 @@ var clusterOptions = []Known{
 	{Name: "stop-removed-resources", Type: TypeBool, Default: "true", Text: "whether to stop resources that were removed from the configuration"},
 	{Name: "symmetric-cluster", Type: TypeBool, Default: "true", Text: "whether resources can run on any node by default"},
 	{Name: "transition-delay", Type: TypeTime, Default: "0s", Text: "how long the coordinator waits for more events before it schedules; this delays every recovery"},
+	{Name: "network-maintenance", Type: TypeBool, Default: "false", Text: "whether maintenance-mode also suspends self-fencing after a loss of quorum; set by `maintenance on --network`"},
 	{Name: "wait-for-all", Type: TypeBool, Default: "false", Text: "whether a starting cluster waits for all nodes that were members; always true with two nodes"},
 	{Name: "web-listen", Type: TypeText, Text: "listen address of the web UI; set it with `paceline cluster web`"},
 }

@@ -121,6 +121,8 @@ type session struct {
 	boot        string
 	presumed    time.Duration // SessionUp.PresumedDead
 	watchdog    string
+	releases    bool              // SessionUp.Releases
+	withdrawn   bool              // see withdraw
 	works       bool              // SessionUp.Works
 	batches     bool              // SessionUp.Batches
 	pillWait    time.Duration     // SessionUp.PillWait

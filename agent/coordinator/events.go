@@ -66,6 +66,8 @@ type SessionUp struct {
 	Works bool
 	// Batches says that the node accepts SendProbes.
 	Batches bool
+	// Releases says that the node can stop self-fencing without a restart.
+	Releases bool
 	// PillWait is the message wait after which a poison pill counts as taken by the node in this boot; 0: none reaches it.
 	PillWait time.Duration
 	// Attributes are the transient attributes that a member has set without a coordinator; an empty value is a removal.

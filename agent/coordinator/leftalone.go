@@ -19,7 +19,7 @@ type policies struct {
 	number uint64            // of the newest Inform
 	since  uint64            // its revision
 	config uint64            // its configuration revision
-	modes  string            // its status inputs: access tokens, transient maintenance, graces and automatic tickets
+	modes  string            // its status inputs: access tokens, transient maintenance, watchdog releases, graces and automatic tickets
 	alone  map[string]string // by node: the resources that it leaves alone
 }
 
@@ -28,6 +28,10 @@ func (c *Core) broadcastPolicy() {
 	_, modes := settings.RemoteAccess(c.snap.CIB)
 	s := settings.Of(&c.snap.CIB.Configuration)
 	for _, st := range c.snap.CIB.Status.Nodes {
+		c.withdraw(st)
+		if settings.Releasing(c.snap.CIB, st) {
+			modes += st.Uname + "! "
+		}
 		if s.NodeTrue(nil, st, "maintenance") {
 			modes += st.Uname + " "
 		}

@@ -449,6 +449,7 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	}
 	s.via, s.attributes, s.batches = e.Via, e.Attributes, e.Batches
 	s.presumed, s.watchdog, s.pillWait, s.works = e.PresumedDead, e.Watchdog, e.PillWait, e.Works
+	s.releases, s.withdrawn = e.Releases, false
 	c.jobs.resetNode(e.Node)
 	c.tied[e.Node] = now
 	s.incarnation, s.boot, s.downSince, s.retryAt = e.Incarnation, e.Boot, time.Time{}, time.Time{}

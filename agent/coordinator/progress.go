@@ -70,7 +70,9 @@ func (f *fence) report() Fencing {
 func (c *Core) Progress() Progress {
 	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
 	p.Restarting, p.Kept, p.Unsafe = c.awaited(), c.cycle.keptIDs(), c.unsafe
+	releasing := false
 	for name, s := range c.sessions {
+		releasing = releasing || s.withdrawn
 		p.Sessions[name] = s.up
 		if !s.up && s.why != "" {
 			p.Trouble[name] = s.why
@@ -83,7 +85,7 @@ func (c *Core) Progress() Progress {
 	p.Seen, p.Current = c.snap.Revision, c.ready && c.dirty == "" && len(c.commits) == 0
 	p.InFlight, p.Waiting = c.pending()
 	machines := c.machines()
-	p.Idle = p.Current && len(machines)+len(c.gates)+len(p.InFlight)+len(p.Fences) == 0
+	p.Idle = p.Current && !releasing && len(machines)+len(c.gates)+len(p.InFlight)+len(p.Fences) == 0
 	p.Total = len(p.InFlight) + len(p.Waiting)
 	if len(machines) == 0 {
 		return p

@@ -50,9 +50,25 @@ func (c *Core) devices(now time.Time, f *fence) []fencing.Device {
 	})
 }
 
+// withdraw stops relying on a node's watchdog when self-fencing is switched off. As with a grace period, only one order is safe:
+//
+//  1. The presumed-dead time is replaced by settings.ReleasingAttribute in one commit.
+//  2. The policy releases the node, which ends its session.
+//  3. The next session announces no such time, which removes the attribute.
+//
+// This completes even if self-fencing is switched on again meanwhile, because the release may be on its way.
+func (c *Core) withdraw(st *cib.NodeState) {
+	if s := c.sessions[st.Uname]; s != nil && s.releases && s.presumed > 0 && (!settings.SelfFencing(c.snap.CIB) || settings.Releasing(c.snap.CIB, st)) {
+		s.presumed, s.withdrawn = 0, true
+	}
+}
+
 // announcements are the commits of what a node announced and the status does not say yet.
 func announcements(c *cib.CIB, s *session, id string, st *cib.NodeState) []cib.Change {
-	var presumed, pill string
+	var presumed, pill, releasing string
+	if s.withdrawn {
+		releasing = "true"
+	}
 	if s.presumed > 0 {
 		presumed = strconv.FormatInt(settings.GraceOf(c, st).PresumedDead(s.presumed).Milliseconds(), 10)
 	}
@@ -60,12 +76,8 @@ func announcements(c *cib.CIB, s *session, id string, st *cib.NodeState) []cib.C
 		pill = s.boot + " " + strconv.FormatInt(s.pillWait.Milliseconds(), 10)
 	}
 	var out []cib.Change
-	for _, said := range [...]struct{ name, value string }{{cib.PresumedDeadAttribute, presumed}, {cib.PillAttribute, pill}} {
-		have := ""
-		if st != nil {
-			have = attribute(c, st, said.name)
-		}
-		if said.value == have {
+	for _, said := range [...]struct{ name, value string }{{cib.PresumedDeadAttribute, presumed}, {cib.PillAttribute, pill}, {settings.ReleasingAttribute, releasing}} {
+		if said.value == attribute(c, st, said.name) {
 			continue
 		}
 		ch := cib.SetTransient{NodeID: id, Name: said.name}
@@ -79,6 +91,5 @@ func announcements(c *cib.CIB, s *session, id string, st *cib.NodeState) []cib.C
 
 // attribute returns a transient attribute of a node.
 func attribute(c *cib.CIB, st *cib.NodeState, name string) string {
-	v, _ := settings.Of(&c.Configuration).Value(st.Attributes, name)
-	return v
+	return settings.Transient(c, st, name)
 }

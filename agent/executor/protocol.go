@@ -55,8 +55,10 @@ type Policy struct {
 	// StopOrder has the dependencies and timeouts for a self-stop. Coordinators of earlier releases send none.
 	StopOrder *transition.StopOrder `json:"stop_order,omitempty"`
 	// WatchdogFencing says that the others will take this node for dead when it was cut off for long enough: with a watchdog
-	// it then ends itself, whatever NoQuorum says. That binds for the rest of the incarnation.
+	// it then ends itself, whatever NoQuorum says. That binds until Release.
 	WatchdogFencing bool `json:"watchdog_fencing,omitempty"`
+	// Release says that the others no longer rely on that. It has no effect in a Hello, which may arrive late.
+	Release bool `json:"release,omitempty"`
 	// Unmanaged names all resources (instances, or primitives with all their instances) that are to be left alone; null says nothing about it, and then the meta attributes of
 	// each resource's last order count.
 	Unmanaged []string `json:"unmanaged"`
@@ -140,6 +142,8 @@ type Welcome struct {
 	Works bool `json:"works,omitempty"`
 	// Tickets says that the node knows what Permits and Policy.Tickets are.
 	Tickets bool `json:"tickets,omitempty"`
+	// Releases says that the node knows Policy.Release.
+	Releases bool `json:"releases,omitempty"`
 	// Batches says that the node knows what a transition.ProbeOrder is.
 	Batches bool `json:"batches,omitempty"`
 	// Attributes are the transient attributes that one of a pair has set without a coordinator; an empty value is a removal. Earlier releases

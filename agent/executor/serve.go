@@ -99,7 +99,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	case <-t.C:
 	}
 	t.Stop()
-	before := Welcome{Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Works: true, Tickets: true, Batches: true}
+	before := Welcome{Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Works: true, Tickets: true, Batches: true, Releases: true}
 	e.j.view(func(x *State) { before.HighestTerm = x.Term })
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()
@@ -335,6 +335,10 @@ func (e *Executor) take(s *nodeSession, m any) error {
 	case *Policy:
 		e.stepLease(leasePolicy{policy: *x})
 		e.j.note(Entry{Kind: KindPolicy, Policy: x})
+		if x.Release && e.lease.binding && e.lease.acted == "" {
+			e.lease.binding = false
+			return errors.New("this node no longer self-fences when it is isolated; the next session reports this to the coordinator")
+		}
 		if e.bindsAnew(*x) {
 			return errors.New("the next session makes this node self-fence when it is isolated, and reports this to the coordinator")
 		}

@@ -146,9 +146,10 @@ func (in *invocation) maintain(id string, off bool) error {
 
 var maintenanceOnCommand = command{
 	path: "maintenance on", short: "put a resource or the whole cluster in maintenance mode", run: runMaintenanceAll("on"),
-	long: "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
-	args: []arg{{name: "RESOURCE", kind: argResource, optional: true}}, flags: writes,
-	examples: []string{"paceline maintenance on", "paceline maintenance on web"},
+	long:     "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
+	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}},
+	flags:    append([]flag{{name: "network", help: "also suspend self-fencing, and wait until a network outage resets no node"}}, writes...),
+	examples: []string{"paceline maintenance on", "paceline maintenance on --network", "paceline maintenance on web"},
 }
 
 var maintenanceOffCommand = command{
@@ -160,20 +161,52 @@ var maintenanceOffCommand = command{
 // runMaintenanceAll is the level of that name in older shells: of a resource, or of the whole cluster.
 func runMaintenanceAll(word string) func(*invocation) error {
 	return func(in *invocation) error {
+		network, wait := word == "on" && in.c.Bool("network"), in.c.Duration("wait")
 		if len(in.args) > 0 {
+			if network {
+				return api.Errorf(api.CodeUsage, "maintenance on", "--network applies to the whole cluster: omit the resource")
+			}
 			return in.maintain(in.arg(0), word == "off")
 		}
-		set := &cib.SetOption{Name: "maintenance-mode"}
-		if on := "true"; word == "on" {
-			set.Value = &on
+		mode, suspend := &cib.SetOption{Name: "maintenance-mode"}, &cib.SetOption{Name: "network-maintenance"}
+		change := &cib.Change{SetOption: mode}
+		if word == "on" {
+			mode.Value = new("true")
 		}
-		return in.change("cluster: maintenance "+word, func(yes bool) (*api.ChangeReply, error) {
+		if network {
+			suspend.Value, wait = mode.Value, cmp.Or(wait, api.WaitDefault)
+		}
+		if network || word == "off" {
+			change = &cib.Change{Batch: []cib.Change{*change, {SetOption: suspend}}}
+		}
+		err := in.change("cluster: maintenance "+word, func(yes bool) (*api.ChangeReply, error) {
 			return in.api.Change(in.ctx, api.ChangeRequest{
-				Change: &cib.Change{SetOption: set}, Message: cmp.Or(in.c.String("message"), "maintenance "+word),
-				DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: api.Duration(in.c.Duration("wait")),
+				Change: change, Message: cmp.Or(in.c.String("message"), "maintenance "+word),
+				DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: api.Duration(wait),
 			})
 		})
+		if err != nil || !network || in.c.Bool("dry-run") {
+			return err
+		}
+		return in.confirmNetworkSafe()
 	}
+}
+
+// confirmNetworkSafe fails if a network outage could still reset a node.
+func (in *invocation) confirmNetworkSafe() error {
+	st, err := in.api.Status(in.ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range st.Problems {
+		if p.Name == "self-fencing" || p.Name == "versions-differ" { // an older coordinator ignores the option
+			return api.Errorf(api.CodeFailed, "suspend self-fencing", "maintenance mode is on, but %s", p.What).WithHint("%s", p.Hint)
+		}
+	}
+	if !in.json() {
+		in.printf("it is safe to interrupt the network until `paceline maintenance off`\n")
+	}
+	return nil
 }
 
 var resourceRefreshCommand = command{

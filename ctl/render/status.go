@@ -279,10 +279,18 @@ func (v View) pending(w io.Writer, st *api.Status) {
 
 func (v View) fencing(w io.Writer, st *api.Status) {
 	f := st.Fencing
-	if len(f.Pending)+len(f.Blocked)+len(f.Last)+len(f.Tested) == 0 {
+	if len(f.Pending)+len(f.Blocked)+len(f.Last)+len(f.Tested) == 0 && f.Watchdog == nil {
 		return
 	}
 	fmt.Fprintln(w, "\nFencing:")
+	if d := f.Watchdog; d != nil {
+		for _, n := range d.Armed {
+			_, _ = fmt.Fprintf(w, "  watchdog of %s: resets the node if it loses quorum\n", n.Node)
+		}
+		for _, node := range d.Unarmed {
+			_, _ = fmt.Fprintf(w, "  watchdog of %s: not used for fencing: %s\n", node, d.Why[node])
+		}
+	}
 	for _, p := range f.Pending {
 		if p.Blocked != "" && p.Attempt == 0 {
 			continue // nothing was tried; why not is said below

@@ -17,6 +17,31 @@ const watchdogVoters = 3
 // WatchdogFencing reports whether nodes may be presumed dead by their watchdogs (fencing-watchdog-timeout is not zero).
 func WatchdogFencing(c *cib.CIB) bool { return watchdogTimeout(c) != 0 }
 
+// NetworkMaintenance reports whether no node may reset itself for a loss of quorum.
+func NetworkMaintenance(c *cib.CIB) bool {
+	s := Of(&c.Configuration)
+	return s.Maintenance() && s.OptionTrue("network-maintenance", false)
+}
+
+// SelfFencing reports whether isolated nodes are to reset themselves.
+func SelfFencing(c *cib.CIB) bool { return WatchdogFencing(c) && !NetworkMaintenance(c) }
+
+// ReleasingAttribute replaces cib.PresumedDeadAttribute when self-fencing is switched off, until the node has confirmed that.
+const ReleasingAttribute = "#watchdog-releasing"
+
+// Transient returns a transient attribute of a node; st may be nil.
+func Transient(c *cib.CIB, st *cib.NodeState, name string) (value string) {
+	if st != nil {
+		value, _ = Of(&c.Configuration).Value(st.Attributes, name)
+	}
+	return value
+}
+
+// Releasing reports whether a node may be told to stop self-fencing, because no coordinator relies on it any more.
+func Releasing(c *cib.CIB, st *cib.NodeState) bool {
+	return Transient(c, st, ReleasingAttribute) != "" && Transient(c, st, cib.PresumedDeadAttribute) == ""
+}
+
 // watchdogTimeout returns when a lost node counts as dead: 0 for never, negative if the time is derived automatically.
 func watchdogTimeout(c *cib.CIB) time.Duration {
 	v, ok := Of(&c.Configuration).Option("fencing-watchdog-timeout")
@@ -43,12 +68,13 @@ func PresumedDead(c *cib.CIB, st *cib.NodeState, voters int) (time.Duration, str
 	if st == nil {
 		return 0, "its watchdog is unknown: the node has never joined"
 	}
-	text, _ := Of(&c.Configuration).Value(st.Attributes, cib.PresumedDeadAttribute)
-	ms, err := strconv.ParseInt(text, 10, 64)
+	ms, err := strconv.ParseInt(Transient(c, st, cib.PresumedDeadAttribute), 10, 64)
 	announced := time.Duration(ms) * time.Millisecond
 	switch {
 	case st.Expected == "down" && st.Fenced == "" && st.Incarnation != "":
 		return 0, "its watchdog was disarmed when it left"
+	case err != nil && NetworkMaintenance(c):
+		return 0, "self-fencing is suspended for network maintenance"
 	case err != nil || announced <= 0:
 		return 0, "its watchdog was not armed when it was last online"
 	case !watchdogFor(c, st.Uname):

@@ -130,7 +130,7 @@ func (e *environment) open(ctx context.Context, conn net.Conn, name string, hell
 func sessionUpFrom(w *executor.Welcome) coordinator.SessionUp {
 	up := coordinator.SessionUp{
 		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, PresumedDead: w.PresumedDead,
-		Watchdog: w.Watchdog, PillWait: w.PillWait,
+		Watchdog: w.Watchdog, Releases: w.Releases, PillWait: w.PillWait,
 		Works: w.Works, Batches: w.Batches, Unacked: w.Unacked, Attributes: w.Attributes,
 	}
 	up.Inventory = inventoryOf(w.Inventory, w.Unacked)
@@ -214,9 +214,13 @@ func runOf(node string, r *executor.RunResult) coordinator.RunReported {
 
 func (m *Monitor) policyOf(c *cib.CIB, node string) executor.Policy {
 	web, tokens := settings.RemoteAccess(c)
+	release, noQuorum := settings.Releasing(c, c.NodeState(node)), settings.NoQuorumPolicy(c)
+	if settings.NetworkMaintenance(c) {
+		noQuorum = executor.PolicyStop // which leaves unmanaged resources running
+	}
 	return executor.Policy{
 		Revision: m.snapshot().Revision, WebListen: web, Tokens: tokens,
-		NoQuorum: settings.NoQuorumPolicy(c), Unmanaged: settings.Unmanaged(c, node), WatchdogFencing: settings.WatchdogFencing(c),
+		NoQuorum: noQuorum, Unmanaged: settings.Unmanaged(c, node), WatchdogFencing: settings.SelfFencing(c) && !release, Release: release,
 		Tickets: ticketDependencies(c), Frozen: frozen(c), StopOrder: m.stopOrders.get(c), NodeTimeout: settings.NodeTimeout(c),
 	}
 }

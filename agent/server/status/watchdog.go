@@ -80,3 +80,30 @@ func longestWatchdog(w *api.WatchdogFencing) time.Duration {
 	}
 	return most
 }
+
+// selfFencing lists the nodes that a network outage would still reset, although the operator has switched that off.
+func selfFencing(c *cib.CIB) (out []api.Problem) {
+	if settings.SelfFencing(c) {
+		return nil
+	}
+	enforced := slices.ContainsFunc(c.Status.Tickets, func(t *cib.TicketState) bool { _, is := settings.Enforced(t); return is })
+	for _, st := range c.Status.Nodes {
+		var when, hint string
+		switch {
+		case !settings.True(st.InCCM, false):
+			continue
+		case settings.Transient(c, st, cib.PresumedDeadAttribute) != "" || settings.Releasing(c, st):
+			when, hint = "quorum", "wait for the node to confirm the change; an older release needs `systemctl reload pacelined`"
+		case !settings.NetworkMaintenance(c):
+			continue
+		case enforced:
+			when, hint = "a ticket whose resources it cannot stop", "move the ticket to another site first: its resources stop even in maintenance mode"
+		case settings.Transient(c, st, cib.PillAttribute) != "":
+			when, hint = "both quorum and its SBD disks", "keep the disks reachable during the work"
+		default:
+			continue
+		}
+		out = append(out, api.Problem{Name: "self-fencing", Severity: api.SeverityWarning, Object: st.Uname, What: st.Uname + " still resets itself if it loses " + when, Hint: hint})
+	}
+	return out
+}
