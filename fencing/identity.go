@@ -1,6 +1,11 @@
 package fencing
 
-import "errors"
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+)
 
 // The agents that are built in and talk to the BMC of one machine.
 const (
@@ -11,9 +16,27 @@ const (
 // NativeBMC reports whether an agent is IPMI or Redfish.
 func NativeBMC(agent string) bool { return agent == IPMI || agent == Redfish }
 
-// IdentifyParameter is set in the Status order of a fence test whose target is up. It asks a native BMC agent to compare the system that
+// IdentifyParameter is set in the Status order for a target that is up. It asks a native BMC agent to compare the system that
 // the BMC controls with the target.
 const IdentifyParameter = "pcmk_identify"
 
 // ErrUnidentified is wrapped in the result of such an order if the device works, but the comparison was inconclusive.
 var ErrUnidentified = errors.New("only a real fencing shows that this is the right BMC")
+
+// OtherMachine is part of the result of such an order if the comparison failed.
+const OtherMachine = "it controls another machine"
+
+// Identifying returns the device for such an order. An operator turns the comparison off by setting IdentifyParameter to false.
+func Identifying(d Device) Device {
+	if NativeBMC(d.Agent) {
+		params := map[string]string{IdentifyParameter: "true"}
+		maps.Copy(params, d.Params)
+		d.Params = params
+	}
+	return d
+}
+
+// Identifies reports whether an order with this device asks for the comparison.
+func Identifies(d Device) bool {
+	return slices.Contains([]string{"true", "yes", "on", "y", "1"}, strings.ToLower(d.Params[IdentifyParameter]))
+}

@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -141,10 +140,8 @@ func (r *Rehearsal) advance(now time.Time) []Effect {
 		if own, ok := ActionTimeout(c.dev, c.action); ok {
 			budget = own
 		}
-		if r.up && c.action == Status && NativeBMC(c.dev.Agent) {
-			params := map[string]string{IdentifyParameter: "true"}
-			maps.Copy(params, c.dev.Params)
-			c.dev.Params = params
+		if r.up && c.action == Status {
+			c.dev = Identifying(c.dev)
 		}
 		r.step++
 		o := Order{

@@ -165,6 +165,7 @@ var operationAttributes = []Known{
 }
 
 var deviceParameters = byName(append([]Known{
+	{Name: "pcmk_identify", Type: TypeBool, Default: "true", Text: "whether stonith:ipmi and stonith:redfish compare the UUID and serial number of the BMC's system with the target's"},
 	{Name: "pcmk_action_limit", Type: TypeInteger, Default: "1", Min: "-1", Text: "maximum number of concurrent actions on the device; -1 means no limit"},
 	{Name: "pcmk_delay_base", Type: TypeText, Default: "0s", Text: "fixed delay before fencing, for all nodes or as a map NODE:TIME;..."},
 	{Name: "pcmk_delay_max", Type: TypeTime, Default: "0s", Text: "maximum random delay before fencing"},

@@ -38,9 +38,6 @@ func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
 
 // powerSeen returns the digests in a node's powerSeenAttribute; st may be nil.
 func powerSeen(c *cib.CIB, st *cib.NodeState) []string {
-	if st == nil {
-		return nil
-	}
 	return strings.Fields(attribute(c, st, powerSeenAttribute))
 }
 
@@ -119,6 +116,7 @@ type powerSurvey struct {
 	retry      time.Time // when it is searched again although it has not changed; zero: never
 	query      *surveyQuery
 	refused    map[surveyKey]surveyRetry
+	verdicts   []verdict // not committed yet
 }
 
 // surveyKey names a device, as configured, and one boot of a node.
@@ -126,6 +124,7 @@ type surveyKey struct{ nodeID, boot, digest string }
 
 type surveyQuery struct {
 	surveyKey
+	device string
 	number uint64
 	until  time.Time
 }
@@ -138,6 +137,7 @@ type surveyRetry struct {
 // stepSurvey queries one device that is not trusted yet for the power of an online member.
 func (c *Core) stepSurvey(now time.Time) {
 	s, state := &c.silences.survey, c.snap.CIB
+	c.commitVerdicts(now)
 	if q := s.query; q != nil {
 		if now.Before(q.until) {
 			c.wakeAt(q.until)
@@ -148,7 +148,7 @@ func (c *Core) stepSurvey(now time.Time) {
 	if !c.ready || len(c.fences) > 0 || len(c.silences.waits) > 0 || len(c.checks.running) > 0 || c.busy[powerSeenAttribute] {
 		return
 	}
-	if settings.NodeTimeout(state) == 0 || !settings.FencingEnabled(state) || settings.Of(&state.Configuration).Maintenance() {
+	if !settings.FencingEnabled(state) || settings.Of(&state.Configuration).Maintenance() {
 		return
 	}
 	due := s.retry
@@ -169,7 +169,7 @@ func (c *Core) stepSurvey(now time.Time) {
 func (c *Core) survey(now time.Time) {
 	s, state := &c.silences.survey, c.snap.CIB
 	live := c.checkingNodes()
-	for _, d := range settings.Devices(state) {
+	for _, d := range settings.ToVerify(state, settings.Devices(state)) {
 		if len(d.ActiveOn) == 0 { // its start will show whether the login works
 			continue
 		}
@@ -189,9 +189,9 @@ func (c *Core) survey(now time.Time) {
 			}
 			if nodes := checkers(settings.Check{Device: d, Target: name}, live); len(nodes) > 0 {
 				c.fenceNo++
-				s.query = &surveyQuery{key, c.fenceNo, now.Add(surveyTime + checkGrace)}
+				s.query = &surveyQuery{key, d.ID, c.fenceNo, now.Add(surveyTime + checkGrace)}
 				s.seen, s.searchedAt, s.retry = nil, time.Time{}, s.query.until
-				c.queryPower(nodes[before.failures%len(nodes)], d, name, surveyTime)
+				c.queryPower(nodes[before.failures%len(nodes)], fencing.Identifying(d), name, surveyTime)
 				return
 			}
 		}
@@ -222,19 +222,10 @@ func (c *Core) handlePowerResult(now time.Time, r fencing.Result) {
 	if s.query == nil || s.query.number != r.Fence {
 		return
 	}
-	key, st := s.query.surveyKey, c.snap.CIB.NodeState(s.query.nodeID)
-	if !r.OK || !settings.Online(st) || st.Boot != key.boot {
+	if c.observePower(now, s.query.surveyKey, s.query.device, r) {
+		delete(s.refused, s.query.surveyKey)
+		s.query = nil
+	} else {
 		s.failed(now)
-		return
 	}
-	s.query = nil
-	delete(s.refused, key)
-	var digests []string // those of devices that are gone or changed are dropped
-	seen := append(powerSeen(c.snap.CIB, st), key.digest)
-	for _, d := range settings.Devices(c.snap.CIB) {
-		if digest := settings.Digest(d); slices.Contains(seen, digest) {
-			digests = append(digests, digest)
-		}
-	}
-	c.commitOnce(powerSeenAttribute, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: powerSeenAttribute, Value: new(strings.Join(digests, " "))}})
 }

@@ -15,6 +15,8 @@ import (
 type rehearsal struct {
 	fencing.Request
 	machine *fencing.Rehearsal
+	order   fencing.Order  // the latest
+	online  *cib.NodeState // the target when the test began; nil if it had no session
 }
 
 // rehearse asks the devices of a target whether they could fence it. One that runs already serves whoever asks.
@@ -25,18 +27,30 @@ func (c *Core) rehearse(now time.Time, e FenceRehearsed) {
 	c.fenceNo++
 	req := fencing.Request{
 		Number: c.fenceNo, Target: e.Target, Action: settings.FencingAction(c.snap.CIB), Origin: e.Origin, Term: c.term, View: c.view.Seq,
-		Devices: aimed(c.snap.CIB, settings.DevicesFor(c.snap.CIB, e.Target), c.stateByName(e.Target)), Levels: settings.Levels(c.snap.CIB, e.Target), Live: c.live(), Self: c.cfg.Self,
+		Devices: aimed(c.snap.CIB, settings.ToVerify(c.snap.CIB, settings.DevicesFor(c.snap.CIB, e.Target)), c.stateByName(e.Target)), Levels: settings.Levels(c.snap.CIB, e.Target), Live: c.live(), Self: c.cfg.Self,
 	}
-	c.tests[e.Target] = &rehearsal{req, fencing.NewRehearsal(req, c.isUp(e.Target))}
+	c.tests[e.Target] = &rehearsal{Request: req, machine: fencing.NewRehearsal(req, c.isUp(e.Target))}
+	if c.isUp(e.Target) {
+		c.tests[e.Target].online = c.stateByName(e.Target)
+	}
 	c.stepRehearsal(now, e.Target, nil)
 }
 
 // stepRehearsal moves a rehearsal on. A nil event is the passing of time.
 func (c *Core) stepRehearsal(now time.Time, target string, ev fencing.Event) {
 	t := c.tests[target]
+	if r, ok := ev.(fencing.Result); ok && t.online != nil && r.Term == c.term && r.Fence == t.Number && r.Step == t.order.Step && t.order.Action == fencing.Status {
+		for _, d := range t.Devices {
+			if d.ID == t.order.Device.ID && reportsPower(c.snap.CIB, d, target) {
+				c.observePower(now, surveyKey{t.online.ID, t.online.Boot, settings.Digest(d)}, d.ID, r)
+				c.commitVerdicts(now) // before the test's own result
+			}
+		}
+	}
 	for _, e := range t.machine.Step(now, ev) {
 		switch e := e.(type) {
 		case fencing.Ask:
+			t.order = e.Order
 			c.effects = append(c.effects, SendFence{Node: e.Node, Order: e.Order})
 		case fencing.Done:
 			delete(c.tests, target)

@@ -53,7 +53,6 @@ type Takeover struct {
 	held    heldOrder // the fencing's wait for the other side
 	out     bool      // an order of the fencing has not been answered yet
 	release release
-	probes  powerProbes
 	silence *silence      // the wait for node-timeout; nil if there was none since the last coordinator
 	late    bool          // the loss was noticed while an order of before it was out: the other side may be far ahead
 	behind  time.Duration // how much longer than the other side this one may have waited
@@ -236,7 +235,6 @@ func (t *Takeover) decide(now time.Time) {
 		if t.allHeard() && t.joined() && t.settled {
 			t.together = true
 		}
-		t.survey()
 		switch f := t.fence; {
 		case f == nil || t.taking:
 		case f.running() && t.out:
@@ -423,12 +421,14 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 			}
 			t.effects = append(t.effects, SendFence{Node: e.Node, Order: e.Order})
 			t.release, t.out = releaseOf(now, e.Order), true
-			t.queryWhileHeld(now, e.Order)
 		case fencing.Done:
 			f.machine = nil
 			t.ended(now, f, e)
 			return
 		}
+	}
+	if now.Before(t.held.until) && t.Due() != 0 {
+		t.watchPower(now, t.held.until, f.target, &t.held.power)
 	}
 	t.wakes = append(t.wakes, f.machine.Deadline())
 }

@@ -90,7 +90,7 @@ func (b *builder) bmcs(agent string, more ...string) error {
 		case owners[address] != "":
 			return invalid("bmcs", "%s and %s have the same address, but a BMC controls only one machine", owners[address], node)
 		case b.base.Resource(id) != nil:
-			return invalid("bmcs", "the device %s already exists; change it with `paceline configure edit %s`", id, id)
+			return invalid("bmcs", "the device %s already exists; change it with `paceline configure edit %[1]s`, or its password with `paceline secret set`", id)
 		}
 		owners[address], b.Devices = node, append(b.Devices, node)
 		secret := cmp.Or(shared, id)

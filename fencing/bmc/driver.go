@@ -46,7 +46,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 		if poweredOff, err = query(ctx, c, s.settle, fencing.Tries(dev, action)); poweredOff {
 			return fencing.ErrPowerOff
 		}
-		if err == nil && dev.Params[fencing.IdentifyParameter] != "" {
+		if err == nil && fencing.Identifies(dev) {
 			err = d.identify(ctx, c, target)
 		}
 	default:

@@ -36,6 +36,7 @@ func DeviceIDs(c *cib.Configuration) []string {
 // sets are ignored: which device reaches a node must not depend on the time of day.
 func Devices(c *cib.CIB) []fencing.Device {
 	out := configuredDevices(c, c.FenceAgentScopes())
+	WrongDevices(c, out, markUnsafe)
 	for _, m := range conflicts(c, out) {
 		for _, use := range m.uses {
 			markUnsafe(&out[use.device], use.node, m.Text)

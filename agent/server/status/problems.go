@@ -9,7 +9,9 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/mirrors"
+	"paceline/fencing"
 )
 
 // problems collects the named findings: of the daemon, of the configuration, of the plan, and what follows from the status.
@@ -88,6 +90,9 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 			add("witness-lost", api.SeverityWarning, n.Name, "witness "+n.Name+" is unreachable"+what, hint)
 		}
 	}
+	settings.WrongDevices(c, settings.Devices(c), func(d *fencing.Device, node, why string) {
+		add("device-wrong", api.SeverityError, d.ID, why, "correct its address or plug with `paceline configure edit "+d.ID+"`, then run `paceline fence test "+node+"`")
+	})
 	out = slices.Concat(out, deviceConflicts(c), failedPowerOns(c, st.Time), selfFencing(c))
 	out = append(out, OtherManagers(&c.Configuration, ReportedSoftware(c))...)
 	out = append(out, ofExtensions...)
