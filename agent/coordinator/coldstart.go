@@ -193,6 +193,8 @@ func (c *Core) awaitMember(now time.Time, st *cib.NodeState, w *memberWait) {
 		why := "it has not joined since the cluster started"
 		if c.cold.forked {
 			why = lostAtFork
+		} else if w.extended == 0 && (st.Cause == outcome.FencedCause(fencing.Off) || st.Cause == lostWhileOff) {
+			why = lostWhileOff
 		}
 		c.nodeCommit(st.ID, st.Uname+" is lost: "+why, []cib.Change{
 			unmark(st),

@@ -290,8 +290,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 	for _, f := range e.Fenced {
 		batch = append(batch, cib.Change{RecordFence: &cib.RecordFence{Event: f}})
 		if f.State == fencing.StateOK {
-			batch = append(batch, outcome.Fenced(c.snap.CIB, c.stateByName(f.Target), f.Action, now)...)
-			batch = append(batch, c.pendingPowerOnChange(now, f)...)
+			batch = append(batch, c.fencedChanges(now, f, false)...)
 			c.fencedOff(now, f)
 			if st := c.stateByName(f.Target); st != nil {
 				settled = append(settled, "node:"+st.ID)

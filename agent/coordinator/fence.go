@@ -26,7 +26,6 @@ type fence struct {
 	contact        uint64 // Takeover: the contact with the peer when it was ordered
 	cause          string // why the plan wants it
 	waited         bool   // for an order that unfences the target
-	defersOn       bool   // a reboot ends at "off"
 	staysOff       bool   // an operator asked for "off" while it was under way
 	void           bool   // a success counts no more: the target may have been cut, come back and been given work since
 	attempt        int
@@ -193,14 +192,14 @@ func (c *Core) startFence(now time.Time, f *fence) {
 		c.wakeAt(until)
 		return
 	}
-	stayOff := c.keepOffAfterFork(f, devices)
+	stayOff := c.keepOff(f, devices)
 	f.attempt++
 	c.fenceNo++
-	f.number, f.void, f.defersOn = c.fenceNo, false, c.defersOn(f.target)
+	f.number, f.void = c.fenceNo, false
 	f.machine = fencing.NewMachine(fencing.Request{
 		Number: f.number, Target: f.target, Action: f.action, Origin: f.origin, Term: c.term, View: c.view.Seq,
 		Timeout: settings.FencingTimeout(c.snap.CIB), Devices: devices, Boot: c.ended(f, devices), Levels: settings.Levels(c.snap.CIB, f.target),
-		Live: c.live(), Self: c.cfg.Self, Attempt: f.attempt, PriorityDelay: f.delay, Rand: c.cfg.Rand, DeferOn: f.defersOn, Exhaustive: f.person,
+		Live: c.live(), Self: c.cfg.Self, Attempt: f.attempt, PriorityDelay: f.delay, Rand: c.cfg.Rand, DeferOn: c.defersOn(f.target), Exhaustive: f.person,
 		StayOff: stayOff,
 	})
 	c.commit(cib.Change{RecordFence: &cib.RecordFence{Event: cib.FenceEvent{
@@ -293,10 +292,7 @@ func (c *Core) fenceDone(now time.Time, f *fence, ev cib.FenceEvent) {
 		c.fencedAt[f.target] = fenced{boot: st.Boot, at: now}
 	}
 	batch := []cib.Change{{RecordFence: &cib.RecordFence{Event: ev}}}
-	batch = append(batch, outcome.Fenced(c.snap.CIB, c.stateByName(f.target), f.action, now)...)
-	if f.defersOn && !f.staysOff && ev.Action == fencing.Reboot {
-		batch = append(batch, c.pendingPowerOnChange(now, ev)...)
-	}
+	batch = append(batch, c.fencedChanges(now, ev, f.staysOff)...)
 	thaw := func() {}
 	if f.action != fencing.On {
 		thaw = c.freezePowerOn(f.target)

@@ -71,12 +71,16 @@ func offRequested(now time.Time, c *cib.CIB, ev cib.FenceEvent) bool {
 	return false
 }
 
-// pendingPowerOnChange returns the change that records the power-on due after a confirmed fencing with Request.DeferOn, if any. It must
-// follow outcome.Fenced in the same batch.
-func (c *Core) pendingPowerOnChange(now time.Time, ev cib.FenceEvent) []cib.Change {
+// fencedChanges returns what a confirmed fencing means for its target, with the power-on that completes a reboot. That is due after an
+// agent's one-step reboot too, which succeeds even if the power stays off.
+func (c *Core) fencedChanges(now time.Time, ev cib.FenceEvent, staysOff bool) []cib.Change {
 	st := c.stateByName(ev.Target)
-	if st == nil || ev.Action != fencing.Reboot || offRequested(now, c.snap.CIB, ev) {
-		return nil
+	if ev.Action == fencing.Reboot && (staysOff || offRequested(now, c.snap.CIB, ev)) {
+		ev.Action = fencing.Off
+	}
+	changes := outcome.Fenced(c.snap.CIB, st, ev.Action, now)
+	if st == nil || ev.Action != fencing.Reboot {
+		return changes
 	}
 	devices := settings.Devices(c.snap.CIB)
 	var confirmed []fencing.Device
@@ -89,10 +93,10 @@ func (c *Core) pendingPowerOnChange(now time.Time, ev cib.FenceEvent) []cib.Chan
 	}
 	off := fencing.LeftOff(confirmed)
 	if len(off) == 0 {
-		return nil
+		return changes
 	}
 	value := settings.PowerOn{Since: now, Devices: off, Shared: len(off) > 1}.String()
-	return []cib.Change{{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: settings.PowerOnAttribute, Value: &value}}}
+	return append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: settings.PowerOnAttribute, Value: &value}})
 }
 
 // freezePowerOn ends the target's power-on, and keeps it from being read again until thaw is called after the commit that decides on it.

@@ -27,9 +27,12 @@ func Fenced(c *cib.CIB, st *cib.NodeState, action string, now time.Time) []cib.C
 	return append(Cleared(c, st),
 		cib.Change{NodeStatus: &cib.NodeStatus{
 			ID: st.ID, Uname: st.Uname, InCCM: "false", CRMD: "offline", Join: "down", Expected: "down",
-			Fenced: at, Since: now.UnixMilli(), Cause: "fenced (" + action + ")",
+			Fenced: at, Since: now.UnixMilli(), Cause: FencedCause(action),
 		}})
 }
+
+// FencedCause is the recorded cause of a node that was fenced with the action.
+func FencedCause(action string) string { return "fenced (" + action + ")" }
 
 // Cleared returns the changes for a node that was powered off: nothing that was known of it holds. The targets of its migrations are probed.
 func Cleared(c *cib.CIB, source *cib.NodeState) []cib.Change {
