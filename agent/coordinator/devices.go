@@ -69,3 +69,17 @@ func courtesy(c *cib.CIB) time.Duration {
 	}
 	return min(courtesyMin+2*time.Duration(slowest)*time.Millisecond, courtesyMax)
 }
+
+// switchMargin is what courtesy lacks of switchTime: monitors switch nothing, so they do not show how long "off" takes. It is 0 with poison
+// pills alone, which decide a race themselves, and with storage fencing, where the waiting node's lease would expire.
+func switchMargin(c *cib.CIB) (margin time.Duration) {
+	for _, d := range settings.Devices(c) {
+		if d.Unfencing != "" {
+			return 0
+		}
+		if d.Agent != settings.PillAgent {
+			margin = switchTime
+		}
+	}
+	return max(margin-courtesy(c), 0)
+}

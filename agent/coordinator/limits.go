@@ -58,6 +58,8 @@ const (
 	// know of need 20 ms to 5 s.
 	courtesyMin = 500 * time.Millisecond
 	courtesyMax = 10 * time.Second
+	// switchTime is the least of that delay with power switches, however quickly they answer queries.
+	switchTime = 5 * time.Second
 	// surveyTime bounds asking a device for the power of a living peer. One that takes longer could end no such delay.
 	surveyTime = courtesyMax
 	// overlapAfter is how long a plan waits for operations that were just ordered, and lookAheadAfter how long a transition has to order

@@ -394,15 +394,17 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	}
 	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.silenceWait()).Sub(now), 0)
+	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
 	if t.ledLast() {
+		margin *= 2
 		wait += courtesy(t.snap) + own // the other's own, and then its device
 	}
 	var held time.Duration
 	switch {
 	case idle:
-		held = wait + other + t.idleWait(target)
+		held = wait + margin + other + t.idleWait(target)
 	case apart < wait+other && -apart < wait+own:
-		held = wait + other + t.longestLead(t.self, target)
+		held = wait + margin + other + t.longestLead(t.self, target)
 	}
 	if behind > 0 {
 		return max(held, t.yield(target, behind+held))

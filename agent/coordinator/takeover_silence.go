@@ -79,7 +79,7 @@ func (t *Takeover) yield(target string, late time.Duration) time.Duration {
 
 // yielded returns the delay of a side that yields its lead.
 func yielded(c *cib.CIB, lead time.Duration) time.Duration {
-	return lead + lead/2 + 3*courtesy(c) // a late coordinator waits for two courtesies itself
+	return lead + lead/2 + 3*(courtesy(c)+switchMargin(c)) // a late coordinator waits for two courtesies itself
 }
 
 // provedOff reports whether a trusted device has ended the wait. A peer without power fences no one, so there is no race.

@@ -105,7 +105,7 @@ func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func
 	target := w.node(o.Target)
 	took := w.fencingTakes()
 	w.lasts(took)
-	unmeasured := (w.takes.quickStatus || !w.takes.measured) && took > 300*time.Millisecond
+	unmeasured := (w.takes.quickStatus || !w.takes.measured) && took > 4*time.Second
 	if d.mode == "fails" || d.mode == "hangs" || d.mode == "slow" || unmeasured {
 		w.fact(invariants.Fact{Kind: invariants.FenceSlow, Node: by.name, Target: o.Target})
 	}
