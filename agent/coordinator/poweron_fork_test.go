@@ -73,3 +73,23 @@ func TestNodesWithAPoisonPillStayOffAfterAForcedQuorum(t *testing.T) {
 	}
 	w.ordered("pill", fencing.Reboot)
 }
+
+func TestAnOperatorsOffOutlastsColdStarts(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	w.orderEnds(w.ordered("bmc", fencing.Off), "")
+	for _, boot := range []string{"boot2", "boot3"} {
+		w.view.Members = []membership.Member{member("a", boot, boot), member("b", boot, boot)}
+		term := w.core.term + 1
+		w.core = NewCore(w.core.cfg)
+		w.step(Elected{Term: term, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b"}})
+		w.up("a", boot, boot)
+		w.up("b", boot, boot)
+		w.sleep(time.Minute)
+		w.fences = nil // power queries
+		w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
+		w.orderEnds(w.ordered("bmc", fencing.Off), "")
+		w.sleep(time.Minute)
+		w.noOrder("after the cold start in " + boot)
+	}
+}

@@ -245,7 +245,7 @@ func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 	w.status("b", membership.Failed)
 	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
 	w.orderEnds(w.ordered("bmc", fencing.Reboot), "")
-	if p, ok := w.owed(); ok {
-		t.Errorf("a power-on follows a complete reboot: %+v", p)
+	if _, ok := w.owed(); !ok {
+		t.Error("no power-on is recorded, although the agent may have left the power off")
 	}
 }

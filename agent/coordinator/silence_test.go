@@ -157,13 +157,13 @@ func TestASideThatWaitedAloneYieldsTheRace(t *testing.T) {
 	}{
 		{timeout: "10s", patient: true, after: 9500 * time.Millisecond},
 		{timeout: "10s", patient: true, refused: true, after: 9500 * time.Millisecond},
-		{timeout: "300ms", patient: true, refused: true, after: 2500 * time.Millisecond, delay: 2 * courtesyMin},
+		{timeout: "300ms", patient: true, refused: true, after: 2500 * time.Millisecond, delay: 2 * switchTime},
 		// An older peer has begun to fence, and its delay runs out together with node-timeout.
 		{timeout: "10s", param: "pcmk_delay_base", value: "10s"},
 		{timeout: "10s", refused: true},
 		// The peer's order is 1.5 s away, and its device may take 2 s.
-		{timeout: "300ms", patient: true, refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*courtesyMin},
-		{timeout: "300ms", patient: true, refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*courtesyMin},
+		{timeout: "300ms", patient: true, refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
+		{timeout: "300ms", patient: true, refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
 		{timeout: "300ms", patient: true, refused: true, param: "pcmk_delay_base", value: "10s", after: 2500 * time.Millisecond},
 		{timeout: "10s", patient: true, param: "pcmk_delay_base", value: "4s", after: 9500 * time.Millisecond},
 	} {

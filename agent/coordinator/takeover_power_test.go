@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -32,6 +33,16 @@ func (p *pair) follows() *pair {
 	return p
 }
 
+// trusts records that all devices have reported the peer's power as on.
+func (p *pair) trusts() *pair {
+	seen := cib.NVPair{Name: powerSeenAttribute}
+	for _, d := range settings.Devices(p.cib) {
+		seen.Value += settings.Digest(d) + " "
+	}
+	p.cib.Status.Nodes = append(p.cib.Status.Nodes, &cib.NodeState{ID: "id-b", Uname: "b", Attributes: []cib.NVSet{{Pairs: []cib.NVPair{seen}}}})
+	return p
+}
+
 func (p *pair) loses() {
 	p.leader("")
 	p.peer(membership.Failed)
@@ -46,10 +57,9 @@ func powerWith(name, value string) *cib.CIB {
 }
 
 func TestAPeerWithoutPowerIsNotWaitedFor(t *testing.T) {
-	p := newPair(t, powerWith("pcmk_delay_base", "2s")).follows()
-	p.answer(saysOn)
+	p := newPair(t, powerWith("pcmk_delay_base", "2s")).trusts().follows()
 	p.loses()
-	if len(p.fences) != 1 || p.fences[0].Order.Delay != 2*time.Second+courtesyMin || len(p.asked) != 2 || p.asked[1].Budget != courtesyMin {
+	if len(p.fences) != 1 || p.fences[0].Order.Delay != 2*time.Second+switchTime || len(p.asked) != 1 || p.asked[0].Budget != switchTime {
 		t.Fatalf("orders %+v, questions %+v", p.fences, p.asked)
 	}
 	p.answer(saysOff)
@@ -58,7 +68,7 @@ func TestAPeerWithoutPowerIsNotWaitedFor(t *testing.T) {
 	}
 	first := p.fences[0].Order
 	p.step(FenceReported{Result: fencing.Result{Fence: first.Fence, Step: first.Step, Node: "a", Detail: "refused"}})
-	if len(p.takes) != 0 || len(p.asked) != 2 {
+	if len(p.takes) != 0 || len(p.asked) != 1 {
 		t.Fatalf("before the fencing is confirmed: takeovers %+v, questions %+v", p.takes, p.asked)
 	}
 	p.fenced(true)
@@ -71,54 +81,37 @@ func TestTheWaitForThePeerStays(t *testing.T) {
 	for name, story := range map[string]func(*pair){
 		"it has power":           func(p *pair) { p.answer(saysOn) },
 		"the device cannot tell": func(p *pair) { p.answer(saysNothing) },
-		"the order is under way": func(p *pair) { p.now = p.now.Add(courtesyMin); p.answer(saysOff) },
+		"the order is under way": func(p *pair) { p.now = p.now.Add(switchTime); p.answer(saysOff) },
 		"it is heard again":      func(p *pair) { p.peer(membership.Alive); p.answer(saysOff) },
 		"it has led since":       func(p *pair) { p.leader("id-b"); p.leader(""); p.answer(saysOff) },
 	} {
-		p := newPair(t, device(&cib.CIB{})).follows()
-		p.answer(saysOn)
+		p := newPair(t, device(&cib.CIB{})).trusts().follows()
 		p.loses()
 		story(p)
-		if len(p.asked) != 2 || len(p.fences) != 1 || p.fences[0].Order.Delay != courtesyMin {
+		if len(p.asked) != 1 || len(p.fences) != 1 || p.fences[0].Order.Delay != switchTime {
 			t.Errorf("%s: orders %+v, questions %+v", name, p.fences, p.asked)
 		}
 	}
 }
 
 func TestOnlyADeviceThatSawThePeersPowerIsBelieved(t *testing.T) {
-	for name, story := range map[string]func(*pair){
-		"it said off":     func(p *pair) { p.answer(saysOff) },
-		"it did not know": func(p *pair) { p.answer(saysNothing) },
-		"it never said":   func(*pair) {},
-		"it was changed since": func(p *pair) {
-			p.answer(saysOn)
-			p.cib = newPair(t, powerWith("plug", "7")).cib
-			p.leader("id-b")
-		},
-	} {
-		p := newPair(t, device(&cib.CIB{})).follows()
-		story(p)
-		before := len(p.asked)
-		p.loses()
-		p.answer(saysOff)
-		if len(p.asked) != before || len(p.fences) != 1 {
+	changed := newPair(t, device(&cib.CIB{})).trusts()
+	changed.cib.Configuration.Resources = powerWith("plug", "7").Configuration.Resources
+	for name, p := range map[string]*pair{"it never said": newPair(t, device(&cib.CIB{})), "it was changed since": changed} {
+		if p.follows().loses(); len(p.asked) != 0 || len(p.fences) != 1 {
 			t.Errorf("%s: orders %+v, questions %+v", name, p.fences, p.asked)
 		}
 	}
 }
 
-func TestADeviceIsAskedOnceWhileThePeerLives(t *testing.T) {
-	p := newPair(t, device(&cib.CIB{})).follows()
-	p.answer(saysNothing)
-	p.cib = new(*p.cib)
-	p.leader("id-b")
-	if len(p.asked) != 1 || p.asked[0].Target != "b" {
-		t.Errorf("after a commit that left the device alone: %+v", p.asked)
-	}
-	leads := newPair(t, device(&cib.CIB{}))
-	leads.together("id-a")
-	if len(leads.asked) != 0 {
-		t.Errorf("the coordinator, which waits for nobody, asks %+v", leads.asked)
+func TestALateOffEndsTheWaitForThePeer(t *testing.T) {
+	p := newPair(t, device(&cib.CIB{})).trusts().follows()
+	p.loses()
+	p.answer(saysOn)
+	p.now = p.wake
+	p.step(Tick{})
+	if p.answer(saysOff); len(p.fences) != 2 || p.fences[1].Order.Delay != 0 {
+		t.Errorf("orders %+v, questions %+v", p.fences, p.asked)
 	}
 }
 
@@ -131,7 +124,8 @@ func TestDevicesWithoutPowerStateAreNotQueried(t *testing.T) {
 	pill.Configuration.Resources[0].Agent.Type = "sbd"
 	other.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "pcmk_host_list", Value: "a"}}
 	for name, c := range map[string]*cib.CIB{"one of two supplies": supplies, "a pill": pill, "another node's": other} {
-		if p := newPair(t, c).follows(); len(p.asked) != 0 {
+		p := newPair(t, c).trusts().follows()
+		if p.loses(); len(p.asked) != 0 {
 			t.Errorf("%s: %+v", name, p.asked)
 		}
 	}

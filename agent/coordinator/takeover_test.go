@@ -249,7 +249,7 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	if d := leads.fences[0].Order.Delay; d != 0 {
 		t.Error("the coordinator waits", d)
 	}
-	if d := follows.fences[0].Order.Delay; d < courtesyMin {
+	if d := follows.fences[0].Order.Delay; d < switchTime {
 		t.Error("the other waits only", d)
 	}
 	// It notices the loss at once, and the coordinator only after the whole time of detection.
@@ -259,15 +259,15 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	early.now = early.now.Add(400 * time.Millisecond)
 	early.leader("")
 	early.peer(membership.Failed)
-	if d := early.fences[0].Order.Delay; d != time.Second+courtesyMin {
+	if d := early.fences[0].Order.Delay; d != time.Second+switchTime {
 		t.Error("the side that noticed early waits", d)
 	}
 	for base, want := range map[string]time.Duration{
-		"2s":           courtesyMin,                        // the same for both: it decides nothing
-		"a:3s;b:1s":    0,                                  // the other side waits long enough
-		"a:1s;b:3s":    0,                                  // this one does, by the device
-		"a:1;b:1300ms": courtesyMin - 300*time.Millisecond, // it does not wait long enough
-		"a:1300ms;b:1": courtesyMin + 300*time.Millisecond, // the other one would come second by too little
+		"2s":           switchTime,                        // the same for both: it decides nothing
+		"a:3s;b:1s":    0,                                 // the other side waits long enough
+		"a:1s;b:3s":    0,                                 // this one does, by the device
+		"a:1;b:1300ms": switchTime - 300*time.Millisecond, // it does not wait long enough
+		"a:1300ms;b:1": switchTime + 300*time.Millisecond, // the other one would come second by too little
 	} {
 		c := device(&cib.CIB{})
 		c.Configuration.Resources[0].Params[0].Pairs = append(c.Configuration.Resources[0].Params[0].Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: base})
@@ -299,7 +299,7 @@ func TestTheCoordinatorWaitsWhereItBeginsLate(t *testing.T) {
 		t.Fatalf("%d orders while the first is out", len(p.fences))
 	}
 	p.fenced(true)
-	if len(p.fences) != 2 || p.fences[1].Order.Delay < 2*courtesyMin {
+	if len(p.fences) != 2 || p.fences[1].Order.Delay < 2*switchTime {
 		t.Fatalf("the late coordinator orders %+v", p.fences)
 	}
 	p.leader("id-a")

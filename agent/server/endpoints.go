@@ -151,7 +151,7 @@ func (s *handler) cib(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.may.Unlimited() && snap.Revision > 0 && q.URL.RawQuery == fmt.Sprint("have=", snap.Revision) { // see snapshot
+	if q.who.Super && snap.Revision > 0 && q.URL.RawQuery == fmt.Sprint("have=", snap.Revision) { // see snapshot
 		snap.CIB = nil
 	}
 	return &api.CIBReply{Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, CIB: snap.CIB}, nil

@@ -148,7 +148,7 @@ var maintenanceOnCommand = command{
 	path: "maintenance on", short: "put a resource or the whole cluster in maintenance mode", run: runMaintenanceAll("on"),
 	long:     "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
 	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}},
-	flags:    append([]flag{{name: "network", help: "also suspend self-fencing, and wait until a network outage resets no node"}}, writes...),
+	flags:    append([]flag{{name: "network", usage: "also suspend self-fencing, and wait until a network outage resets no node"}}, writes...),
 	examples: []string{"paceline maintenance on", "paceline maintenance on --network", "paceline maintenance on web"},
 }
 

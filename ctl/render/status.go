@@ -285,10 +285,10 @@ func (v View) fencing(w io.Writer, st *api.Status) {
 	fmt.Fprintln(w, "\nFencing:")
 	if d := f.Watchdog; d != nil {
 		for _, n := range d.Armed {
-			_, _ = fmt.Fprintf(w, "  watchdog of %s: resets the node if it loses quorum\n", n.Node)
+			_, _ = fmt.Fprintf(w, "  * watchdog of %s: resets the node if it loses quorum\n", n.Node)
 		}
 		for _, node := range d.Unarmed {
-			_, _ = fmt.Fprintf(w, "  watchdog of %s: not used for fencing: %s\n", node, d.Why[node])
+			_, _ = fmt.Fprintf(w, "  * watchdog of %s: not used for fencing: %s\n", node, d.Why[node])
 		}
 	}
 	for _, p := range f.Pending {
