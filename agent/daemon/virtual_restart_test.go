@@ -109,6 +109,9 @@ func TestARestartWithoutAWord(t *testing.T) {
 			n := w.nodes[1]
 			n.off(false, "killed")
 			time.Sleep(5 * time.Second)
+			if nodes == 2 { // the coordinator begins late, and lets a peer behind a rejecting firewall finish first
+				time.Sleep(9 * time.Second)
+			}
 			n.on()
 			if !w.settle(time.Minute, false, "come to rest") {
 				return
