@@ -215,6 +215,7 @@ func TestWallClocksChangeNothing(t *testing.T) {
 		t.Skip("dozens of runs: left out with -short")
 	}
 	differs := func(seed uint64, broken Broken) string {
+		broken.FailureForbids = true // no failure-backoff, which counts from the wall-clock time of a failure
 		var right []invariants.Fact
 		opt := Options{Calm: seed%20 == 19, Broken: broken, Clocks: Right, Watch: func(f invariants.Fact) { right = append(right, f) }}
 		a := Run(seed, opt)
@@ -353,8 +354,8 @@ var tryFirst = map[string]uint64{
 	"orders of earlier terms are taken":                  242,
 	"a fence order is carried out after it expired":      370,
 	"a pair that becomes three takes itself for a pair":  861,
-	"both sides of a cut fence at once":                  120,
-	"a silent peer counts as without power":              42,
+	"both sides of a cut fence at once":                  143,
+	"a silent peer counts as without power":              131,
 	"orders are begun after the lease is over":           27,
 	"the plan knows no ban":                              52,
 	"the plan waits for no room before a start":          729,
