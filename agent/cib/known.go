@@ -101,6 +101,7 @@ var clusterOptions = []Known{
 	{Name: "stop-removed-resources", Type: TypeBool, Default: "true", Text: "whether to stop resources that were removed from the configuration"},
 	{Name: "symmetric-cluster", Type: TypeBool, Default: "true", Text: "whether resources can run on any node by default"},
 	{Name: "transition-delay", Type: TypeTime, Default: "0s", Text: "how long the coordinator waits for more events before it schedules; this delays every recovery"},
+	{Name: "network-maintenance", Type: TypeBool, Default: "false", Text: "whether maintenance-mode also suspends self-fencing after a loss of quorum; set by `maintenance on --network`"},
 	{Name: "wait-for-all", Type: TypeBool, Default: "false", Text: "whether a starting cluster waits for all nodes that were members; always true with two nodes"},
 	{Name: "web-listen", Type: TypeText, Text: "listen address of the web UI; set it with `paceline cluster web`"},
 }
@@ -164,6 +165,7 @@ var operationAttributes = []Known{
 }
 
 var deviceParameters = byName(append([]Known{
+	{Name: "pcmk_identify", Type: TypeBool, Default: "true", Text: "whether stonith:ipmi and stonith:redfish compare the UUID and serial number of the BMC's system with the target's"},
 	{Name: "pcmk_action_limit", Type: TypeInteger, Default: "1", Min: "-1", Text: "maximum number of concurrent actions on the device; -1 means no limit"},
 	{Name: "pcmk_delay_base", Type: TypeText, Default: "0s", Text: "fixed delay before fencing, for all nodes or as a map NODE:TIME;..."},
 	{Name: "pcmk_delay_max", Type: TypeTime, Default: "0s", Text: "maximum random delay before fencing"},

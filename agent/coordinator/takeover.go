@@ -53,7 +53,6 @@ type Takeover struct {
 	held    heldOrder // the fencing's wait for the other side
 	out     bool      // an order of the fencing has not been answered yet
 	release release
-	probes  powerProbes
 	silence *silence      // the wait for node-timeout; nil if there was none since the last coordinator
 	late    bool          // the loss was noticed while an order of before it was out: the other side may be far ahead
 	behind  time.Duration // how much longer than the other side this one may have waited
@@ -236,7 +235,6 @@ func (t *Takeover) decide(now time.Time) {
 		if t.allHeard() && t.joined() && t.settled {
 			t.together = true
 		}
-		t.survey()
 		switch f := t.fence; {
 		case f == nil || t.taking:
 		case f.running() && t.out:
@@ -396,15 +394,17 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	}
 	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.silenceWait()).Sub(now), 0)
+	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
 	if t.ledLast() {
+		margin *= 2
 		wait += courtesy(t.snap) + own // the other's own, and then its device
 	}
 	var held time.Duration
 	switch {
 	case idle:
-		held = wait + other + t.idleWait(target)
+		held = wait + margin + other + t.idleWait(target)
 	case apart < wait+other && -apart < wait+own:
-		held = wait + other + t.longestLead(t.self, target)
+		held = wait + margin + other + t.longestLead(t.self, target)
 	}
 	if behind > 0 {
 		return max(held, t.yield(target, behind+held))
@@ -423,12 +423,14 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 			}
 			t.effects = append(t.effects, SendFence{Node: e.Node, Order: e.Order})
 			t.release, t.out = releaseOf(now, e.Order), true
-			t.queryWhileHeld(now, e.Order)
 		case fencing.Done:
 			f.machine = nil
 			t.ended(now, f, e)
 			return
 		}
+	}
+	if now.Before(t.held.until) && t.Due() != 0 {
+		t.watchPower(now, t.held.until, f.target, &t.held.power)
 	}
 	t.wakes = append(t.wakes, f.machine.Deadline())
 }
