@@ -108,6 +108,9 @@ var clusterOptions = []Known{
 // MetaDisableAtBoot is the meta attribute with which the nodes disable a systemd unit themselves.
 const MetaDisableAtBoot = "disable-at-boot"
 
+// MetaClusterStartOnly is the meta attribute with which systemd refuses to start a unit where the cluster has it stopped.
+const MetaClusterStartOnly = "cluster-start-only"
+
 var metaAttributes = []Known{
 	{Name: "allow-migrate", Type: TypeBool, Default: "false", Text: "whether to move the resource by live migration when possible"},
 	{Name: "allow-unhealthy-nodes", Type: TypeBool, Default: "false", Text: "whether the resource can run on unhealthy nodes"},
@@ -117,6 +120,7 @@ var metaAttributes = []Known{
 	{Name: "container", Type: TypeText, Text: "resource that this resource runs inside"},
 	{Name: "container-attribute-target", Type: TypeEnum, Allowed: []string{"host"}, Text: "where the node attributes of a container are stored"},
 	{Name: "critical", Type: TypeBool, Default: "true", Text: "whether the resources it depends on move with it when it has to move"},
+	{Name: MetaClusterStartOnly, Type: TypeBool, Default: "false", Text: "whether systemd skips every start of the resource's unit on nodes where the cluster has it stopped"},
 	{Name: MetaDisableAtBoot, Type: TypeBool, Default: "false", Text: "whether every node keeps the resource's systemd unit disabled, as by `systemctl disable`"},
 	{Name: "failure-backoff", Type: TypeTime, Default: "0", Text: "delay before retrying after a failure on a node, doubled after each further failure; 0 means no delay"},
 	{Name: "failure-backoff-max", Type: TypeTime, Default: "1min", Text: "maximum delay of failure-backoff"},

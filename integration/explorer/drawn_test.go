@@ -18,6 +18,7 @@ const (
 	unsafeByDesign = "changing it gives up a guarantee that the oracles demand"
 	ofSimulation   = "it concerns Raft, quorum or watchdogs, which integration/simulation covers"
 	noScheduling   = "it changes nothing that is planned or executed"
+	ofUnits        = "it concerns only systemd units, which the suite daily covers"
 	ofSites        = "it concerns several clusters, which agent/sites simulates"
 )
 
@@ -32,10 +33,11 @@ var exempt = map[string]string{
 	"option enable-acl":               noScheduling,
 	"option web-listen":               noScheduling,
 
-	"meta container":         "the scheduler sets it for guest nodes and bundles, which are drawn",
-	"meta disable-at-boot":   noScheduling,
-	"meta safe-to-duplicate": ofSimulation,
-	"op requires":            "the meta attribute of the same name replaces it, and is drawn",
+	"meta container":          "the scheduler sets it for guest nodes and bundles, which are drawn",
+	"meta cluster-start-only": ofUnits,
+	"meta disable-at-boot":    ofUnits,
+	"meta safe-to-duplicate":  ofSimulation,
+	"op requires":             "the meta attribute of the same name replaces it, and is drawn",
 
 	"constraint Colocation.ResourceInstance": "Pacemaker has removed it from its schema",
 	"constraint Colocation.WithInstance":     "Pacemaker has removed it from its schema",
