@@ -15,6 +15,7 @@ import (
 
 	"paceline/agent/sys/durable"
 	"paceline/agent/transition"
+	"paceline/resources/host/watch"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,6 +39,8 @@ func (f diskFile) Datasync() error { return unix.Fdatasync(int(f.Fd())) }
 // arrive while the disk is busy are written and synced together: a change costs one sync of the disk (0.2 to 0.4 ms on a
 // virtual one), sixteen at once a tenth of that each (BenchmarkBegin).
 type journal struct {
+	changed watch.Signal // of state
+
 	path string
 	log  *slog.Logger
 	open func(path string) (journalFile, error) // for appending
@@ -185,6 +188,7 @@ func (j *journal) note(e Entry) {
 	}
 	j.mu.Lock()
 	j.state.Apply(req.entry)
+	j.changed.Notify()
 	j.mu.Unlock()
 	select {
 	case j.reqs <- req:
@@ -201,6 +205,7 @@ func (j *journal) force(e Entry) {
 	j.seq++
 	e.Seq = j.seq
 	j.state.Apply(e)
+	j.changed.Notify()
 	j.mu.Unlock()
 	j.forced.Store(true)
 }
@@ -300,6 +305,7 @@ func (j *journal) finish(batch []*appendRequest, err error, all bool) {
 		if err == nil {
 			j.mu.Lock()
 			j.state.Apply(r.entry)
+			j.changed.Notify()
 			j.mu.Unlock()
 		}
 		r.reply <- err
