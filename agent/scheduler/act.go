@@ -83,6 +83,9 @@ func remainder(r *rsc, n *node) string {
 	if slices.ContainsFunc(r.hist.on(n), (*record).inconclusive) {
 		return "its probe failed there"
 	}
+	if r.agent.Class == "systemd" {
+		return "it was started there outside the cluster"
+	}
 	return "an incomplete migration left it there"
 }
 

@@ -153,6 +153,7 @@ func unpack(c *cib.CIB, now time.Time) *world {
 	w.unfencing = w.findUnfencing()
 	w.unpackResources()
 	w.unpackHistory()
+	w.separateStrays()
 	return w
 }
 

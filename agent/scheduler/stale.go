@@ -45,7 +45,7 @@ func (w *world) orderAfterStale() {
 	probes := map[*rsc][]*action{} // by top-level resource
 	for _, a := range w.actions {
 		// A probe that has to wait, for a connection, might wait for one of those actions.
-		if a.isProbe() && a.done() && a.rsc.stale.has(a.node) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
+		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || w.ownsUnit(a.rsc)) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
 			probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
 			w.order(a, w.shutdownOf(a.node), 0)
 		}

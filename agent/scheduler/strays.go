@@ -1,0 +1,35 @@
+package scheduler
+
+import (
+	"slices"
+
+	"paceline/agent/cib"
+)
+
+// ownsUnit reports whether the cluster has taken a unit over from its package, which may have started it on any node. Its probes precede
+// the starts of what it depends on, so that a process from before those starts is restarted and not adopted.
+func (w *world) ownsUnit(r *rsc) bool {
+	return r.agent.Class == "systemd" && (w.flag(r, cib.MetaClusterStartOnly, false) || w.flag(r, cib.MetaDisableAtBoot, false))
+}
+
+// separateStrays treats the copies of such a unit that probes have found beside the monitored one as remainders. They are stopped, and
+// have no effect on its placement or its dependents.
+func (w *world) separateStrays() {
+	for _, r := range w.all {
+		if len(r.running) < 2 || !w.ownsUnit(r) || !r.managed || r.failed || r.inClone() != nil || r.meta["multiple-active"] != "" {
+			continue
+		}
+		monitored := func(n *node) bool {
+			return slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.interval > 0 && k.rc == rcOK })
+		}
+		strays := slices.DeleteFunc(slices.Clone(r.running), monitored)
+		if len(strays) != len(r.running)-1 || slices.ContainsFunc(r.running, func(n *node) bool { return !n.online || n.unclean || n.maintenance }) {
+			continue
+		}
+		for _, n := range strays {
+			n.running = slices.DeleteFunc(n.running, func(x *rsc) bool { return x == r })
+			r.running = slices.DeleteFunc(r.running, func(x *node) bool { return x == n })
+		}
+		r.dangling = append(r.dangling, strays...)
+	}
+}
