@@ -21,7 +21,7 @@ func (e *environment) Record(effect coordinator.Effect) {
 		r.Keep(timeline.Input{ID: id, Now: e.Now, Zone: zoneName(), Revision: e.Revision, Cause: e.Cause, CIB: e.CIB}, e.Plan)
 		r.Note(timeline.Event{
 			Time: e.Now, Kind: timeline.Transition, Transition: id.String(), Revision: e.Revision, Text: e.Cause,
-			Ordered: labels(realOf(e.Runs), ""),
+			Ordered: labels(e.Runs.Sequence(), ""),
 		})
 	case coordinator.Ended:
 		id := timeline.ID{Term: e.Term, Graph: e.Graph}
@@ -61,16 +61,6 @@ func (m *Monitor) count(effect coordinator.Effect) {
 			m.tally.Failures++
 		}
 	}
-}
-
-func realOf(g *transition.Graph) []*transition.Action {
-	var out []*transition.Action
-	for _, a := range g.Actions {
-		if a.Kind != transition.KindPseudo {
-			out = append(out, a)
-		}
-	}
-	return out
 }
 
 // labels names actions for people, at most as many as the history keeps of one transition and one to see that there are more.

@@ -7,7 +7,6 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
-	"paceline/agent/transition"
 )
 
 // Plan is the scheduler's result in API types.
@@ -43,10 +42,7 @@ func PlanBySchedule(c *cib.CIB, now time.Time) Plan { return Planned(scheduler.P
 func Planned(r *scheduler.Result) Plan {
 	p := Plan{Active: placements(r.Initial), Wanted: placements(r.Placements), Blocked: map[string]string{}, Problems: r.Problems, Made: r}
 	p.Active, p.Wanted = append(p.Active, placements(r.InitialInside)...), append(p.Wanted, placements(r.PlacementsInside)...)
-	for _, a := range r.Graph.Actions {
-		if a.Kind == transition.KindPseudo {
-			continue
-		}
+	for _, a := range r.Graph.Sequence() {
 		p.Actions = append(p.Actions, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, Reason: a.Reason})
 	}
 	for _, x := range r.Reasons {
