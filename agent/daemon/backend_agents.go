@@ -42,6 +42,7 @@ func (n member) Agent(ctx context.Context, name string) (*api.Agent, error) {
 		return nil, api.Errorf(api.CodeNotFound, what, "%v", err).WithHint("`paceline ra list %s` lists the installed agents", a.Class)
 	}
 	out := agentOf(name, m)
+	out.Problems = n.units.Umbrella(ctx, a)
 	if p := n.units.Rival(ctx, a); p != nil {
 		out.Problems = append(out.Problems, *p)
 	}

@@ -237,6 +237,7 @@ func (d *Daemon) abandon() {
 	d.mu.Unlock()
 	if n != nil {
 		n.stop()
+		n.units.Release(true)
 	}
 	d.forgetCluster()
 	if err := os.Remove(d.opt.idPath()); err != nil {

@@ -24,6 +24,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	if n == nil {
 		return
 	}
+	defer n.units.Release(false)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {

@@ -269,6 +269,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.wg.Go(func() { n.sites.Run(n.ctx) })
 	n.wg.Go(func() { n.bulletins.Run(n.ctx) })
 	n.wg.Go(func() { n.units.Run(n.ctx) })
+	n.wg.Go(func() { n.units.Guard(n.ctx, n.overview.UnitOwners, n.exec.Holdings) })
 	n.wg.Go(func() { n.software.Run(n.ctx) })
 	n.wg.Go(func() { n.overview.Run(n.ctx) })
 	n.wg.Go(func() { n.alerts.Run(n.ctx) })

@@ -3,6 +3,8 @@ package systemd
 import (
 	"context"
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -51,8 +53,18 @@ func (r *Runner) Disable(ctx context.Context, a resources.Agent) error {
 		return err
 	}
 	u, err := r.bus.look(ctx, name)
-	if err != nil || u.file != "enabled" {
+	if err != nil {
 		return err
+	}
+	// Debian's packages also start a unit whose init script is enabled. systemctl disables that with the same helper.
+	script := strings.TrimSuffix(u.name, ".service")
+	if links, _ := filepath.Glob("/etc/rc[2-5].d/S[0-9][0-9]" + script); len(links) > 0 {
+		if out, e := exec.CommandContext(ctx, "/lib/systemd/systemd-sysv-install", "disable", script).CombinedOutput(); e != nil {
+			r.log.Warn("cannot disable the init script of a unit", "unit", u.name, "err", e, "output", string(out))
+		}
+	}
+	if u.file != "enabled" {
+		return nil
 	}
 	if _, err := r.bus.call(ctx, managerPath, manager+"DisableUnitFiles", []string{u.name}, false); err != nil {
 		return fmt.Errorf("disable %s: %w", u.name, err)

@@ -72,6 +72,7 @@ type event struct {
 	job    godbus.ObjectPath // the finished job
 	result string            // of that job
 	path   godbus.ObjectPath // of the unit whose state changed
+	up     bool              // that unit is active or activating
 	lost   bool              // the connection ended, so events may have been missed
 }
 
@@ -185,7 +186,8 @@ func (b *bus) handleSignal(s *godbus.Signal) {
 	case changed:
 		if len(s.Body) > 1 {
 			if values, ok := s.Body[1].(map[string]godbus.Variant); ok && values["ActiveState"].Value() != nil {
-				b.dispatch(event{path: s.Path})
+				state := values["ActiveState"].Value()
+				b.dispatch(event{path: s.Path, up: state == "active" || state == "activating"})
 			}
 		}
 	}

@@ -23,12 +23,13 @@ const dropInName = "50-paceline.conf"
 var afterManager = []string{managerUnit, "multi-user.target", "graphical.target", "default.target"}
 
 // dropIn is what is said to systemd about a unit that the cluster has.
-func dropIn(u unit) []byte {
+func dropIn(u unit, gate string) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# Written by paceline while the cluster has this unit. Gone after a reboot.\n[Unit]\nDescription=Cluster-controlled %s\n",
 		strings.TrimSuffix(strings.ReplaceAll(u.name, "%", "%%"), ".service"))
+	b.WriteString("ConditionPathExists=!" + gate + "\n")
 	// What starts before the manager stops after it: so the manager, stopping first at shutdown, stops its resources in its own order.
-	if !slices.ContainsFunc(afterManager, func(name string) bool { return slices.Contains(u.after, name) }) {
+	if u.load == "loaded" && !slices.ContainsFunc(afterManager, func(name string) bool { return slices.Contains(u.after, name) }) {
 		b.WriteString("Before=" + managerUnit + "\n")
 	}
 	if strings.HasSuffix(u.name, ".service") {
@@ -40,7 +41,7 @@ func dropIn(u unit) []byte {
 // manage makes sure that the drop-in is there and in force.
 func (r *Runner) manage(ctx context.Context, u unit) error {
 	dir := filepath.Join(r.unitDir, u.name+".d")
-	path, want := filepath.Join(dir, dropInName), dropIn(u)
+	path, want := filepath.Join(dir, dropInName), dropIn(u, r.file(u.name, gateName))
 	have, err := os.ReadFile(path)
 	// systemd names the paths as it sees them; it may see our folder under another name.
 	inForce := slices.ContainsFunc(u.dropIns, func(p string) bool { return strings.HasSuffix(p, "/"+u.name+".d/"+dropInName) })
@@ -54,6 +55,9 @@ func (r *Runner) manage(ctx context.Context, u unit) error {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
 			return fmt.Errorf("write drop-in for %s: %w", u.name, err)
 		}
+	}
+	if u.load != "loaded" {
+		return nil // the drop-in takes effect when the unit is installed
 	}
 	return r.reload(ctx)
 }

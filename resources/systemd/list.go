@@ -130,3 +130,21 @@ func describeUnit(agent, name string) *resources.MetaData {
 		},
 	}
 }
+
+// Umbrella reports whether a service runs nothing but `true`, as Debian's postgresql does, and returns the units that are part of it.
+func (r *Runner) Umbrella(ctx context.Context, a resources.Agent) (parts []string, is bool) {
+	ctx, cancel := context.WithTimeout(ctx, askBudget)
+	defer cancel()
+	name, err := unitOf(a)
+	if err != nil {
+		return nil, false
+	}
+	p, _ := r.bus.properties(ctx, name, "Service") // a failed query is no reason to reject the unit
+	commands, _ := p["ExecStart"].Value().([][]any)
+	if len(commands) != 1 || path.Base(fmt.Sprint(commands[0][0])) != "true" {
+		return nil, false
+	}
+	u, err := r.bus.look(ctx, name)
+	slices.Sort(u.parts)
+	return u.parts, err == nil
+}

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/watch"
 
 	godbus "github.com/godbus/dbus/v5"
 	"golang.org/x/sys/unix"
@@ -28,6 +31,11 @@ type Runner struct {
 	unitDir string
 	log     *slog.Logger
 	reloads reloads
+	changed watch.Signal
+	started sync.Map // by unit: the invocation that the cluster has started, until it stops the unit
+
+	mu      sync.Mutex
+	stopped map[string]bool // the units that Guard has seen inactive, and keeps so
 }
 
 // New makes a Runner. It connects when it is first used.
@@ -37,6 +45,11 @@ func New(c Config) *Runner {
 	}
 	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger}
 	r.reloads.wg = &r.bus.wg
+	r.bus.listen(func(e event) {
+		if e.lost || e.up {
+			r.changed.Notify()
+		}
+	})
 	if r.unitDir == "" {
 		r.unitDir = "/run/systemd/system"
 	}
@@ -52,6 +65,9 @@ func (r *Runner) Close() { r.bus.close() }
 // Run runs one operation.
 func (r *Runner) Run(ctx context.Context, req resources.Request) resources.Result {
 	res := r.run(ctx, req)
+	if req.Interval == 0 {
+		r.changed.Notify()
+	}
 	if res.Code == resources.GenericError && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		res.TimedOut = true
 	}
@@ -94,20 +110,24 @@ func (r *Runner) run(ctx context.Context, req resources.Request) resources.Resul
 }
 
 func (r *Runner) monitor(ctx context.Context, u unit, req resources.Request) resources.Result {
-	if res, bad := u.unusable(); bad && (u.active == "inactive" || u.active == "failed") {
-		return res
-	}
-	if req.Interval == 0 && u.load == "loaded" {
+	if req.Interval == 0 && (u.load == "loaded" || u.load == "not-found") {
 		// A probe: the cluster has this unit from now on. To say so now saves the start the time for it.
 		if err := r.manage(ctx, u); err != nil {
 			r.log.Warn("cannot take control of the unit", "res", req.Resource, "unit", u.name, "cause", err)
 		}
 	}
+	if res, bad := u.unusable(); bad && (u.active == "inactive" || u.active == "failed") {
+		return res
+	}
+	_, started := r.started.Load(u.name)
 	for pause := settleMin; ; {
 		switch u.active {
 		case "active", "reloading", "refreshing":
 			return resources.Result{Output: u.warning()}
 		case "inactive", "failed":
+			if len(u.job) > 1 && (started || req.Interval > 0) {
+				break // between the stop and the start of a restart
+			}
 			res := resources.Result{Code: resources.NotRunning}
 			if u.active == "failed" || req.Interval > 0 {
 				res.Reason = u.ended()
@@ -149,14 +169,26 @@ func (r *Runner) start(ctx context.Context, u unit, req resources.Request) resou
 	if w := u.warning(); w != "" {
 		r.log.Warn("unit is enabled: systemd starts it at boot, outside the cluster", "res", req.Resource, "unit", u.name)
 	}
-	if u.active == "active" {
+	guarded, err := r.admit(u)
+	if err != nil {
+		return failure(err)
+	}
+	method := "StartUnit"
+	if own, _ := r.started.Load(u.name); own != u.invocation && !u.isDown() && strings.HasSuffix(u.name, ".service") {
+		// This process may be older than what it depends on, such as its file system.
+		r.log.Warn("the unit was started outside the cluster; restarting it", "unit", u.name)
+		method = "RestartUnit"
+		if guarded && !slices.ContainsFunc(u.starters, func(s string) bool { _, ok := r.started.Load(s); return ok }) {
+			r.kill(ctx, u) // in a graceful stop, a stray copy could save its state over the real data
+		}
+	} else if u.active == "active" {
 		return resources.Result{Output: u.warning()}
 	}
 	// The cluster counts the starts. systemd's own limit, of five in ten seconds, is begun anew for each, and a failure forgotten.
 	if err := r.forget(ctx, u); err != nil {
 		return failure(fmt.Errorf("reset the failed state of unit %s: %w", u.name, err))
 	}
-	if res := r.job(ctx, u, resources.Start, "StartUnit"); res.Code != resources.OK {
+	if res := r.job(ctx, u, resources.Start, method); res.Code != resources.OK {
 		return res
 	}
 	now, err := r.bus.look(ctx, u.name)
@@ -172,6 +204,7 @@ func (r *Runner) start(ctx context.Context, u unit, req resources.Request) resou
 		}
 		return resources.Errorf(resources.GenericError, "started, but %s", now.ended())
 	}
+	r.started.Store(u.name, now.invocation)
 	return resources.Result{Output: u.warning()}
 }
 
@@ -184,7 +217,12 @@ func (r *Runner) forget(ctx context.Context, u unit) error {
 	return err
 }
 
+func (r *Runner) kill(ctx context.Context, u unit) {
+	_, _ = r.bus.call(ctx, managerPath, manager+"KillUnit", u.name, "all", int32(unix.SIGKILL)) // gone meanwhile is as good
+}
+
 func (r *Runner) stop(ctx context.Context, u unit) resources.Result {
+	r.started.Delete(u.name)
 	if u.active == "inactive" && len(u.job) <= 1 { // a start that waits would make it run later
 		return resources.Result{}
 	}
@@ -198,7 +236,7 @@ func (r *Runner) stop(ctx context.Context, u unit) resources.Result {
 	if end, ok := ctx.Deadline(); ok {
 		help := time.AfterFunc(time.Until(end)-time.Until(end)/killShare, func() {
 			r.log.Warn("unit did not stop gracefully; killing it", "unit", u.name)
-			_, _ = r.bus.call(ctx, managerPath, manager+"KillUnit", u.name, "all", int32(unix.SIGKILL)) // gone meanwhile is as good
+			r.kill(ctx, u)
 		})
 		defer help.Stop()
 	}

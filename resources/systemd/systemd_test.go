@@ -41,6 +41,9 @@ var units = map[string]string{
 	managerUnit:       "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'while [ -e /run/leaving ]; do sleep 0.05; done'\n",
 	"lingers.service": "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'while [ -e /run/leaving ]; do sleep 0.05; done'\n",
 	"other.target":    "[Unit]\nDefaultDependencies=no\n",
+
+	"prepare.service":  "[Unit]\nDefaultDependencies=no\n[Service]\nType=oneshot\nExecStart=/bin/sleep 0.3\n",
+	"prepared.service": "[Unit]\nDefaultDependencies=no\nWants=prepare.service\nAfter=prepare.service\n[Service]\nExecStart=/bin/sleep 1000\n",
 }
 
 // inside tells the tests that they run beside a systemd of their own; notInside why they do not.

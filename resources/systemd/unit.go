@@ -47,6 +47,7 @@ type unit struct {
 	after                   []string // what it starts after, and stops before
 	needers                 []string // what systemd stops when it stops this one
 	starters                []string // what starts it when started itself, or triggers it
+	parts                   []string // the units that are PartOf it
 	description             string
 	unmet                   bool   // a condition of the unit kept it from starting
 	result                  string // success, exit-code, signal, timeout, ...
@@ -77,7 +78,7 @@ func (b *bus) look(ctx context.Context, name string) (unit, error) {
 	}
 	u := unit{
 		name: text("Id"), load: text("LoadState"), active: text("ActiveState"), sub: text("SubState"), file: text("UnitFileState"),
-		description: text("Description"), dropIns: list("DropInPaths"), after: list("After"),
+		description: text("Description"), dropIns: list("DropInPaths"), after: list("After"), parts: list("ConsistsOf"),
 		needers:  list("RequiredBy", "BoundBy", "ConsistsOf"),
 		starters: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}

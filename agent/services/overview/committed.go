@@ -36,6 +36,7 @@ type follower struct {
 	committed cluster.Committed
 	units     []string
 	disabled  []string
+	owners    []summary.UnitOwner
 	current   bool // units are those of the newest configuration
 	changed   watch.Signal
 }
@@ -67,6 +68,13 @@ func (o *Overview) DisabledUnits() []string {
 	o.local.mu.Lock()
 	defer o.local.mu.Unlock()
 	return o.local.disabled
+}
+
+// UnitOwners returns the resources of Units, as last known.
+func (o *Overview) UnitOwners() []summary.UnitOwner {
+	o.local.mu.Lock()
+	defer o.local.mu.Unlock()
+	return o.local.owners
 }
 
 // read caches the shared part of a state, however many nodes request it.
@@ -143,7 +151,7 @@ func (o *Overview) updateShared(ctx context.Context, newView bool) {
 	next.CutOff = node.CutOff()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.units, f.disabled, f.current = f.shared.Units, f.shared.Disabled, current
+	f.units, f.disabled, f.owners, f.current = f.shared.Units, f.shared.Disabled, f.shared.Owners, current
 	if !reflect.DeepEqual(f.committed, next) {
 		f.committed = next
 		f.changed.Notify()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paceline/agent/api"
@@ -34,13 +35,16 @@ type Units struct {
 	registry   *resources.Registry
 	log        *slog.Logger
 
+	released atomic.Bool
+
 	mu     sync.Mutex
+	strays map[string]stray
 	rivals []api.Problem
 }
 
 // New returns the units of the named node. configured lists the units of the newest configuration, or reports that it is not known.
 func New(name string, configured func() (names []string, ok bool), registry *resources.Registry, log *slog.Logger) *Units {
-	return &Units{name: name, configured: configured, registry: registry, log: log}
+	return &Units{name: name, configured: configured, registry: registry, log: log, strays: map[string]stray{}}
 }
 
 // Run registers the cluster's units with systemd and checks whether it also starts them, after changes and periodically, until ctx ends.
@@ -125,7 +129,7 @@ func (u *Units) checkRivals(ctx context.Context, agents []resources.Agent) {
 func (u *Units) Problems() []api.Problem {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.rivals
+	return append(u.strayProblems(), u.rivals...)
 }
 
 // Rival reports what else on this node starts an agent's resources; nil if nothing does, or that is unknown.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources/builtin/extensions"
 	"paceline/resources/cluster"
@@ -14,9 +15,19 @@ import (
 // Shared is what every node needs of a state without waiting for a plan. Its Lost has only the nodes whose loss is committed.
 type Shared struct {
 	cluster.Committed
-	Restarting []string `json:"restarting,omitempty"` // nodes whose daemons announced a restart
-	Units      []string `json:"units,omitempty"`      // systemd units that the configuration names, sorted
-	Disabled   []string `json:"disabled,omitempty"`   // those of Units that every node keeps disabled
+	Restarting []string    `json:"restarting,omitempty"` // nodes whose daemons announced a restart
+	Units      []string    `json:"units,omitempty"`      // systemd units that the configuration names, sorted
+	Disabled   []string    `json:"disabled,omitempty"`   // those of Units that every node keeps disabled
+	Owners     []UnitOwner `json:"owners,omitempty"`
+}
+
+// UnitOwner is a primitive that runs a systemd unit.
+type UnitOwner struct {
+	Resource string `json:"resource"`
+	Unit     string `json:"unit"`
+	Refuse   bool   `json:"refuse,omitempty"` // cib.MetaClusterStartOnly
+	// Exempt is set if an operator may move it off a node in maintenance, or if a monitor of the role Stopped watches it.
+	Exempt bool `json:"exempt,omitempty"`
 }
 
 // SharedOf selects what the extensions share.
@@ -47,14 +58,24 @@ func SharedOf(config extension.Config) Shared {
 			}
 		}
 	}
-	for _, r := range c.Primitives() {
-		if a := settings.Of(&c.Configuration).Agent(r); a.Class == "systemd" || a.Class == "service" {
-			s.Units = append(s.Units, a.Type)
+	of, paused := settings.Of(&c.Configuration), map[string]bool{}
+	for _, st := range c.Status.Nodes {
+		if of.NodeTrue(c.NodeByID(st.ID), st, "maintenance") {
+			for _, h := range st.Resources {
+				paused[h.ID] = paused[h.ID] || instance.Of(h).MayBeActive()
+			}
 		}
 	}
-	of := settings.Of(&c.Configuration)
 	of.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
-		if a := of.Agent(r); a.Class == "systemd" && of.MetaTrue(r, ancestors, cib.MetaDisableAtBoot, false) && of.Managed(r, ancestors) {
+		a := of.Agent(r)
+		if a.Class != "systemd" && a.Class != "service" {
+			return
+		}
+		refuse := of.MetaTrue(r, ancestors, cib.MetaClusterStartOnly, false)
+		monitored := slices.ContainsFunc(r.Operations.Ops, func(op *cib.Op) bool { return op.Role == "Stopped" })
+		s.Units = append(s.Units, a.Type)
+		s.Owners = append(s.Owners, UnitOwner{r.ID, a.Type, refuse, paused[r.ID] || monitored && !refuse})
+		if a.Class == "systemd" && of.MetaTrue(r, ancestors, cib.MetaDisableAtBoot, false) && of.Managed(r, ancestors) {
 			s.Disabled = append(s.Disabled, a.Type)
 		}
 	})

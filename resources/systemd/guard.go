@@ -1,0 +1,102 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"paceline/resources"
+)
+
+// gateName is a file beside the drop-in. While it exists, a condition makes systemd skip the unit's start without an error, so that a
+// package's script succeeds. `systemctl status` shows the name as the reason.
+const gateName = "only-paceline-may-start-this-unit"
+
+// Claim is what the cluster expects of a unit on this node. Of several claims to one unit, the greatest applies.
+type Claim int
+
+// The claims.
+const (
+	Stopped Claim = iota + 1 // a copy that appears is stopped
+	Refused                  // systemd also skips every start
+	Allowed                  // the cluster runs it here, or leaves it to an operator
+)
+
+// Guard enforces claims, which are keyed by agent type, and releases all other units. It returns the units that are active against their
+// claim, and for each whether it is being stopped. That requires that it was seen inactive under the claim: otherwise an operator may have
+// started it during maintenance, and a probe is about to find it.
+func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (strays map[string]bool, err error) {
+	asked, units, claim := claims(), map[string]unit{}, map[string]Claim{}
+	for kind, c := range asked {
+		name, err := unitOf(resources.Agent{Type: kind})
+		if err != nil {
+			continue
+		}
+		u, err := r.bus.look(ctx, name)
+		if errors.Is(err, errNoSystemd) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		units[u.name], claim[u.name] = u, max(c, claim[u.name])
+	}
+	r.mu.Lock() // a start changes its claim first, and then waits here
+	defer r.mu.Unlock()
+	if !maps.Equal(asked, claims()) {
+		r.changed.Notify()
+		return nil, nil
+	}
+	before := r.stopped
+	r.stopped, strays = map[string]bool{}, map[string]bool{}
+	for name, u := range units {
+		if _, e := os.Stat(r.file(name, dropInName)); e != nil || claim[name] == Allowed {
+			continue // without a drop-in, the cluster has never looked for it here
+		}
+		switch {
+		case u.isDown():
+			r.stopped[name] = true
+		case slices.ContainsFunc(u.starters, func(s string) bool { return claim[s] == Allowed }):
+			// A stop could take down the unit that needs it.
+		case before[name]:
+			_, e := r.submit(ctx, u, "StopUnit", "replace")
+			r.stopped[name], strays[name], err = true, e == nil, errors.Join(err, e)
+		default:
+			strays[name] = false
+		}
+	}
+	gates, _ := filepath.Glob(r.file("*", gateName)) // the pattern is valid
+	for name := range r.stopped {
+		if gate := r.file(name, gateName); claim[name] == Refused {
+			gates = slices.DeleteFunc(gates, func(g string) bool { return g == gate })
+			err = errors.Join(err, os.WriteFile(gate, nil, 0o644))
+		}
+	}
+	for _, gate := range gates {
+		err = errors.Join(err, os.Remove(gate))
+	}
+	return strays, err
+}
+
+// Changes signals when Guard may have work although the claims are the same.
+func (r *Runner) Changes(ctx context.Context) <-chan struct{} { return r.changed.Subscribe(ctx) }
+
+// admit ends the guarding of a unit that the cluster is about to start, and reports whether it was guarded.
+func (r *Runner) admit(u unit) (guarded bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	guarded = r.stopped[u.name]
+	delete(r.stopped, u.name)
+	if err := os.Remove(r.file(u.name, gateName)); !errors.Is(err, fs.ErrNotExist) {
+		return guarded, err
+	}
+	return guarded, nil
+}
+
+// file returns the path of a file in a unit's drop-in directory.
+func (r *Runner) file(unit, name string) string { return filepath.Join(r.unitDir, unit+".d", name) }
+
+func (u unit) isDown() bool { return u.active == "inactive" || u.active == "failed" }

@@ -1,0 +1,99 @@
+package systemd
+
+import (
+	"maps"
+	"testing"
+	"time"
+)
+
+// byHand runs a job as systemctl would, and returns the unit afterwards.
+func byHand(t *testing.T, r *Runner, method, name string) unit {
+	t.Helper()
+	if result, err := r.await(t.Context(), unit{name: name}, method); err != nil || result != "done" {
+		t.Fatalf("%s %s: %s, %v", method, name, result, err)
+	}
+	return settled(t, r, name)
+}
+
+func settled(t *testing.T, r *Runner, name string) unit {
+	t.Helper()
+	if err := r.settle(t.Context(), unit{name: name}); err != nil {
+		t.Fatal(err)
+	}
+	u, err := r.bus.look(t.Context(), name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return u
+}
+
+func TestGuard(t *testing.T) {
+	const name = "real.service"
+	r, req := boot(t), request("nick")
+	type claims = map[string]Claim
+	guard := func(c claims) map[string]bool {
+		strays, err := r.Guard(t.Context(), func() claims { return c })
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strays
+	}
+	run(t, r, req, "monitor", 7)
+	for _, c := range []struct {
+		what, started string
+		before, after claims
+		strays        map[string]bool
+		runs          bool
+	}{
+		{"watched", name, claims{"nick": Stopped}, claims{"nick": Stopped}, map[string]bool{name: true}, false},
+		{"refused", name, claims{"nick": Refused}, claims{"nick": Refused}, nil, false},
+		{"refused as a dependency", "needs.service", claims{"nick": Refused}, claims{"nick": Refused}, nil, false},
+		{"removed", name, nil, nil, nil, true},
+		{"started in maintenance", name, claims{"nick": Allowed}, claims{"nick": Refused}, map[string]bool{name: false}, true},
+		{"run under another name", name, claims{"nick": Refused, "real": Allowed}, claims{"nick": Refused, "real": Allowed}, nil, true},
+		{"needed by a resource", "needs.service", claims{"nick": Stopped}, claims{"nick": Stopped, "needs": Allowed}, nil, true},
+	} {
+		guard(c.before)
+		byHand(t, r, "StartUnit", c.started)
+		if strays := guard(c.after); !maps.Equal(strays, c.strays) || settled(t, r, name).runs() != c.runs {
+			t.Errorf("%s: strays %v, and the unit is %s", c.what, strays, settled(t, r, name).active)
+		}
+		byHand(t, r, "StopUnit", c.started)
+		run(t, r, req, "stop", 0)
+	}
+	guard(claims{"nick": Refused})
+	run(t, r, req, "start", 0)
+	run(t, r, req, "stop", 0)
+
+	for _, c := range []claims{nil, {"nick": Stopped}} {
+		guard(c)
+		stray := byHand(t, r, "StartUnit", name)
+		run(t, r, req, "start", 0)
+		own := settled(t, r, name)
+		run(t, r, req, "start", 0)
+		if again := settled(t, r, name); own.invocation == stray.invocation || again.invocation != own.invocation {
+			t.Errorf("a start must replace a stray copy, and keep its own: %s, %s, %s", stray.invocation, own.invocation, again.invocation)
+		}
+		run(t, r, req, "stop", 0)
+	}
+}
+
+func TestMonitorWaitsForRestart(t *testing.T) {
+	r, req := boot(t), request("prepared")
+	run(t, r, req, "start", 0)
+	tell(t, r, "RestartUnit", "prepared.service", "replace")
+	req.Interval = time.Second
+	for range 20 {
+		run(t, r, req, "monitor", 0)
+	}
+	run(t, r, req, "stop", 0)
+}
+
+func TestUmbrella(t *testing.T) {
+	r := boot(t)
+	for name, want := range map[string]bool{"brief": true, "slow": false, "good": false, "calls.socket": false, "nowhere": false} {
+		if _, got := r.Umbrella(t.Context(), request(name).Agent); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
