@@ -62,9 +62,15 @@ func (a *active) see(f *Fact) {
 }
 
 func singleActivity() check {
-	a := newActive()
+	a, owned := newActive(), map[string]bool{}
 	return func(f *Fact, v *verdict) {
 		a.see(f)
+		if f.Kind == Found && f.Operation == resources.Monitor && !owned[f.Resource] {
+			return // these copies were running before the cluster took the service over
+		}
+		if begins(f) || f.Kind == Found {
+			owned[f.Resource] = true
+		}
 		if _, many := a.config.Bounds[f.Resource]; many || !begins(f) && f.Kind != Found || slices.Contains(a.config.Duplicable, f.Resource) {
 			return
 		}

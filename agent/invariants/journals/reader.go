@@ -188,7 +188,7 @@ func (r *Reader) end(f invariants.Fact, e *executor.Entry) []invariants.Fact {
 			delete(r.active, f.Resource)
 		case e.Operation == resources.Monitor && e.Result.Agent.Class != "stonith" && runs && !r.active[f.Resource]:
 			r.active[f.Resource] = true
-			found := invariants.Fact{At: f.At, Kind: invariants.Found, Node: f.Node, Boot: f.Boot, Resource: f.Resource, RC: f.RC}
+			found := invariants.Fact{At: f.At, Kind: invariants.Found, Node: f.Node, Boot: f.Boot, Resource: f.Resource, Operation: f.Operation, RC: f.RC}
 			return []invariants.Fact{found, f}
 		}
 	default:
