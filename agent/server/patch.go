@@ -1,8 +1,6 @@
 package server
 
 import (
-	"strings"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
@@ -11,8 +9,7 @@ import (
 // patchedBeside objects to taking a node down while a rolling maintenance has another one out of service.
 func patchedBeside(c *cib.Configuration, node string) []string {
 	for _, n := range c.Nodes {
-		record, _ := status.MetaOf(n.Attributes, api.PatchAttribute)
-		if step, _, _ := strings.Cut(record, " "); n.Uname != node && step != "" && step != api.PatchQueued {
+		if step := status.PatchStep(n); n.Uname != node && step != "" && step != api.PatchQueued {
 			return []string{n.Uname + " is being patched, so two nodes would be out of service"}
 		}
 	}

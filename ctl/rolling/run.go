@@ -172,7 +172,8 @@ func (r *Run) advance(ctx context.Context) (done bool, waiting string, err error
 		r.phase, r.entered, r.holding = phase, time.Now(), time.Time{}
 		r.announce(v, x)
 	}
-	if why, hint := v.trouble(x.since, r.began); why != "" {
+	ended := x.step == running && r.executed == x.node && !errors.Is(r.outcome, errNotRun) // record that first, for --resume
+	if why, hint := v.trouble(x.since, r.began); why != "" && !ended {
 		return false, "", stopped(api.CodeFailed, why, hint)
 	}
 	waiting, err = r.step(ctx, v, x)
@@ -225,6 +226,9 @@ func (r *Run) step(ctx context.Context, v view, x record) (waiting string, err e
 			waiting = x.node + " has not rejoined the cluster"
 		} else if x.reboot && !v.rebooted(x) {
 			waiting = x.node + " has not rebooted"
+			if r.executed == x.node && r.outcome != nil {
+				waiting += "; if SSH could not log in, interrupt this run and resume it"
+			}
 		}
 		if waiting = r.hold(waiting); waiting != "" {
 			return waiting, nil

@@ -149,7 +149,7 @@ func (p DoctorInput) quorum() api.Check {
 }
 
 func (p DoctorInput) nodes() api.Check {
-	c := api.Check{Name: "nodes", Text: "all nodes are online"}
+	c := api.Check{Name: "nodes", Text: "all nodes are online", Findings: unfinishedPatch(p.CIB)}
 	for _, n := range p.Status.Nodes {
 		switch n.State {
 		case api.NodeOnline:
@@ -161,6 +161,9 @@ func (p DoctorInput) nodes() api.Check {
 			add(&c, api.SeverityError, "node-unclean", n.Name, "`paceline explain "+cib.ShellWord(n.Name)+"` shows what it is waiting for",
 				"%s must be fenced%s", n.Name, because(n.Cause))
 		case api.NodeStandby:
+			if step := PatchStep(p.CIB.NodeByName(n.Name)); step != "" && step != api.PatchQueued {
+				continue // the patch ends the standby
+			}
 			add(&c, api.SeverityWarning, "node-standby", n.Name, "paceline node online "+cib.ShellWord(n.Name),
 				"%s is in standby: no resources can fail over to it", n.Name)
 		case api.NodeMaintenance:
@@ -383,6 +386,13 @@ func (p DoctorInput) configuration() api.Check {
 	}
 	c.Findings = slices.Concat(c.Findings, deviceConflicts(p.CIB))
 	p.stackNeeds(&c)
+	of := settings.Of(&p.CIB.Configuration)
+	of.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		if _, decided := of.Meta(r, ancestors, cib.MetaClusterStartOnly); !decided && of.Agent(r).Class == "systemd" {
+			add(&c, api.SeverityWarning, "unit-unguarded", r.ID, "paceline resource meta "+r.ID+" set "+cib.MetaClusterStartOnly+" true",
+				"a package upgrade can start %s on a node where it should be stopped", r.ID)
+		}
+	})
 	slices.SortStableFunc(c.Findings, func(a, b api.Problem) int { return cmp.Compare(a.Severity, b.Severity) })
 	return c
 }

@@ -24,6 +24,9 @@ func LocateLog(c *cib.CIB, p Plan, name, node string) (LogLocation, error) {
 	if err != nil {
 		return LogLocation{}, err
 	}
+	if slices.Contains(t.Members, name+"-service") { // as `service add` names the unit
+		t.Members = []string{name + "-service"}
+	}
 	if len(t.Members) != 1 {
 		return LogLocation{}, api.Errorf(api.CodeUsage, "", "%s is a %s of %d resources, and each has its own log", name, t.Resource.Kind, len(t.Members)).
 			WithHint("name one of its resources: %s", cmp.Or(strings.Join(t.Members, ", "), "it has none"))

@@ -106,5 +106,11 @@ func (c *certificates) issue(host string, now time.Time) (*tls.Certificate, erro
 func (c *certificates) failure() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.own != nil {
+		c.load() // it may have been renewed
+	}
+	if c.broken == "" && c.own != nil && time.Now().After(c.own.Leaf.NotAfter) {
+		return c.files + ".crt expired on " + c.own.Leaf.NotAfter.Format(time.DateOnly)
+	}
 	return c.broken
 }

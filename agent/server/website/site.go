@@ -179,6 +179,7 @@ func (s *Site) Problems() []api.Problem {
 	}
 	if why := s.certificates.failure(); why != "" {
 		add(why)
+		out[len(out)-1].Hint = "replace the certificate and its key, or remove both to use the cluster's own"
 	}
 	return out
 }
