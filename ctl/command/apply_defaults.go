@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/ctl/crm/draft"
 )
 
 // applyWanted is applyFile for a file that describes the wanted state. What the operator never wrote, and so does not miss in a hand-written file,
@@ -18,7 +19,7 @@ func applyWanted(base *cib.Configuration, name string, text []byte) (*cib.Config
 		for _, set := range from {
 			for _, p := range set.Pairs {
 				if set.Rule == nil && wanted(p) && !namesPair(*to, p.Name) {
-					*to = withPair(*to, set.ID, p)
+					*to = draft.WithPair(*to, set.ID, p)
 					notes = append(notes, p.Name+"="+p.Value+" is kept, because "+name+" does not set it")
 				}
 			}
@@ -37,13 +38,26 @@ func namesPair(sets []cib.NVSet, name string) bool {
 	})
 }
 
-// withPair returns a copy of the sets in which the one of that ID has another pair.
-func withPair(sets []cib.NVSet, id string, p cib.NVPair) []cib.NVSet {
-	sets = slices.Clone(sets)
-	at := slices.IndexFunc(sets, func(s cib.NVSet) bool { return s.ID == id })
-	if at < 0 {
-		return append(sets, cib.NVSet{ID: id, Pairs: []cib.NVPair{p}})
+var flagReplaceState = flag{name: "replace-state", usage: "also replace the operator state: standby, maintenance, stops, moves and bans"}
+
+// wanted returns what `configure apply` makes of a file.
+func (in *invocation) wanted(base *cib.Configuration, name string, text []byte) (*cib.Configuration, []string, error) {
+	next, notes, err := applyWanted(base, name, text)
+	if err != nil || in.c.Bool(flagReplaceState.name) {
+		return next, notes, err
 	}
-	sets[at].Pairs = append(slices.Clone(sets[at].Pairs), p)
-	return sets
+	next, kept := draft.KeepOperatorState(base, next, true)
+	return next, append(notes, kept...), nil
+}
+
+// bringBack commits an earlier configuration.
+func (in *invocation) bringBack(message string, earlier *cib.Configuration) error {
+	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
+		next, notes, err := revert(base, earlier)
+		if err != nil || in.c.Bool(flagReplaceState.name) {
+			return next, notes, err
+		}
+		next, kept := draft.KeepOperatorState(base, next, false)
+		return next, append(notes, kept...), nil
+	})
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/cib"
 	"paceline/agent/sys/passphrase"
+	"paceline/ctl/crm/draft"
 )
 
 var clusterBackupCommand = command{
@@ -30,7 +30,7 @@ var clusterRestoreCommand = command{
 	long: "Restores the secrets, then the files of each node that has the same name as in the backup, then the configuration.\n" +
 		"Services start immediately. Existing secrets and files are kept. A cluster that already has resources needs --yes,\n" +
 		"because its configuration is replaced. The passphrase is read from standard input or a prompt.",
-	args: []arg{{name: "FILE", kind: argFile}}, flags: []flag{flagWaiting, flagDryRun, {name: "yes", alias: "y", usage: "replace the configuration even if it has resources"}, flagMessage},
+	args: []arg{{name: "FILE", kind: argFile}}, flags: []flag{flagWaiting, flagDryRun, {name: "yes", alias: "y", usage: "replace the configuration even if it has resources"}, flagMessage, flagReplaceState},
 	examples: []string{"paceline cluster restore shop.backup --dry-run", "paceline cluster restore shop.backup --wait"},
 }
 
@@ -137,9 +137,7 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	in.pendingSecrets = slices.Collect(maps.Keys(b.Secrets))
-	return in.reconfigure(cmp.Or(in.c.String("message"), "restore "+file), func(base *cib.Configuration) (*cib.Configuration, []string, error) {
-		return revert(base, b.Configuration)
-	})
+	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration))
 }
 
 func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {

@@ -147,10 +147,11 @@ func summary(list []draft.ObjectChange) string {
 var configureApplyCommand = command{
 	path: "configure apply", short: "make the configuration match a file", run: runApply,
 	long: "The file is the desired state: objects that it does not contain are deleted, except cluster nodes. The change is atomic.\n" +
+		"Standby, maintenance, stops, moves and bans are kept, unless the file sets another value.\n" +
 		"With --dry-run, exit status 2 means that changes are pending. With --base, the file is treated as an edited copy of that\n" +
 		"revision, and changes committed by others since then are kept. On a conflict, both versions are shown and nothing is\n" +
 		"committed.",
-	args: []arg{{name: "FILE", kind: argFile}}, flags: append([]flag{{name: "base", kind: flagNumber, usage: "`REVISION` that the file is based on"}}, writes...),
+	args: []arg{{name: "FILE", kind: argFile}}, flags: append([]flag{{name: "base", kind: flagNumber, usage: "`REVISION` that the file is based on"}, flagReplaceState}, writes...),
 	examples: []string{"paceline configure apply cluster.crm --dry-run", "paceline configure apply cluster.crm -m 'from the repository' --wait"},
 }
 
@@ -166,7 +167,7 @@ func runApply(in *invocation) error {
 	}
 	pending := false
 	err = in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
-		next, notes, err := applyWanted(base, file, text)
+		next, notes, err := in.wanted(base, file, text)
 		if err == nil {
 			pending = len(cibxml.Diff(base, next)) > 0
 		}
@@ -417,7 +418,7 @@ func (in *invocation) compared() (from, to *cib.Configuration, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	to, notes, err := applyWanted(s.Configuration(), in.arg(0), text)
+	to, notes, err := in.wanted(s.Configuration(), in.arg(0), text)
 	in.printNotes(notes)
 	return s.Configuration(), to, err
 }

@@ -50,8 +50,8 @@ func runLoad(in *invocation) error {
 
 var configureRollbackCommand = command{
 	path: "configure rollback", short: "roll back to an earlier revision of the configuration", run: runRollback,
-	long: "Commits the old configuration as a new revision. Nodes that have joined since then are kept.",
-	args: []arg{{name: "REVISION", kind: argRevision}}, flags: writes,
+	long: "Commits the old configuration as a new revision. Nodes that have joined since then are kept, and so are the current\nstandby, maintenance, stops, moves and bans.",
+	args: []arg{{name: "REVISION", kind: argRevision}}, flags: append([]flag{flagReplaceState}, writes...),
 	examples: []string{"paceline configure rollback 41 --dry-run"},
 }
 
@@ -66,9 +66,7 @@ func runRollback(in *invocation) error {
 		return err
 	}
 	message := cmp.Or(in.c.String("message"), fmt.Sprintf("rollback to %d", rev))
-	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
-		return revert(base, old.Configuration)
-	})
+	return in.bringBack(message, old.Configuration)
 }
 
 var configureXMLCommand = command{

@@ -38,6 +38,12 @@ func runSave(in *invocation) error {
 	if xml {
 		words = words[1:]
 	}
+	if len(words) == 0 && !xml {
+		var state []string
+		if conf, state = draft.ForFile(conf); len(state) > 0 {
+			in.printNotes([]string{"the file contains operator state, which applying it would bring back: " + strings.Join(render.Abridged(state, listedMax), ", ")})
+		}
+	}
 	chosen, err := choose(conf, base, words)
 	if err != nil {
 		return err

@@ -134,7 +134,7 @@ func (in *invocation) reconfigure(message string, make func(base *cib.Configurat
 
 // commit sends a session's configuration, if nobody else has committed since its base.
 func (in *invocation) commit(s *draft.Session, message string, notes []string) error {
-	revision, _ := s.Base()
+	revision, base := s.Base()
 	if err := in.knownAgents(s); err != nil {
 		e := (*api.Error)(nil)
 		if !in.c.Bool("dry-run") || !errors.As(err, &e) {
@@ -142,6 +142,11 @@ func (in *invocation) commit(s *draft.Session, message string, notes []string) e
 		}
 		notes = append(notes, e.Why+"; --"+flagUnknownAgent.name+" will be required")
 	}
+	ungrouped, err := in.confirmUngrouping(base, s.Configuration())
+	if err != nil {
+		return err
+	}
+	notes = append(notes, ungrouped...)
 	doubts := in.doubts(s)
 	return in.confirmed(func(yes bool) error {
 		r, err := in.api.Change(in.ctx, api.ChangeRequest{

@@ -38,7 +38,8 @@ var replies = []reply{
 		"node maintenance, node ready, maintenance on, maintenance off, ticket grant, ticket revoke, ticket standby, ticket activate, ticket delete, " +
 		"configure edit, configure filter, configure load, configure apply, configure import, configure undo, configure rollback, " +
 		"configure default-timeouts, configure commit, cib commit", "resource stop web --wait=10s --yes", api.ChangeReply{}},
-	{"service add, service add-farm, service add-postgres, fence add", "", api.ChangeReply{}},
+	{"service add, service add-farm, service add-postgres, service set, service restart, service remove, fence add", "", api.ChangeReply{}},
+	{"service list, service show", "", servicesReply{}},
 	{"service add (--print), service add-farm (--print), service add-postgres (--print), fence add (--print)", "", templateReply{}},
 	{"configure show", "configure show", api.ConfigurationReply{}},
 	{"configure commit-history", "configure commit-history", api.HistoryReply{}},
@@ -59,7 +60,7 @@ var replies = []reply{
 	{"resource constraints", "resource constraints web", nil},
 	{"resource operations", "resource operations", nil},
 	{"resource scores", "resource scores", nil},
-	{"resource logs", "resource logs web --node node1", api.LogReply{}},
+	{"resource logs, service logs", "resource logs web --node node1", api.LogReply{}},
 	{"resource traces", "resource traces web", api.TracesReply{}},
 	{"resource failcount", "resource failcount web show", nil},
 	{"resource param, resource meta, resource utilization, node attribute, node status-attr, node utilization", "resource meta web show", nil},

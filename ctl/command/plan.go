@@ -55,7 +55,7 @@ func runPlan(in *invocation) error {
 		if err != nil {
 			return err
 		}
-		if next, notes, err = applyWanted(next, in.arg(0), text); err != nil {
+		if next, notes, err = in.wanted(next, in.arg(0), text); err != nil {
 			return err
 		}
 	}

@@ -142,7 +142,10 @@ type usageError struct {
 	text, hint string
 	unknown    bool // the command is none
 	answered   bool // the hint says what serves instead
+	cause      error
 }
+
+func (e *usageError) Unwrap() error { return e.cause }
 
 func (e *usageError) Error() string { return e.text }
 

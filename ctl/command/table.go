@@ -29,7 +29,7 @@ var levels = withExtensions([]level{
 	{"", "", slices.Concat(statusCommands, whatifCommands)},
 	{"configure", "view and change the configuration", onShadows(slices.Concat(configureCommands, objectCommands()))},
 	{"resource", "start, stop and move resources", resourceCommands},
-	{"service", "add a service from a template", serviceCommands},
+	{"service", "add, change and remove services", serviceCommands},
 	{"node", "manage nodes: standby, maintenance, fencing and attributes", nodeCommands},
 	{"fence", "configure and test fencing, and manage SBD disks", fenceCommands},
 	{"alert", "list and test alerts", alertCommands},

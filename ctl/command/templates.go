@@ -22,12 +22,13 @@ var templateFlags = []flag{
 
 const checksNodes = "Checks every node first, and commits nothing if a requirement is not met."
 
-// serviceCommands add services from templates.
+// serviceCommands add services from templates, and manage them by name.
 var serviceCommands = []command{
 	templateCommand("service", "paceline service add nginx --vip 10.0.0.100 --wait",
 		"paceline service add shop --vip 10.0.0.101 --device LABEL=shop --directory /srv/shop --print"),
 	templateCommand("farm", "paceline service add-farm nginx --vip 10.0.0.100 --ports 80,443 --wait"),
 	templateCommand("postgres", "paceline service add-postgres --vip 10.0.0.110 --wait"),
+	serviceListCommand, serviceShowCommand, serviceSetCommand, serviceRestartCommand, serviceLogsCommand, serviceRemoveCommand,
 }
 
 func templateCommand(name string, examples ...string) command {
@@ -124,6 +125,7 @@ func (in *invocation) applyTemplate(t *templates.Template, v templates.Values) e
 	if in.c.Bool("print") {
 		return in.printTemplate(r)
 	}
+	in.printNotes(r.Notes)
 	began := time.Now()
 	if err := in.commitTemplate(t, r, preview); err != nil || preview || in.c.Duration("wait") == 0 {
 		return err
@@ -134,16 +136,23 @@ func (in *invocation) applyTemplate(t *templates.Template, v templates.Values) e
 // prepare renders a template, and fails if a node does not meet its requirements.
 func (in *invocation) prepare(t *templates.Template, v templates.Values) (*templates.Result, error) {
 	r, err := t.Prepare(in.ctx, in.api, v)
-	if e, ok := errors.AsType[*templates.FieldError](err); ok {
-		if e.Field != t.Arg && e.Field != "password" {
-			return nil, usagef("paceline %s: --%v", t.Command, e)
-		}
-		return nil, usagef("paceline %s: %s", t.Command, e.Text)
-	}
 	if err != nil {
-		return nil, err
+		return nil, asUsage(t, err)
 	}
 	return r, r.Refusal()
+}
+
+// asUsage makes a usage error of an invalid field.
+func asUsage(t *templates.Template, err error) error {
+	e, ok := errors.AsType[*templates.FieldError](err)
+	if !ok {
+		return err
+	}
+	text := e.Text
+	if e.Field != t.Arg && e.Field != "password" {
+		text = "--" + e.Error()
+	}
+	return &usageError{text: "paceline " + t.Command + ": " + text, cause: e}
 }
 
 // templateReply is the text that a template would commit.

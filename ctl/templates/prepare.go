@@ -108,7 +108,7 @@ func (r *Result) checkSubnets(nodes []api.Inspection) {
 			severity, hint = api.SeverityError, "choose an unused address in the nodes' subnet; for a routed address, configure the resource yourself, with nic and cidr_netmask"
 		}
 		for _, n := range lacking {
-			r.report(n.Node, codeUnmet, severity, "no interface has a subnet that contains "+address, hint)
+			r.report(n.Node, codeUnmet, severity, "no interface has a subnet that contains "+address+" as a host address", hint)
 		}
 	}
 }
@@ -144,7 +144,9 @@ func (r *Result) checkInspection(found api.Inspection) {
 		}
 	}
 	for _, p := range found.Problems {
-		if !p.DisablingFixes(r.needs.unit) {
+		if p.Severity == api.SeverityError {
+			r.report(found.Node, p.Name, p.Severity, p.What, p.Hint)
+		} else if !p.DisablingFixes(r.needs.unit) {
 			r.Problems = append(r.Problems, p)
 		}
 	}

@@ -2,6 +2,7 @@ package templates
 
 import (
 	"cmp"
+	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -18,7 +19,7 @@ var (
 	fieldName = api.AgentParameter{Name: "name", Type: "string", Short: "resource name; by default, that of the unit"}
 )
 
-const takesOverUnit = "The cluster takes over the unit: it disables it on every node, so that it does not start at boot."
+const takesOverUnit = "The cluster takes over the unit: it disables it on every node, and only the cluster can start it."
 
 var service = &Template{
 	Name: "service", Command: "service add", Arg: "unit", write: writeService,
@@ -30,6 +31,7 @@ var service = &Template{
 		{Name: "device", Type: "string", Short: "shared storage to mount before the service starts: a block device, LABEL=..., UUID=... or host:/export"},
 		{Name: "directory", Type: "string", Short: "mount point of the device"},
 		{Name: "fstype", Type: "string", Short: "file system type; ext, xfs and btrfs are detected automatically"},
+		{Name: "check", Type: "string", Short: "health check: an http://, https:// or tcp://HOST:PORT URL; the service moves after two failures"},
 	},
 }
 
@@ -55,9 +57,34 @@ func writeService(b *builder) error {
 	}
 	b.primitive(name+"-ip", "ocf:paceline:vip", params("ip", address, "cidr_netmask", prefix), "op monitor interval=10s")
 	b.unitPrimitive(name+"-service", unit)
+	if b.values["check"] != "" {
+		if err := b.check(name + "-check"); err != nil {
+			return err
+		}
+		members = append(members, name+"-check")
+	}
+	b.Notes = append(b.Notes, "if "+unit+" is already running, it is stopped on every node, and then started on one")
 	b.object("group " + name + " " + strings.Join(members, " "))
 	b.goal = func(st *api.Status) string { return notRunning(st, members...) }
 	return nil
+}
+
+func parseCheck(text string) (kind, target string, err error) {
+	switch u, err := url.Parse(text); {
+	case err != nil || u.Hostname() == "":
+	case u.Scheme == "http" || u.Scheme == "https":
+		return "http", text, nil
+	case u.Scheme == "tcp" && u.Port() != "":
+		return "tcp", u.Host, nil
+	}
+	return "", "", invalid("check", "expected a URL such as http://10.0.0.100/health or tcp://10.0.0.100:6379")
+}
+
+func (b *builder) check(id string) error {
+	kind, target, err := parseCheck(b.values["check"])
+	b.primitive(id, "ocf:paceline:check", params("kind", kind, "target", target), "meta migration-threshold=2 failure-timeout=10min",
+		"op start timeout=60s", "op monitor interval=10s timeout=30s")
+	return err
 }
 
 // unit returns the field "unit" as an agent's type, after checking that no resource runs it yet.
@@ -75,9 +102,10 @@ func (b *builder) unit() (string, error) {
 	return unit, nil
 }
 
-// unitPrimitive allows a unit a little more than systemd's default timeouts of 90 s.
+// unitPrimitive allows a unit a little more than systemd's default timeouts of 90 s. A monitor waits for a whole restart.
 func (b *builder) unitPrimitive(id, unit string) {
-	b.primitive(id, "systemd:"+unit, "meta "+cib.MetaDisableAtBoot+"=true", "op start timeout=100s", "op stop timeout=100s", "op monitor interval=10s")
+	b.primitive(id, "systemd:"+unit, "meta "+cib.MetaDisableAtBoot+"=true "+cib.MetaClusterStartOnly+"=true",
+		"op start timeout=100s", "op stop timeout=100s", "op monitor interval=10s timeout=200s")
 	b.needs.unit = unit
 }
 
@@ -91,6 +119,7 @@ func (b *builder) mount(id string) error {
 	}
 	b.primitive(id, "ocf:paceline:mount", params("device", device, "directory", directory, "fstype", b.values["fstype"]),
 		"op start timeout=60s", "op stop timeout=60s", "op monitor interval=20s timeout=40s")
+	b.Notes = append(b.Notes, "the mount hides any files that are now in "+directory+"; they are not copied to "+device)
 	file := device
 	if kind, value, _ := strings.Cut(device, "="); kind == "LABEL" || kind == "UUID" {
 		file = "/dev/disk/by-" + strings.ToLower(kind) + "/" + value

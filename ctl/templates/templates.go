@@ -70,6 +70,7 @@ type Result struct {
 	Message  string        // for the commit
 	Secrets  []Secret      // to be stored before the commit
 	Problems []api.Problem // found by Prepare
+	Notes    []string      // effects that the plan does not show
 	Revision uint64        // of the configuration that Prepare read
 	// Devices lists the nodes that get a fence device, which can be tested after the commit.
 	Devices []string

@@ -45,7 +45,7 @@ type Consoles interface {
 
 // AddressChecker knows which virtual IPs this node can hold.
 type AddressChecker interface {
-	// CheckAddress returns why a start with only this address as its parameter would find no interface.
+	// CheckAddress returns why a start with only this address as its parameter would find no interface, or why no host can use it.
 	CheckAddress(netip.Addr) error
 }
 

@@ -17,7 +17,8 @@ func Load(base, file *cib.Configuration, replace bool) (*cib.Configuration, []st
 	if replace {
 		out := *file
 		out.Nodes = nodes
-		return base.KeepNotes(&out), notes
+		loaded := base.KeepNotes(&out)
+		return loaded, append(notes, ignored(file, loaded)...)
 	}
 	out := *base
 	out.Nodes = nodes

@@ -131,6 +131,11 @@ func Interface(ip netip.Addr, nic string) (netlink.Link, error) {
 
 // CheckAddress implements extension.AddressChecker.
 func (*Runner) CheckAddress(ip netip.Addr) error {
+	if _, bits, err := choose(ip); err == nil && ip.Is4() && bits < 31 {
+		if p := netip.PrefixFrom(ip, bits); !p.Contains(ip.Prev()) || !p.Contains(ip.Next()) {
+			return fmt.Errorf("%s is the network or broadcast address of its subnet", ip)
+		}
+	}
 	_, err := Interface(ip, "")
 	return err
 }

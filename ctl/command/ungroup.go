@@ -1,0 +1,40 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+)
+
+// confirmUngrouping asks before a group is deleted while its members stay. A script only gets a note, unless the group is from
+// `service add` and has a file system: its unit would write to the wrong disk.
+func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []string, err error) {
+	loose, ask := map[string]bool{}, in.Terminal
+	for _, r := range next.Resources {
+		loose[r.ID] = true
+	}
+	for r := range base.Walk() {
+		var freed []string
+		for _, member := range r.Children {
+			if loose[member.ID] {
+				freed = append(freed, member.ID)
+			}
+		}
+		if len(freed) > 1 && next.Resource(r.ID) == nil {
+			notes = append(notes, "without the group "+r.ID+", its members ("+strings.Join(freed, ", ")+") remain, and can run on different nodes")
+			ask = ask || slices.Contains(freed, r.ID+"-service") && slices.Contains(freed, r.ID+"-fs")
+		}
+	}
+	if notes == nil || !ask || in.c.Bool("dry-run") {
+		return notes, nil
+	}
+	return nil, in.confirmed(func(yes bool) error {
+		if yes {
+			return nil
+		}
+		return api.Errorf(api.CodeConfirm, "ungroup", "%s", strings.Join(notes, "; ")).
+			WithHint("to remove the members too, use `paceline service remove`; to ungroup them, add --yes")
+	})
+}
