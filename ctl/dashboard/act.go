@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -30,6 +31,8 @@ func readRequest(r *http.Request) request {
 	}
 	if t := templates.Find(q.Object); t != nil && q.Act == "add" {
 		q.Values = readValues(r, t)
+	} else if q.Act == "set" {
+		q.Values = readValues(r, templates.Settings)
 	}
 	return q
 }
@@ -61,6 +64,12 @@ func (q request) command() (act, []string, error) {
 		return a, words, err
 	}
 	words := slices.Clone(a.words)
+	if q.Act == "set" {
+		words = strings.Fields(templates.Settings.Command)
+		for _, name := range slices.Sorted(maps.Keys(q.Values)) {
+			words = append(words, "--"+name+"="+q.Values[name])
+		}
+	}
 	for _, w := range []string{q.Object, q.To} {
 		if err := checkName(w); err != nil {
 			return a, nil, err

@@ -10,7 +10,7 @@ import (
 // act is a button and the command that it runs.
 type act struct {
 	name, label string
-	on          string // node, resource, job, alert, cluster, template or configuration
+	on          string // node, resource, service, job, alert, cluster, template or configuration
 	right       string // as in api.Rights; empty if it equals name
 	words       []string
 	fits        func(v *api.Status, object string) bool // whether it applies; nil means always
@@ -59,6 +59,9 @@ var acts = []act{
 		fits: func(v *api.Status, id string) bool { return !resourceIn(v, id).Maintenance }},
 	{name: "resume", label: "End maintenance", on: "resource", right: "maintenance", words: []string{"maintenance", "off"},
 		fits: func(v *api.Status, id string) bool { return resourceIn(v, id).Maintenance }},
+	{name: "remove", label: "Remove", on: "resource", right: fullAccess, words: []string{"service", "remove"},
+		fits: func(v *api.Status, id string) bool { return resourceIn(v, id).Health != "" }},
+	{name: "set", label: "Change", on: "service", right: fullAccess},
 
 	// A run needs write access to the primitive, as a cleanup does.
 	{name: "job-run", label: "Run now", on: "job", right: "cleanup", words: []string{"job", "run"},

@@ -1,6 +1,8 @@
 package dashboard
 
 import (
+	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -69,4 +71,25 @@ func templateCommand(q request) ([]string, error) {
 func needsPassword(q request) bool {
 	t := templates.Find(q.Object)
 	return q.Act == "add" && t != nil && slices.ContainsFunc(t.Fields, isPassword) && q.Values["secret"] == ""
+}
+
+// problemsOf returns the details of an error.
+func problemsOf(err error) []api.Problem {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e.Problems
+	}
+	return nil
+}
+
+// Invalid returns the error of a form, if it is about one field.
+func (d dialog) Invalid() *templates.FieldError {
+	for _, p := range problemsOf(d.Error) {
+		for _, name := range slices.Sorted(maps.Keys(d.Request.Values)) {
+			if p.Severity == api.SeverityError && slices.Contains(strings.Fields(p.What), d.Request.Values[name]) && name != "name" {
+				return &templates.FieldError{Field: name, Text: p.Object + ": " + p.What + "; " + p.Hint}
+			}
+		}
+	}
+	e, _ := errors.AsType[*templates.FieldError](d.Error)
+	return e
 }

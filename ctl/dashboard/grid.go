@@ -56,8 +56,12 @@ func (v *live) lines() []line {
 			}
 		}
 	}
-	for i := range v.Resources {
-		add(&v.Resources[i], &v.Resources[i], 0)
+	for _, devices := range []bool{false, true} {
+		for i := range v.Resources {
+			if r := &v.Resources[i]; strings.HasPrefix(onlyPrimitive(r).Agent, "stonith:") == devices {
+				add(r, r, 0)
+			}
+		}
 	}
 	return out
 }

@@ -64,8 +64,11 @@ func (s *Server) past(ctx context.Context, p *session, n int, node, resource str
 			})
 			x.Ordered = render.Abridged(x.Ordered, 8)
 			if end, ok := ends[e.Transition]; ok {
-				x.Ended, x.Results = end.Text, end.Results
+				x.Ended, x.Results = strings.Replace(end.Text, "; aborted: ", "; replanned: ", 1), end.Results
 			}
+		}
+		if e.Kind == api.TimelineFencing && strings.HasPrefix(e.Text, "test of "+e.Node+" succeeded") {
+			x.Class = good
 		}
 		if e.Node != "" && !strings.Contains(x.Text, e.Node) {
 			x.Text = e.Node + ": " + x.Text

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"paceline/agent/api"
+	"paceline/ctl/templates"
 )
 
 // object is the detail page of a node or a resource.
@@ -26,6 +27,7 @@ type object struct {
 	Failures         []failure
 	Tables           []table
 	Buttons          []button
+	Settings         []api.AgentParameter // of a service that the user may edit
 	Why              *api.Explanation
 	WhyNot           error
 	Past             past
@@ -86,6 +88,9 @@ func (o *object) addActions(ctx context.Context, p *session, v *live) {
 	}
 	v.loadRights(ctx, p, subjects...)
 	o.Buttons = v.buttons(v.rightsOn(o.Kind, o.Name), o.Kind, o.Name)
+	if len(o.members) > 1 && slices.ContainsFunc(o.Buttons, func(b button) bool { return b.Act == "remove" }) {
+		o.Settings = templates.Settings.Fields
+	}
 	o.Tables = filled(detailRows, append(v.serviceTables(func(id string) bool { return o.members[id] }), runs...))
 }
 
@@ -132,7 +137,7 @@ func (o *object) findResource(v *live) bool {
 	for _, name := range slices.Sorted(maps.Keys(needs)) {
 		o.Facts = append(o.Facts, fact{"Needs " + name, fmt.Sprint(needs[name])})
 	}
-	if primitive.Kind == "primitive" && !slices.ContainsFunc(v.Jobs, func(j api.Job) bool { return j.ID == primitive.ID }) {
+	if o.members[r.ID+"-service"] || primitive.Kind == "primitive" && !slices.ContainsFunc(v.Jobs, func(j api.Job) bool { return j.ID == primitive.ID }) {
 		o.Links = append(o.Links, link{"Log", v.linkTo("resource", primitive.ID).URL + "/logs"})
 	}
 	o.Links = append(o.Links, link{"Dependencies", v.Base + "/graph?q=" + url.QueryEscape(service.ID)})

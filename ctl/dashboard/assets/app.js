@@ -10,7 +10,7 @@
       if (have.data !== want.data) have.data = want.data;
       return;
     }
-    if (have.isEqualNode(want)) return;
+    if (have.isEqualNode(want) || key(have) === "settings") return; // that form may show an error
     for (const a of [...have.attributes]) if (!want.hasAttribute(a.name) && a.name !== "open") have.removeAttribute(a.name);
     for (const a of want.attributes) if (have.getAttribute(a.name) !== a.value) have.setAttribute(a.name, a.value);
     fill(have, want);
@@ -192,6 +192,22 @@
     if (find("#follow")) setTimeout(tail, 2000);
   }
 
+  // markInvalid shows an error below its field, in place of an earlier one, and reports whether the form has that field.
+  function markInvalid(form, invalid) {
+    find(".field-error", form)?.remove();
+    find("[aria-invalid]", form)?.removeAttribute("aria-invalid");
+    const field = invalid && form.elements[invalid.field];
+    if (!field || field.type === "hidden") return false;
+    const p = document.createElement("p");
+    p.className = "field-error";
+    p.setAttribute("role", "alert");
+    p.textContent = invalid.error;
+    field.setAttribute("aria-invalid", "true");
+    field.after(p);
+    field.focus();
+    return true;
+  }
+
   // Buttons ask the server what they would do, and show it in the dialog; there it is done.
   document.addEventListener("submit", async (e) => {
     const form = e.target, dialog = find("#dialog");
@@ -215,6 +231,7 @@
       close.dataset.close = "";
       dialog.replaceChildren(p, close);
     }
+    if (markInvalid(form, find("[data-field]", dialog)?.dataset)) return;
     if (!dialog.open) dialog.showModal();
     const title = find("#dialog-title");
     if (title) title.focus();
