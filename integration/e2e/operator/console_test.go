@@ -82,8 +82,8 @@ func TestConsole(t *testing.T) {
 	must(t, w.Type("#field-unit", "missing"))
 	must(t, w.Type("#field-vip", vip))
 	w.presses("main", "Show the plan")
-	w.reads("dialog .error", "missing")
-	w.presses("dialog", "Close")
+	w.reads("#field-unit + .field-error", "the unit missing does not exist")
+	w.fits("form-error")
 	must(t, w.Type("#field-unit", "shop"))
 	w.presses("main", "Show the plan")
 	w.reads("dialog", "group shop shop-ip shop-service")
@@ -106,6 +106,21 @@ func TestConsole(t *testing.T) {
 	await(t, c, "the shop to fail over", func(s *api.Status) bool {
 		return slices.Contains([]string{"node1", "node2"}, cluster.Together(s, "shop-ip", "shop-service"))
 	})
+
+	w.presses("#resources", "shop")
+	w.reads("main", "new virtual IP")
+	must(t, w.Type("#field-vip", "10.77.0.255"))
+	w.presses("main", "Show the plan")
+	w.reads("#field-vip + .field-error", "not a host address")
+	w.fits("service")
+	must(t, w.Type("#field-vip", "10.77.0.201"))
+	w.presses("main", "Show the plan")
+	w.runs("paceline service set --vip=10.77.0.201 shop")
+	await(t, c, "the new address", func(s *api.Status) bool { return cluster.Quiet(s) && cluster.Where(s, "shop-service") != "" })
+	w.presses("main", "Remove")
+	w.sees(`document.querySelector("dialog .steps")?.innerText.match(/stop shop-service.*stop shop-ip/s)`)
+	w.presses("dialog", "Run anyway")
+	await(t, c, "the shop to be removed", func(s *api.Status) bool { return cluster.Find(s.Resources, "shop") == nil })
 	w.hasNoFaults()
 }
 

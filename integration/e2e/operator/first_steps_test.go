@@ -131,16 +131,16 @@ func TestSystemdServiceGuide(t *testing.T) {
 	await(t, c, "the template's resources to be removed", cluster.Quiet)
 
 	followPage(t, c, byHand, map[string]pageStep{
-		"paceline configure load update shop.crm --wait":  {then: runsOn("shop-app", anywhere...)},
+		"paceline configure load update shop.crm --wait":  {then: runsOn("shop-service", anywhere...)},
 		"paceline resource locate shop":                   {says: "node[123]"},
 		"paceline configure load update check.crm --wait": {then: runsOn("shop-check", anywhere...)},
-		"paceline resource restart shop-app":              {flags: "--yes"},
+		"paceline service restart shop":                   {flags: "--yes"},
 		"paceline resource move shop node2":               {then: runsOn("shop-check", "node2")},
 		"paceline resource stop shop":                     {flags: "--yes", then: runsOn("shop-ip", "")},
 		"paceline resource start shop":                    {then: runsOn("shop-check", anywhere...)},
 	})
 
-	broken := cluster.Where(await(t, c, "an idle cluster", cluster.Quiet), "shop-app")
+	broken := cluster.Where(await(t, c, "an idle cluster", cluster.Quiet), "shop-service")
 	_, err := c.Node(broken).Exec(t.Context(), "rmdir", "/run/shop")
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute+2*storyMax) // the restarted check waits for a minute

@@ -39,6 +39,7 @@ func checkGuideSetup(t *testing.T, c *cluster.Cluster) {
 		t.Fatalf("--wait has returned, but the service is not running: %+v", s.Resources)
 	}
 	for _, node := range []string{"node1", "node2", "node3"} {
+		upgradePackage(t, c, node, "nginx")
 		if _, err := c.Node(node).Exec(t.Context(), "systemctl", "is-active", "nginx"); (err == nil) != (node == active) {
 			t.Errorf("nginx is to run only on %s; on %s: %v", active, node, err)
 		}
@@ -46,6 +47,10 @@ func checkGuideSetup(t *testing.T, c *cluster.Cluster) {
 			t.Errorf("--wait has returned, but nginx still starts at boot on %s", node)
 		}
 	}
+	if page := shell(t, c, "node1", "exec 3<>/dev/tcp/"+vip+`/80; printf 'GET / HTTP/1.0\r\n\r\n' >&3; cat <&3`); !strings.Contains(page, "Server: nginx") {
+		t.Errorf("the virtual IP responds with %q", page)
+	}
+	shell(t, c, "node1", "paceline audit")
 	await(t, c, "protection", func(s *api.Status) bool { return s.Protected.Yes && len(s.Failures) == 0 })
 }
 
@@ -69,7 +74,7 @@ var guideWords = map[string]word{
 }
 
 // The guide for the first day leads where it says: its commands, typed in their order on new machines. Only what a
-// lab does not have is another: the addresses, simulated BMCs, and a service in the place of nginx. At the end the active node crashes.
+// lab does not have is another: the addresses, and simulated BMCs. At the end the active node crashes.
 func TestGettingStarted(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/tutorials/getting-started.md")
 	must(t, err)
@@ -78,7 +83,7 @@ func TestGettingStarted(t *testing.T) {
 		t.Skip(err)
 	}
 	o.Systemd = true
-	o.Units = map[string]string{"nginx.service": "[Service]\nExecStart=sleep 1000000\n[Install]\nWantedBy=lab.target\n"}
+	needPackage(t, "nginx")
 	c, err := cluster.Boot(t.Context(), cluster.Options{Lab: o, Bin: binaries(t)})
 	must(t, err)
 	cleanUp(t, c)
@@ -91,7 +96,7 @@ func TestGettingStarted(t *testing.T) {
 		t.Errorf("the guide promises eight commands and no file, and has %d commands", n)
 	}
 	for _, node := range []string{"node1", "node2", "node3"} {
-		w.prepare(t, node, "systemctl enable --now nginx") // as Debian's package does
+		installPackage(t, c, node, "nginx", "nginx")
 	}
 
 	lines := commandsOf(string(text))

@@ -113,7 +113,7 @@ func TestWordsOfTheDocuments(t *testing.T) {
 	typed := slices.Concat(crm, ours)
 	w.typeTopics(t, typed, []manualTopic{
 		{"operations", []string{"how-to/operations", "how-to/troubleshooting", "how-to/ansible", "how-to/from-crmsh-and-pcs", "reference/status"}, operationsWords},
-		{"maintenance", []string{"how-to/maintenance", "how-to/nodes", "how-to/upgrade", "how-to/backup", "how-to/quorum-loss", "explanation/failover"}, maintenanceWords},
+		{"maintenance", []string{"how-to/maintenance", "how-to/packages", "explanation/daemon-restarts", "how-to/nodes", "how-to/upgrade", "how-to/backup", "how-to/quorum-loss", "explanation/failover"}, maintenanceWords},
 		{"security", []string{"how-to/access", "explanation/security"}, securityWords},
 		{"web-ui", []string{"how-to/web-ui"}, dashboardWords},
 		{"monitoring", []string{"how-to/monitoring", "how-to/alerts", "reference/http-api"}, monitoringWords},
