@@ -61,16 +61,16 @@ func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (str
 			r.stopped[name] = true
 		case slices.ContainsFunc(u.starters, func(s string) bool { return claim[s] == Allowed }):
 			// A stop could take down the unit that needs it.
-		case before[name]:
+		case before[name] && u.active != "activating": // a canceled start would make a package's script fail
 			_, e := r.submit(ctx, u, "StopUnit", "replace")
 			r.stopped[name], strays[name], err = true, e == nil, errors.Join(err, e)
 		default:
-			strays[name] = false
+			r.stopped[name], strays[name] = before[name], false
 		}
 	}
 	gates, _ := filepath.Glob(r.file("*", gateName)) // the pattern is valid
-	for name := range r.stopped {
-		if gate := r.file(name, gateName); claim[name] == Refused {
+	for name, guarded := range r.stopped {
+		if gate := r.file(name, gateName); guarded && claim[name] == Refused {
 			gates = slices.DeleteFunc(gates, func(g string) bool { return g == gate })
 			err = errors.Join(err, os.WriteFile(gate, nil, 0o644))
 		}

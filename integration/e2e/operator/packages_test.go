@@ -19,7 +19,7 @@ import (
 // shell runs a script on a node, and fails the test if it fails or hangs.
 func shell(t *testing.T, c *cluster.Cluster, node, script string) string {
 	t.Helper()
-	out, err := c.Node(node).Exec(t.Context(), "timeout", strconv.Itoa(4*int(storyMax.Seconds())), "bash", "-ec", script)
+	out, err := c.Node(node).Exec(t.Context(), "timeout", strconv.Itoa(2*int(storyMax.Seconds())), "bash", "-ec", script)
 	if err != nil {
 		t.Fatalf("%s: %s: %v\n%s", node, script, err, out)
 	}
@@ -131,8 +131,8 @@ func TestRedisThroughDailyOperations(t *testing.T) {
 
 	on("node4", "systemctl stop pacelined;"+awaitNoGate+"; systemctl start pacelined;"+awaitGate)
 	on(passive, "paceline resource meta db-service delete cluster-start-only; paceline doctor | grep cluster-start-only;"+awaitNoGate+
-		"; systemctl start redis-server || true;"+awaitStop+"; until paceline status | grep 'outside the cluster on'; do sleep 0.5; done; sed -i /"+passive+"/d /lab/shared/starts")
-	expect("a stray copy")
+		"; systemctl start redis-server;"+awaitStop+"; until paceline status | grep 'outside the cluster on'; do sleep 0.5; done")
+	expect("a stray copy", passive)
 
 	active = passive
 	on("node1", "paceline resource meta db-service set cluster-start-only true; paceline resource move db "+active+`
