@@ -75,7 +75,7 @@ func TestLines(t *testing.T) {
 	expect(t, got,
 		"1s begin a1 webstart rc0", "2s end a1 webstart rc0",
 		"3s begin a1 dbstart rc0", "4s end a1 dbstart rc-1", "4s gone a db rc0",
-		"5s found a1 ip rc0", "5s end a1 ipmonitor rc0",
+		"5s found a1 ipmonitor rc0", "5s end a1 ipmonitor rc0",
 		"6s end a1 webstart rc1", "7s end a1 webstart rc-1",
 		"9s begin a1 webstop rc0")
 	if last := got[len(got)-1]; !last.Unasked || got[0].Unasked || got[0].Term != 3 {
