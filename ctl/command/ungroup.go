@@ -11,7 +11,7 @@ import (
 // confirmUngrouping asks before a group is deleted while its members stay. A script only gets a note, unless the group is from
 // `service add` and has a file system: its unit would write to the wrong disk.
 func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []string, err error) {
-	loose, ask := map[string]bool{}, in.Terminal
+	loose, remain, ask := map[string]bool{}, next.ResourcesByID(), in.Terminal
 	for _, r := range next.Resources {
 		loose[r.ID] = true
 	}
@@ -22,7 +22,7 @@ func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []
 				freed = append(freed, member.ID)
 			}
 		}
-		if len(freed) > 1 && next.Resource(r.ID) == nil {
+		if len(freed) > 1 && remain[r.ID] == nil {
 			notes = append(notes, "without the group "+r.ID+", its members ("+strings.Join(freed, ", ")+") remain, and can run on different nodes")
 			ask = ask || slices.Contains(freed, r.ID+"-service") && slices.Contains(freed, r.ID+"-fs")
 		}

@@ -46,6 +46,9 @@ func Remove(c *cib.Configuration, name string) (*cib.Configuration, error) {
 		return nil, api.Errorf(api.CodeRefused, "remove "+name, "it is unmanaged or in maintenance, so it cannot be stopped in order").
 			WithHint("end that first; `paceline doctor` shows the command")
 	}
+	if of := settings.Of(c); !of.OptionTrue("stop-removed-resources", true) && !of.Stopped(c.Resource(name), nil) {
+		return nil, api.Errorf(api.CodeRefused, "remove "+name, "stop-removed-resources is false: stop it first")
+	}
 	next, _, err := crm.Update(c, "delete "+strings.Join(ids, " "))
 	return next, err
 }

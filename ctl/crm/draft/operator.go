@@ -4,18 +4,18 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
 )
 
 // Operator state is what commands such as standby, maintenance, stop, ban and patch store in the configuration. It describes the work in
 // progress, and not the design of the cluster.
 var (
 	clusterState  = []string{"maintenance-mode", "stop-all-resources"}
-	nodeState     = []string{"standby", "maintenance", api.PatchAttribute}
+	nodeState     = []string{"standby", "maintenance", patchRecord}
 	resourceState = []string{"target-role", "is-managed", "maintenance"}
 )
+
+const patchRecord = "paceline-patch" // api.PatchAttribute, which this package may not import
 
 func isMove(k *cib.Constraint) bool {
 	return k.Location != nil && (strings.HasPrefix(k.ID(), "cli-prefer-") || strings.HasPrefix(k.ID(), "cli-ban-"))
@@ -26,8 +26,8 @@ func restricts(p cib.NVPair) bool {
 	if p.Name == "target-role" {
 		return !strings.EqualFold(p.Value, "Started")
 	}
-	normal := p.Name == "is-managed"
-	return p.Name != "" && settings.True(p.Value, !normal) != normal
+	on, err := cib.ParseBool(p.Value)
+	return p.Name != "" && (err != nil || on != (p.Name == "is-managed"))
 }
 
 // holder is an object that can have operator state.
@@ -87,6 +87,21 @@ func (h holder) drop(name string) {
 	*h.sets = out
 }
 
+// orderAs sorts a set that WithPair has copied, because another order counts as a change.
+func (h holder) orderAs(old holder, id string) {
+	rank := map[string]int{}
+	for _, s := range *old.sets {
+		for i, p := range s.Pairs {
+			rank[p.Name] = i - len(s.Pairs) // new pairs go last
+		}
+	}
+	for _, s := range *h.sets {
+		if s.ID == id && s.Rule == nil {
+			slices.SortStableFunc(s.Pairs, func(a, b cib.NVPair) int { return rank[a.Name] - rank[b.Name] })
+		}
+	}
+}
+
 func (h holder) describe(p cib.NVPair) string { return p.Name + "=" + p.Value + " of " + h.label }
 
 // WithPair returns a copy of the sets in which the one of that ID has another pair. If that set has a rule, the pair gets a new one.
@@ -118,11 +133,12 @@ func KeepOperatorState(current, next *cib.Configuration, declared bool) (_ *cib.
 		for _, name := range old.names {
 			now, set := old.get(name)
 			wanted, _ := h.get(name)
-			if now.Value == wanted.Value || declared && wanted.Name != "" && name != api.PatchAttribute {
+			if now.Value == wanted.Value || declared && wanted.Name != "" && name != patchRecord {
 				continue
 			}
 			if h.drop(name); now.Name != "" {
 				*h.sets = WithPair(*h.sets, set, now)
+				h.orderAs(old, set)
 			}
 			if restricts(now) {
 				notes = append(notes, h.describe(now)+kept)
