@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -154,14 +155,9 @@ func (u *Units) Umbrella(ctx context.Context, a resources.Agent) []api.Problem {
 	if !is {
 		return nil
 	}
-	hint := "use the unit that runs the server"
-	if len(parts) > 0 {
-		hint += ": " + strings.Join(parts, " or ")
-	} else {
-		hint += "; `systemctl list-dependencies " + cib.ShellWord(a.Type) + "` may show it"
-	}
 	return []api.Problem{{
 		Name: "unit-without-process", Severity: api.SeverityError, Object: a.String(),
-		What: "the unit " + a.Type + " has no process of its own, so a crash would not be detected", Hint: hint,
+		What: "the unit " + a.Type + " has no process of its own, so a crash would not be detected",
+		Hint: "use the unit that runs the server: " + cmp.Or(strings.Join(parts, " or "), "`systemctl list-units` may show it"),
 	}}
 }
