@@ -50,12 +50,15 @@ func (in *invocation) wanted(base *cib.Configuration, name string, text []byte) 
 	return next, append(notes, kept...), nil
 }
 
-// bringBack commits an earlier configuration.
-func (in *invocation) bringBack(message string, earlier *cib.Configuration) error {
+// bringBack commits an earlier configuration. A backup replaces the resources whole, as the user has confirmed.
+func (in *invocation) bringBack(message string, earlier *cib.Configuration, backup bool) error {
 	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 		next, notes, err := revert(base, earlier)
 		if err != nil || in.c.Bool(flagReplaceState.name) {
 			return next, notes, err
+		}
+		if backup {
+			base = &cib.Configuration{Options: base.Options, Nodes: base.Nodes}
 		}
 		next, kept := draft.KeepOperatorState(base, next, false)
 		return next, append(notes, kept...), nil

@@ -127,7 +127,7 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	if len(current.Configuration.Resources) > 0 && !in.c.Bool("yes") && !dryRun {
-		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and its configuration would be replaced").
+		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and its configuration would be replaced, including their stops, maintenance and bans").
 			WithHint("add --yes to confirm; --dry-run shows the full effect")
 	}
 	if err := in.restoreSecrets(b, dryRun); err != nil {
@@ -137,7 +137,7 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	in.pendingSecrets = slices.Collect(maps.Keys(b.Secrets))
-	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration))
+	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration), true)
 }
 
 func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {

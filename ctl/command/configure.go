@@ -66,7 +66,7 @@ func runRollback(in *invocation) error {
 		return err
 	}
 	message := cmp.Or(in.c.String("message"), fmt.Sprintf("rollback to %d", rev))
-	return in.bringBack(message, old.Configuration)
+	return in.bringBack(message, old.Configuration, false)
 }
 
 var configureXMLCommand = command{

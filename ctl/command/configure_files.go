@@ -41,7 +41,7 @@ func runSave(in *invocation) error {
 	if len(words) == 0 && !xml {
 		var state []string
 		if conf, state = draft.ForFile(conf); len(state) > 0 {
-			in.printNotes([]string{"the file contains operator state, which applying it would bring back: " + strings.Join(render.Abridged(state, listedMax), ", ")})
+			in.printNotes([]string{"the file contains operator state, which applying it would bring back: " + strings.Join(state, ", ")})
 		}
 	}
 	chosen, err := choose(conf, base, words)

@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -84,8 +83,8 @@ func problemsOf(err error) []api.Problem {
 // Invalid returns the error of a form, if it is about one field.
 func (d dialog) Invalid() *templates.FieldError {
 	for _, p := range problemsOf(d.Error) {
-		for _, name := range slices.Sorted(maps.Keys(d.Request.Values)) {
-			if p.Severity == api.SeverityError && slices.Contains(strings.Fields(p.What), d.Request.Values[name]) && name != "name" {
+		for name, value := range d.Request.Values {
+			if p.Severity == api.SeverityError && slices.Contains(strings.Fields(p.What), value) && name != "name" {
 				return &templates.FieldError{Field: name, Text: p.Object + ": " + p.What + "; " + p.Hint}
 			}
 		}
