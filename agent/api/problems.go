@@ -23,6 +23,7 @@ var ProblemKinds = []ProblemKind{
 	{"bmc-only", "A node can be fenced only through its BMC, which a power failure takes down with it.", true},
 	{"clock-skew", "The clocks of two nodes differ by more than a second.", true},
 	{"configuration", "The configuration has an error or a probable mistake.", false},
+	{"data-archive", "The WAL archive of a database is stalled, or may have a gap.", false},
 	{"data-setting", "A database does not use a setting as it was configured, or keeps a replication slot that is not in use.", true},
 	{"data-setting-invalid", "Part of the configuration of a database is invalid and not in effect.", false},
 	{"data-settings-differ", "A setting or the access rules of a database differ between its nodes.", true},

@@ -26,6 +26,8 @@ type agentHost struct {
 
 func (h agentHost) ClusterName() string { return h.n.file.Cluster }
 
+func (h agentHost) LogLineage() string { return h.n.store.Lineage().String() }
+
 func (h agentHost) Password(purpose string) string {
 	return h.n.keys.Current().Current.Password(purpose)
 }

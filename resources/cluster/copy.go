@@ -21,6 +21,8 @@ type Copy struct {
 	Lag    time.Duration // replication lag, in whole seconds
 	Copies int           // of a primary: nodes that have every acknowledged write, itself among them
 	Wait   bool          // of a primary: writes wait for a replica
+	// NeedsReplica says that a primary acknowledges no write without a synchronous replica.
+	NeedsReplica bool
 	// Unreadable says that no server accepts queries there: what is colocated with the unpromoted role avoids the node.
 	Unreadable bool
 	Note       string // free text for the operator; comes last
@@ -42,6 +44,8 @@ func ParseCopy(text string) (c Copy, ok bool) {
 			c.State = value
 		case name == "writes":
 			c.Wait = value == "wait"
+		case name == "needs":
+			c.NeedsReplica = value == "replica"
 		case name == "reads":
 			c.Unreadable = value == "no"
 		case err != nil || n < 0 || n > 1<<30:
@@ -64,6 +68,9 @@ func (c Copy) String() string {
 	}
 	if c.Wait {
 		text += " writes=wait"
+	}
+	if c.NeedsReplica {
+		text += " needs=replica"
 	}
 	if c.Unreadable {
 		text += " reads=no"
@@ -98,4 +105,16 @@ const (
 	RestoreWaits  = "holds a restored backup that needs confirmation"
 	RestoreRuns   = "recovering a restored backup"
 	RestoreFailed = "the recovery of a restored backup failed: "
+)
+
+// LacksSlots begins the note of a replica whose promotion would lose replication slots. Their names follow.
+const LacksSlots = "failover slots not synchronized: "
+
+// ArchiveOf begins the name of the permanent node attribute that says what a present or former primary owes the WAL archive.
+const ArchiveOf = "wal-archive-"
+
+// The values of that attribute.
+const (
+	ArchiveOpen = "open" // the node may have WAL that is not archived yet
+	ArchiveGap  = "gap"  // such WAL is gone; the operator removes the attribute after a new base backup
 )

@@ -23,6 +23,8 @@ type Host interface {
 	SetPrivate(ctx context.Context, node, name, value string) error
 	// Private returns this node's private value, or else those of the nodes that answer before ctx ends.
 	Private(ctx context.Context, name string) ([]string, error)
+	// LogLineage identifies the history of the cluster's log. A forced quorum changes it, and may reset the Store to an earlier state.
+	LogLineage() string
 	// ClusterName is the name of the cluster.
 	ClusterName() string
 	// Password returns a password that only the members of the cluster know.

@@ -19,6 +19,8 @@ type Setup struct {
 	Notes []string `json:"notes,omitempty"`
 	// Values are the non-default settings that should be equal on all nodes. Text that may hold a password is replaced by a digest.
 	Values map[string]string `json:"values,omitempty"`
+	// ArchiveStalled says that WAL on this node has been waiting too long to be archived.
+	ArchiveStalled bool `json:"archive_stalled,omitempty"`
 	// Empty says that the node has no data.
 	Empty bool `json:"empty,omitempty"`
 }
