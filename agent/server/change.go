@@ -122,6 +122,11 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if live.Parameters != nil && !e.yes {
 		e.risks = live.Parameters.Risks(ctx, preview)
 	}
+	blocked, lost := preview.ReplicationRisks(snap.CIB)
+	reply.Notes, e.risks = append(reply.Notes, blocked...), append(e.risks, lost...)
+	if e.interactive {
+		e.risks = append(e.risks, blocked...)
+	}
 	if err := checkReferences(q, preview.Old, preview.Next); err != nil {
 		return nil, err
 	}
