@@ -69,7 +69,7 @@ var cores = []core{
 	{pkg: "agent/services/alerts", only: []string{"queue.go"}, reason: "every order of messages between nodes can be tried"},
 	{pkg: "agent/network/links", only: []string{"table.go"}, reason: "which link is best is decided without a clock"},
 	{pkg: "resources/agents/postgres", only: []string{"record.go", "marks.go"}, reason: "every node reads the same in what is committed"},
-	{pkg: "resources/agents/postgres", only: []string{"start_action.go"}, reason: "every state of the data can be tried"},
+	{pkg: "resources/agents/postgres", only: []string{"start_action.go", "eligibility.go"}, reason: "every state of the data can be tried"},
 	{pkg: "resources/agents/postgres", only: []string{"history.go"}, reason: "every pair of histories can be tried"},
 	{pkg: "resources/agents/postgres", only: []string{"copies.go"}, reason: "every order of losses can be tried"},
 	{pkg: "resources/agents/vm", only: []string{"settings.go", "command.go"}, reason: "a machine is the same on every node"},

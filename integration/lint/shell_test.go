@@ -17,7 +17,7 @@ var shells = map[string]string{
 	"ctl/rehearsal/rehearsal.go":               "a person's own words, on the command line",
 	"ctl/rehearsal/postgres_tablespaces.go":    "ours, with the path and the text as arguments",
 	"ctl/restore/restore.go":                   "the operator's own command, and ours with paths and settings as arguments",
-	"resources/agents/postgres/archive.go":     "the database's own restore_command, as its user, which PostgreSQL runs in the same way",
+	"resources/agents/postgres/archive.go":     "the database's archive, restore and switchover commands, as its user",
 	"resources/agents/job/attend.go":           "a command that the operator configured to be one: that is what the agent is for",
 	"resources/agents/job/settings.go":         "ours: it asks the shell whether it knows a word",
 	"resources/agents/health/script/script.go": "a command that the operator configured to be one: that is what the agent is for",

@@ -201,6 +201,13 @@ groups:
         annotations:
           summary: "{{ $labels.resource }} on {{ $labels.node }} in cluster {{ $labels.cluster }} is not replicating"
           description: "`paceline status` shows the reason."
+      - alert: PacelineArchiveIncomplete
+        expr: cluster:paceline_problem:newest{name="data-archive"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The WAL archive of {{ $labels.object }} in cluster {{ $labels.cluster }} is stalled or may have a gap"
+          description: "A restore may not reach the latest writes. `paceline status` shows the node and what to do."
       - alert: PacelineProblem
         # Problems that have their own alert are excluded.
         expr: cluster:paceline_problem:newest{severity="error",name!~"store|recovery-blocked|balancer-without-members"} == 1

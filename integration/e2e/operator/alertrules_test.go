@@ -219,7 +219,7 @@ func TestAlertsFire(t *testing.T) {
 	p, err := prometheus.Start(t.Context(), c.Lab, hasty(), time.Second)
 	must(t, err)
 	// This cluster has no database. These rules are tested with promtool only (metrics_test.go).
-	broken := []string{"PacelineWritesWait", "PacelineSingleCopy", "PacelineReplicaLag", "PacelineReplicaStopped"}
+	broken := []string{"PacelineWritesWait", "PacelineSingleCopy", "PacelineReplicaLag", "PacelineReplicaStopped", "PacelineArchiveIncomplete"}
 	for _, x := range b.breakages() {
 		broken = append(broken, x.alerts...)
 	}

@@ -187,6 +187,7 @@ func TestAlertRules(t *testing.T) {
 		"PacelineReplicaLag":     {7, map[string]string{`paceline_data_lag_seconds{cluster="c",instance="n1",resource="db",node="n2"}`: "80"}},
 		"PacelineReplicaStopped": {7, map[string]string{`paceline_data_stopped{cluster="c",instance="n1",resource="db",node="n2"}`: "1"}},
 
+		"PacelineArchiveIncomplete":    {7, map[string]string{`paceline_problem{cluster="c",instance="n1",name="data-archive",severity="warning",object="db"}`: "1"}},
 		"PacelineLinkDown":             {4, map[string]string{of("member_link_up", "n1", "peer", "n2", "link", "1"): "0"}},
 		"PacelineStoreBroken":          {3, map[string]string{of("member_store_ok", "n2"): "0"}},
 		"PacelineAlertsUndelivered":    {20, map[string]string{`paceline_alert_failing{cluster="c",instance="n1",alert="a",recipient="r"}`: "1"}},

@@ -11,13 +11,19 @@ import (
 	"strings"
 )
 
-// archiveEnv is the environment for restore_command.
+// archiveEnv is the environment for the commands that the administrator configures.
 func (s settings) archiveEnv() []string {
-	env := []string{"PATH=" + s.bindir + ":/usr/local/bin:/usr/bin:/bin"}
+	env := []string{"PATH=" + strings.TrimPrefix(s.bindir+":/usr/local/bin:/usr/bin:/bin", ":")}
 	if u, err := user.Lookup(s.owner); err == nil {
 		env = append(env, "HOME="+u.HomeDir)
 	}
 	return env
+}
+
+// shell runs a configured command as PostgreSQL does: as its user, in the data directory.
+func (s settings) shell(ctx context.Context, script string) error {
+	_, err := s.run(ctx, s.archiveEnv(), "/bin/sh", "-c", `cd "$1" && exec /bin/sh -c "$2"`, "sh", s.datadir, script)
+	return err
 }
 
 var segmentName = regexp.MustCompile(`^[0-9A-F]{24}$`)
@@ -39,7 +45,7 @@ func (s settings) probeArchive(ctx context.Context, command string) error {
 			continue
 		}
 		script := strings.NewReplacer("%%", "%", "%f", e.Name(), "%p", target, "%r", strings.Repeat("0", len(e.Name()))).Replace(command)
-		_, failed := s.run(ctx, s.archiveEnv(), "/bin/sh", "-c", `cd "$1" && exec /bin/sh -c "$2"`, "sh", s.datadir, script)
+		failed := s.shell(ctx, script)
 		if info, err := os.Stat(filepath.Join(s.datadir, target)); failed == nil && (err != nil || info.Size() == 0) {
 			failed = fmt.Errorf("it delivered no data for %s", e.Name())
 		}

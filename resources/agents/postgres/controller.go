@@ -47,6 +47,9 @@ type controller struct {
 	trimmer      walTrimmer
 	standby      standby
 	copier       copier
+	archiver     archiver
+	fetch        fetchWatch
+	needsArchive bool // the primary lacks WAL that the replica needs, so restore_command is never bypassed
 	housekeeping housekeeping
 	current      time.Time // what recordUpToDate recorded last
 	lastLogged   string    // the last error that was logged
@@ -132,6 +135,7 @@ func (c *controller) setBlocked(why string) {
 
 func (c *controller) run(ctx context.Context) {
 	defer c.disconnect()
+	defer c.archiver.stop()
 	defer c.housekeeping.endpoint.listen(0)
 	for ctx.Err() == nil {
 		state, changed := c.r.c.Host.Now()
@@ -187,6 +191,11 @@ func (c *controller) step(ctx context.Context, state cluster.State) (time.Durati
 			version, _ := strconv.Atoi(strings.TrimSpace(string(b)))
 			c.s.bindir, _ = c.s.findBinaries(version)
 		}
+	}
+	if !a.Promoted && c.isHeldByArchive(state) {
+		c.log.Warn("restarting the replica without restore_command, which does not respond")
+		c.s.noArchive = true
+		return 0, c.halt(ctx)
 	}
 	if c.db == nil {
 		d, err := c.s.connectLocal(ctx, forSQL)
@@ -353,16 +362,13 @@ func (c *controller) mayAdopt(ctx context.Context, state cluster.State) (bool, e
 	c.setDegraded(fmt.Sprintf("the database in %s is not adopted while %s may have a newer copy: bring that node online, or accept the loss of its data: paceline node "+
 		"attribute %s set %s %s --until-reboot",
 		c.s.datadir, strings.Join(missing, " or "), c.self, AcceptLoss, c.s.resource))
-	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
-	if err != nil || consent != c.s.resource {
-		return false, err
-	}
-	return true, c.r.c.Host.SetTransient(ctx, c.self, AcceptLoss, "") // it is valid once
+	return c.takeConsent(ctx, c.self, AcceptLoss)
 }
 
 // startReplica starts the server as a replica, and records that it is expected to run.
 func (c *controller) startReplica(ctx context.Context, s settings) error {
 	c.follower = follower{score: c.follower.score}
+	c.logFailure(ctx, c.createTablespaces(ctx))
 	timeline, err := c.r.launch(ctx, s, c.record.System)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -426,6 +432,13 @@ func (c *controller) setAttribute(ctx context.Context, cached *attribute, name, 
 	}
 	*cached = attribute{value, time.Now()}
 	return nil
+}
+
+// readAttribute returns an attribute of a node.
+func (c *controller) readAttribute(ctx context.Context, node, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
+	return c.r.c.Host.Attribute(ctx, node, name)
 }
 
 // attribute is a node attribute's value as last set or read.

@@ -206,7 +206,7 @@ func freeMiB(path string) int {
 // promotionScore returns good, or the lowest eligible score while the disk is full.
 func promotionScore(good string, room int) string {
 	if room < minFreeMiB {
-		return "1"
+		return scoreFull
 	}
 	return good
 }

@@ -231,6 +231,9 @@ func (c *controller) repair(ctx context.Context, state cluster.State, p *primary
 	if err != nil {
 		return 0, false, err
 	}
+	if r != unrelated {
+		c.archiveLeftovers(ctx, w, p.trail, common)
+	}
 	if own.next != f.next || f.progressAt.IsZero() {
 		f.next, f.progressAt = own.next, time.Now()
 	}
@@ -242,12 +245,16 @@ func (c *controller) repair(ctx context.Context, state cluster.State, p *primary
 		why = requestedByOperator
 	case r == ancestor:
 		// A replica that makes progress gets its WAL from the archive.
-		if streaming || f.recovery.isCatchingUp(time.Now(), f.progressAt, runsRestoreCommand(c.s.datadir)) {
+		if streaming || f.recovery.isCatchingUp(time.Now(), f.progressAt, restoreProcess(c.s.datadir) != 0) {
 			return 0, false, nil
 		}
 		// After a restart, it first replays the WAL that it has, which a query or recovery_min_apply_delay may hold up.
 		if kept, err := p.hasSegment(ctx, w, max(own.next, f.disk.next)); kept || err != nil {
 			return 0, false, err
+		}
+		if c.s.noArchive {
+			c.s.noArchive, c.needsArchive = false, true
+			return 0, true, c.halt(ctx)
 		}
 		why = "the primary no longer has the WAL that the replica needs"
 	default:
@@ -325,7 +332,7 @@ func (c *controller) setUpstreamInFile(from source) error {
 	if c.follower.fileUpstream == from.host {
 		return nil
 	}
-	if err := c.replicaSettings(from).resetAutoConf(); err != nil {
+	if err := errors.Join(c.s.resetAutoConf(), c.r.writeUpstream(c.replicaSettings(from))); err != nil {
 		return err
 	}
 	server, ok := postmaster(c.s.datadir)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -72,6 +73,8 @@ type endpoint struct {
 	server  *http.Server
 	failure error
 
+	refuses atomic.Bool // the last monitor could not log in
+
 	mu     sync.Mutex
 	vitals vitals
 }
@@ -91,6 +94,9 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.mu.Lock()
 	v := e.vitals
 	e.mu.Unlock()
+	if e.refuses.Load() {
+		v = vitals{}
+	}
 	status, text := v.httpStatus(r.URL.Path, r.URL.Query().Get("lag"), time.Now())
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)

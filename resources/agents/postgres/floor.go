@@ -19,6 +19,16 @@ func (r *Runner) marks(ctx context.Context, s settings, system string) (marks, e
 	return parseMarks(text, system), err
 }
 
+func (c *controller) readMarks(ctx context.Context) (marks, error) {
+	ctx, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
+	m, err := c.r.marks(ctx, c.s, c.record.System)
+	if err != nil {
+		return m, &stateUnavailableError{err}
+	}
+	return m, nil
+}
+
 // updateMarks commits a change of the marks. change may be called several times; if it fails, nothing is committed.
 func (r *Runner) updateMarks(ctx context.Context, s settings, system string, change func(*marks) error) error {
 	ctx, cancel := context.WithTimeout(ctx, sqlMax)
@@ -61,7 +71,7 @@ func (s settings) primaryTrail(ctx context.Context, d *db) (trail, error) {
 	return s.trailTo(end)
 }
 
-// reserveTimeline commits and returns a unique timeline for promoting the local replica. It refuses a copy that is below the floor.
+// reserveTimeline commits and returns a unique timeline for promoting the local replica. It refuses a copy that is not eligible.
 func (r *Runner) reserveTimeline(ctx context.Context, s settings, record Record, self string, own trail) (next int, err error) {
 	err = r.updateMarks(ctx, s, record.System, func(m *marks) error {
 		if m.outdatedReason(record, self, own) != "" { // the server may still be replaying what it has
@@ -69,9 +79,12 @@ func (r *Runner) reserveTimeline(ctx context.Context, s settings, record Record,
 				own = disk.trail
 			}
 		}
-		if why := m.outdatedReason(record, self, own); why != "" {
+		e := evidence{self: self, record: record, marks: *m, log: r.c.Host.LogLineage(), own: own}
+		if _, why := e.judge(reachableIn(r.clusterState())); why != "" {
+			_ = r.c.Host.SetTransient(ctx, self, "master-"+s.resource, "") // the controller sets it again
 			return errors.New(why)
 		}
+		m.log = e.log
 		if record.isStandby() {
 			m.floor = point{}
 		}
@@ -124,7 +137,7 @@ func (c *controller) raiseFloor(ctx context.Context, now SyncState) error {
 		return nil
 	}
 	l.floor = max(l.floor, to.at) // also if the commit's result stays unknown
-	if err := c.r.updateMarks(ctx, c.s, c.record.System, func(m *marks) error { m.raise(l.trail, to); return nil }); err != nil {
+	if err := c.r.updateMarks(ctx, c.s, c.record.System, func(m *marks) error { m.raise(l.trail, to); m.log = l.log; return nil }); err != nil {
 		return err
 	}
 	l.floored = occasion
@@ -164,7 +177,7 @@ func (r *Runner) floorAtStop(ctx context.Context, s settings, d *db, record Reco
 // dropFloor discards the committed positions beyond the data that the operator chose. The next promotion uses a new timeline.
 func (r *Runner) dropFloor(ctx context.Context, s settings, system string, timeline int) error {
 	return r.updateMarks(ctx, s, system, func(m *marks) error {
-		m.highest = max(m.highest, timeline)
+		m.highest, m.log = max(m.highest, timeline), r.c.Host.LogLineage()
 		m.floor, m.resumed = point{}, point{m.highest, math.MaxUint64}
 		return nil
 	})

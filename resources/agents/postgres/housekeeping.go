@@ -30,6 +30,7 @@ type housekeeping struct {
 	reloaded atomic.Pointer[settings] // parameters that the controller has yet to take over
 	applied  bool                     // the generated file matches the parameters
 	rejected []string                 // by generate
+	badHBA   []string                 // why PostgreSQL rejected the parameter hba
 	due      time.Time                // next examination
 	setup    attribute
 	nosync   map[string]attribute // by node
@@ -38,6 +39,7 @@ type housekeeping struct {
 	endpoint endpoint
 
 	restoreFailure error // of the recovery of a restored backup
+	shortAccepted  bool  // the operator has accepted that it ends below the floor
 }
 
 // reload passes changed parameters to the controller. It does not restart the controller, which may be in the middle of a copy.
@@ -53,7 +55,7 @@ func (c *controller) applyReload() {
 	o := &c.housekeeping
 	if s := o.reloaded.Swap(nil); s != nil {
 		c.s.durability, c.s.server, c.s.hba, c.s.httpPort, c.s.sslMode, c.s.sslRoot = s.durability, s.server, s.hba, s.httpPort, s.sslMode, s.sslRoot
-		o.applied, o.due = false, time.Now()
+		c.s.slots, o.applied, o.badHBA, o.due = s.slots, false, nil, time.Now()
 	}
 	o.endpoint.listen(c.s.httpPort)
 	if c.db == nil {
@@ -80,11 +82,16 @@ func (c *controller) runHousekeeping(ctx context.Context, state cluster.State, r
 		o.due = time.Now().Add(examinePause)
 		err = errors.Join(err, c.maintain(ctx, state, replica))
 	}
-	if err != nil && ctx.Err() == nil && err.Error() != o.failure {
-		o.failure = err.Error()
-		c.log.Warn("cannot maintain the configuration of the database", "err", err)
-	}
+	c.logFailure(ctx, err)
 	return halted || c.db == nil
+}
+
+// logFailure logs the failure of routine work, unless it repeats the last one.
+func (c *controller) logFailure(ctx context.Context, err error) {
+	if o := &c.housekeeping; err != nil && ctx.Err() == nil && err.Error() != o.failure {
+		o.failure = err.Error()
+		c.log.Warn("routine maintenance of the database failed", "err", err)
+	}
 }
 
 // watchReplay measures a replica's lag. It stops a replica whose replay is paused because the primary has raised a limit; the controller
@@ -142,9 +149,11 @@ func (c *controller) maintain(ctx context.Context, state cluster.State, replica 
 	conf, failed := c.s.configFile()
 	if failed == nil && c.checkManaged(state) == nil {
 		failed = c.applyConfig(ctx, conf)
-		if replica {
-			failed = errors.Join(failed, c.dropStaleLogicalSlots(ctx, state))
-		}
+	}
+	if !replica {
+		failed = errors.Join(failed, c.expireConsents(ctx, state, c.record.Members...))
+	} else if c.follower.verified != "" { // the primary may be at another site
+		failed = errors.Join(failed, c.expireConsents(ctx, state, c.self))
 	}
 	var floor map[string]int
 	var err error
@@ -157,7 +166,9 @@ func (c *controller) maintain(ctx context.Context, state cluster.State, replica 
 	if err != nil {
 		return err
 	}
-	setup.Rejected = slices.Concat(o.rejected, setup.Rejected)
+	setup.Rejected = slices.Concat(o.rejected, o.badHBA, setup.Rejected)
+	setup.ArchiveStalled = c.isArchiveStalled()
+	c.slotFindings(state, &setup)
 	if err := o.endpoint.failure; err != nil {
 		setup.Rejected = append(setup.Rejected, fmt.Sprintf("http_port: %v", err))
 	}
@@ -183,23 +194,40 @@ func (c *controller) reportSetup(ctx context.Context, setup cluster.Setup) error
 
 // applyConfig brings the configuration files up to date, and reloads the server if one changed.
 func (c *controller) applyConfig(ctx context.Context, conf string) error {
-	row, err := c.db.row(ctx, 1, "show hba_file")
-	if err != nil {
-		return err
-	}
-	changed, err := c.s.updateHBA(row[0])
-	if o := &c.housekeeping; err == nil && !o.applied {
+	changed, failed := c.applyHBA(ctx)
+	var err error
+	if o := &c.housekeeping; !o.applied {
 		before, _ := os.ReadFile(c.r.generated(c.s))
 		o.rejected, err = c.r.generate(ctx, c.s, conf)
 		after, _ := os.ReadFile(c.r.generated(c.s))
 		o.applied, changed = err == nil, changed || !bytes.Equal(before, after)
 	}
-	if !changed {
+	if err = errors.Join(failed, err); !changed {
 		return err
 	}
 	c.housekeeping.due = time.Now().Add(busyInterval) // examine it again when it has reloaded
 	_, reloadErr := c.db.rows(ctx, "select pg_reload_conf()")
 	return errors.Join(err, reloadErr)
+}
+
+// applyHBA updates pg_hba.conf, and puts the previous rules back if PostgreSQL cannot load the new ones.
+func (c *controller) applyHBA(ctx context.Context) (changed bool, err error) {
+	row, err := c.db.row(ctx, 1, "show hba_file")
+	if err != nil || c.housekeeping.badHBA != nil {
+		return false, err
+	}
+	undo, err := c.s.updateHBA(row[0])
+	if undo == nil {
+		return false, err
+	}
+	bad, err := c.db.rows(ctx, fmt.Sprintf("select error from pg_hba_file_rules where type is null and line_number <= %d", ownHBALines+len(c.s.hba)))
+	if len(bad) > 0 { // the message may quote a password, so it is not replicated
+		c.housekeeping.badHBA = []string{"PostgreSQL rejects the hba parameter (see " + c.s.log + "), so the previous rules apply"}
+		err = c.s.appendLog("paceline: invalid rule in the hba parameter: " + bad[0][0] + "\n")
+	} else if err == nil {
+		return true, nil
+	}
+	return false, errors.Join(err, undo())
 }
 
 // NoSync is the node attribute that makes a replica asynchronous. Its value is true, or the name of the resource.
@@ -214,9 +242,7 @@ func (c *controller) applyNoSync(ctx context.Context, now *SyncState) {
 	for i, p := range now.Peers {
 		known := c.housekeeping.nosync[p.Name]
 		if p.Near && time.Since(known.at) > examinePause {
-			try, cancel := context.WithTimeout(ctx, readMax)
-			value, err := c.r.c.Host.Attribute(try, p.Name, NoSync)
-			cancel()
+			value, err := c.readAttribute(ctx, p.Name, NoSync)
 			switch {
 			case err == nil:
 				known = attribute{value, time.Now()}
@@ -265,38 +291,5 @@ func (c *controller) guardSubscribers(ctx context.Context) error {
 		}
 	}
 	c.housekeeping.guarded = &want
-	return nil
-}
-
-// dropStaleLogicalSlots removes the failover slots that a replica kept from its time as the primary, once the new primary has them. PostgreSQL
-// does not synchronize a slot whose name is taken.
-func (c *controller) dropStaleLogicalSlots(ctx context.Context, state cluster.State) error {
-	from, ok := c.source(state)
-	if !ok || c.s.dataVersion() < slotSyncVersion {
-		return nil
-	}
-	stale, err := c.db.rows(ctx, "select slot_name from pg_replication_slots where failover and not synced and not active")
-	if err != nil || len(stale) == 0 {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchMax)
-	defer cancel()
-	d, err := c.s.connectRemote(ctx, from.host, c.r.password(c.s), forSQL)
-	if err != nil {
-		return err
-	}
-	defer d.close()
-	for _, row := range stale {
-		there, err := d.rows(ctx, "select 1 from pg_replication_slots where failover and not pg_is_in_recovery() and slot_name = "+quote(row[0]))
-		if err != nil {
-			return err
-		}
-		if len(there) > 0 {
-			c.log.Info("dropping a logical slot that has moved to the new primary", "slot", row[0])
-			if _, err := c.db.rows(ctx, "select pg_drop_replication_slot("+quote(row[0])+")"); err != nil {
-				return err
-			}
-		}
-	}
 	return nil
 }

@@ -90,11 +90,7 @@ func (c *controller) maxLagReason() string {
 // handleMaxLag handles a replica without a primary whose promotion max_lag prevents. The operator's override lasts for max_lag.
 func (c *controller) handleMaxLag(ctx context.Context, why string) error {
 	c.setDegraded(lagHint(c.s, c.self, why))
-	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
-	if err != nil || consent != c.s.resource {
-		return err
-	}
-	if err := c.r.c.Host.SetTransient(ctx, c.self, AcceptLoss, ""); err != nil { // it is valid once
+	if taken, err := c.takeConsent(ctx, c.self, AcceptLoss); !taken {
 		return err
 	}
 	c.log.Warn("an operator overrode max_lag", "err", why)

@@ -65,3 +65,5 @@ func TestMaxLag(t *testing.T) {
 		expect("without a limit", "")
 	})
 }
+
+func (*consent) SetPermanent(context.Context, string, string, string) error { return nil }

@@ -10,9 +10,10 @@ import (
 // releases refuse a Record with unknown fields. A node of such a release neither reads nor updates them, so they are lower bounds.
 type marks struct {
 	system  string
-	highest int   // no promotion may use this timeline, or a lower one
-	floor   point // every node in Record.Copies had replayed this: a directory that lacks it was reset to an older state
-	resumed point // the last shutdown checkpoint from which a primary continued on the same timeline
+	highest int    // no promotion may use this timeline, or a lower one
+	floor   point  // every node in Record.Copies had replayed this: a directory that lacks it was reset to an older state
+	resumed point  // the last shutdown checkpoint from which a primary continued on the same timeline
+	log     string // the lineage of the cluster's log in which Record.Copies was last known to be true; "" after an earlier release
 }
 
 // parseMarks reads the marks of a database. Those of another database, and unknown fields, are ignored.
@@ -24,6 +25,8 @@ func parseMarks(text, system string) marks {
 			m.system = value
 		case "timeline":
 			m.highest, _ = strconv.Atoi(value)
+		case "log":
+			m.log = value
 		case "floor":
 			m.floor = parsePoint(value)
 		case "resumed":
@@ -47,7 +50,13 @@ func parsePoint(text string) point {
 }
 
 func (m marks) String() string {
-	return fmt.Sprintf("system=%s timeline=%d floor=%d:%v resumed=%d:%v", m.system, m.highest, m.floor.timeline, m.floor.at, m.resumed.timeline, m.resumed.at)
+	return fmt.Sprintf("system=%s timeline=%d floor=%d:%v resumed=%d:%v log=%s",
+		m.system, m.highest, m.floor.timeline, m.floor.at, m.resumed.timeline, m.resumed.at, m.log)
+}
+
+// forked reports whether a forced quorum may have reset the Record and the marks to an earlier state. log is the present lineage.
+func (m marks) forked(r Record, log string) bool {
+	return m.log != "" && m.log != log && !r.isStandby()
 }
 
 // raise moves the floor up to a point of the primary's trail. A floor that is not on that trail was given up by an earlier release.

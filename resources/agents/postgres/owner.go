@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,6 +74,29 @@ func (s settings) checkTablespaces() error {
 		}
 	}
 	return nil
+}
+
+// createTablespaces creates the locations of the primary's new tablespaces: a replica exits when it replays one that has no directory.
+func (c *controller) createTablespaces(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, fetchMax)
+	defer cancel()
+	from, ok := c.source(c.r.clusterState())
+	if !ok {
+		return nil
+	}
+	p, err := c.connectPrimary(ctx, from)
+	if err != nil {
+		return nil //nolint:nilerr // a replica also starts without a primary
+	}
+	defer p.db.close()
+	// The catalog does not show a tablespace whose commit is waiting for this replica.
+	rows, err := p.db.rows(ctx, "select pg_tablespace_location(name::oid) from pg_ls_dir('pg_tblspc', true, false) name where name ~ '^[0-9]+$'")
+	for _, location := range without(slices.Concat(rows...), c.s.tablespaces()) {
+		if filepath.IsAbs(location) && missingMount(location) == "" {
+			err = errors.Join(err, c.s.makeDir(location, 0o700))
+		}
+	}
+	return err
 }
 
 // hasSeparateWAL reports whether pg_wal is a symbolic link or a mount point: it stays in place when the data is replaced.

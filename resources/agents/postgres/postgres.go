@@ -208,10 +208,7 @@ func (r *Runner) readRecord(ctx context.Context, s settings) (Record, error) {
 
 func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) resources.Result {
 	r.stopController(s)
-	if res := r.releaseVIP(ctx, req, s); res.Code != resources.OK {
-		return res
-	}
-	if res := r.stopInstance(ctx, s); res.Code != resources.OK {
+	if res := r.shutDown(ctx, req, s); res.Code != resources.OK {
 		return res
 	}
 	if err := r.notes.Forget(s.resource); err != nil {
@@ -227,7 +224,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) re
 func (r *Runner) clearAttributes(ctx context.Context, node string, s settings) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for _, name := range []string{"master-" + s.resource, cluster.CopyOf + s.resource, cluster.SetupOf + s.resource} {
+	for _, name := range []string{"master-" + s.resource, cluster.CopyOf + s.resource, cluster.SetupOf + s.resource, walEndOf + s.resource} {
 		if err := r.c.Host.SetTransient(ctx, node, name, ""); err != nil {
 			r.log.Warn("cannot remove a node attribute", "res", s.resource, "attribute", name, "err", err)
 		}
@@ -304,9 +301,12 @@ func (r *Runner) checkInstance(ctx context.Context, req resources.Request, s set
 		}
 		recovers, err := s.isInRecovery(ask)
 		starting := sqlState(err) == cannotConnectNow
+		if fault := s.storageFault(err); fault != nil {
+			return resources.Errorf(a.failureCode(), "PostgreSQL cannot use its storage: %v", fault)
+		}
 		switch {
 		case err == nil:
-		case sqlState(err) != "" && !starting: // a server that refuses a connection is alive
+		case sqlState(err) != "" && !starting: // it would refuse on another node too
 			recovers = !a.Promoted
 		case !a.Promoted && (!a.Serves || starting && !isStopping(s.datadir)): // it is replaying its WAL, which the controller reports
 			return resources.Result{}
@@ -316,13 +316,23 @@ func (r *Runner) checkInstance(ctx context.Context, req resources.Request, s set
 		default:
 			return resources.Errorf(a.failureCode(), "PostgreSQL is running but does not accept connections: %v", err)
 		}
+		refuses := err != nil && sqlState(err) != tooManyConnections
+		if c := r.controllerOf(s); c != nil {
+			c.housekeeping.endpoint.refuses.Store(refuses)
+		}
+		result := func(healthy, degraded resources.ExitCode) resources.Result {
+			if refuses {
+				return resources.Errorf(degraded, "PostgreSQL refuses logins; check its settings and access rules: %v", err)
+			}
+			return resources.Result{Code: healthy}
+		}
 		if recovers {
-			return resources.Result{}
+			return result(resources.OK, resources.Degraded)
 		}
 		if res := r.runVIP(ctx, req, s, resources.Monitor); res.Code != resources.OK && req.Interval > 0 {
 			return resources.Errorf(resources.FailedPromoted, "virtual IP %s: %s", s.ip, cmp.Or(res.Reason, "it is not on this node"))
 		}
-		return resources.Result{Code: resources.RunningPromoted}
+		return result(resources.RunningPromoted, resources.DegradedPromoted)
 	}
 }
 
@@ -431,6 +441,10 @@ func (r *Runner) Close() {
 // isReachable reports whether a node is currently reachable.
 func isReachable(state cluster.State, name string) bool {
 	return slices.ContainsFunc(state.Nodes, func(n cluster.Node) bool { return n.Name == name && n.Heard })
+}
+
+func reachableIn(state cluster.State) func(string) bool {
+	return func(name string) bool { return isReachable(state, name) }
 }
 
 // addressOf returns a node's address.

@@ -35,6 +35,9 @@ type leader struct {
 	last           map[string]progress
 	slotsCheckedAt time.Time // last maintenance of the slots
 	slotted        []string  // the nodes that had one then
+	slotFailure    error     // of that maintenance
+	archives       bool      // archive_mode is not off
+	log            string    // the lineage of the cluster's log that checkLineage has handled
 
 	trail    trail          // its history
 	replayed map[string]LSN // by each replica, when it was last connected
@@ -69,7 +72,10 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 	if c.record.Primary != c.self {
 		return 0, fmt.Errorf("%s was promoted: this server no longer acknowledges writes", c.record.Primary)
 	}
-	if err := c.setAttribute(ctx, &l.score, "master-"+c.s.resource, promotionScore("1000", c.s.freeSpace())); err != nil {
+	if err := c.setAttribute(ctx, &l.score, "master-"+c.s.resource, promotionScore(scorePrimary, c.s.freeSpace())); err != nil {
+		return 0, err
+	}
+	if err := c.checkLineage(ctx); err != nil {
 		return 0, err
 	}
 	now, err := c.syncState(ctx, state)
@@ -85,6 +91,7 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 	switch {
 	case step.Commit != nil:
 		gone, came := without(c.record.Copies, step.Commit), without(step.Commit, c.record.Copies)
+		c.logFailure(ctx, c.expireConsents(ctx, state, gone...))
 		l.settled = false
 		if err := c.commit(ctx, func(n *Record) { n.Copies = step.Commit }); err != nil {
 			return 0, err
@@ -139,7 +146,7 @@ func (c *controller) reportPrimary(ctx context.Context, now SyncState) error {
 	default:
 		c.setDegraded("")
 	}
-	return c.reportCopy(ctx, cluster.Copy{State: "primary", Copies: alive, Wait: wait})
+	return c.reportCopy(ctx, cluster.Copy{State: "primary", Copies: alive, Wait: wait, NeedsReplica: now.Durability == TwoNodes})
 }
 
 // syncState collects the input of NextStep.
@@ -337,9 +344,8 @@ func (c *controller) setUpReplication(ctx context.Context, state cluster.State) 
 			return fmt.Errorf("record the promotion for other sites: %w", err)
 		}
 	}
-	if err := errors.Join(c.ensureSlots(ctx, state, nodes), c.clearRecloneRequest(ctx)); err != nil { // a primary is never re-cloned
-		return err
-	}
+	l.slotFailure = c.ensureSlots(ctx, state, nodes)
+	c.logFailure(ctx, errors.Join(l.slotFailure, c.clearRecloneRequest(ctx), c.openArchive(ctx))) // a primary is never re-cloned
 	if !l.ready {
 		if err := c.r.c.Host.SetPermanent(ctx, c.self, "master-"+c.s.resource, ""); err != nil {
 			return err
@@ -358,45 +364,4 @@ func (c *controller) setUpReplication(ctx context.Context, state cluster.State) 
 	_ = c.s.mark(c.record.System) // a full disk must not stop the controller; it is retried
 	l.ready, l.slotsCheckedAt, l.slotted = true, time.Now(), nodes
 	return nil
-}
-
-// ensureSlots creates a replication slot for each of nodes but this one, and recreates invalidated slots.
-func (c *controller) ensureSlots(ctx context.Context, state cluster.State, nodes []string) error {
-	rows, err := c.db.rows(ctx, "select slot_name, coalesce(wal_status, '') from pg_replication_slots where slot_type = 'physical' and slot_name like 'paceline\\_%'")
-	if err != nil {
-		return err
-	}
-	have := map[string]string{}
-	for _, r := range rows {
-		have[r[0]] = r[1]
-	}
-	for _, n := range state.Nodes {
-		status, there := have[slot(n.Name)]
-		if n.Name == c.self || !slices.Contains(nodes, n.Name) || there && status != "lost" {
-			continue
-		}
-		sql := "select pg_create_physical_replication_slot('" + slot(n.Name) + "', true)"
-		if there {
-			sql = "select pg_drop_replication_slot('" + slot(n.Name) + "'); " + sql
-		}
-		if _, err := c.db.rows(ctx, sql); err != nil {
-			return fmt.Errorf("create the replication slot for %s: %w", n.Name, err)
-		}
-	}
-	if !state.Fresh {
-		return nil
-	}
-	return c.dropSlots(ctx, state.Nodes)
-}
-
-// dropSlots drops the agent's unused slots, which would retain WAL, except those of the nodes in keep.
-func (c *controller) dropSlots(ctx context.Context, keep []cluster.Node) error {
-	sql := "select pg_drop_replication_slot(slot_name) from pg_replication_slots where not active and slot_type = 'physical' and slot_name like 'paceline\\_%'"
-	for _, n := range keep {
-		if n.Name != c.self {
-			sql += " and slot_name <> " + quote(slot(n.Name))
-		}
-	}
-	_, err := c.db.rows(ctx, sql)
-	return err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 	"paceline/resources/native"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -20,6 +24,8 @@ const (
 	fetchMax = 2 * time.Second
 	// conflictMax is how long a promotion waits for queries that conflict with the WAL that it has yet to replay.
 	conflictMax = time.Second
+	// hookMax bounds before_demote and after_promote.
+	hookMax = 10 * time.Second
 )
 
 // promote makes the local replica the primary. It has every write that the old primary acknowledged, and new writes wait for the rest of
@@ -32,8 +38,23 @@ func (r *Runner) promote(ctx context.Context, req resources.Request, s settings)
 		if left := r.releaseVIP(ctx, req, s); left.Code != resources.OK {
 			res.Reason += "; the virtual IP was not released: " + left.Reason
 		}
+	} else {
+		r.runHook(ctx, s, "after_promote", req)
 	}
 	return res
+}
+
+// runHook runs the command in a parameter, if it is set. A failure does not stop the operation.
+func (r *Runner) runHook(ctx context.Context, s settings, name string, req resources.Request) {
+	if req.Params[name] == "" {
+		return
+	}
+	native.Doing(ctx, "running %s", name)
+	ctx, cancel := context.WithTimeout(ctx, min(hookMax, remaining(ctx)/4))
+	defer cancel()
+	if err := s.shell(ctx, req.Params[name]); err != nil {
+		r.log.Warn("a switchover command failed", "res", s.resource, "parameter", name, "err", err)
+	}
 }
 
 func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settings) resources.Result {
@@ -83,10 +104,6 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 		}
 	}
 	state, _ := r.c.Host.Now()
-	if may, why := MayPromote(record, req.Node, func(n string) bool { return isReachable(state, n) }); !may {
-		_ = r.c.Host.SetTransient(ctx, req.Node, "master-"+s.resource, "")
-		return resources.Errorf(resources.GenericError, "not promoted: %s", why)
-	}
 	own, err := s.serverTrail(ctx)
 	if err != nil {
 		return fail(err)
@@ -112,7 +129,12 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	var wg sync.WaitGroup
 	wg.Go(func() { taken = r.finishPromotion(ctx, req, s) })
 	wg.Go(func() { r.swapScores(ctx, s, req.Node, record) })
-	err = promoteServer(ctx, d)
+	// The archive may have writes that a standby cluster lacks.
+	if err = s.promoteServer(ctx, d, !record.isStandby()); errors.Is(err, errArchiveHangs) {
+		err = r.promoteWithoutArchive(ctx, s, own.timeline, timeline)
+	} else if err == nil && len(s.otherSites) > 0 && record.Primary == req.Node {
+		err = r.lowerLimits(ctx, s, d)
+	}
 	wg.Wait()
 	if err == nil && taken.Code != resources.OK {
 		err = errors.New(taken.Reason)
@@ -123,12 +145,15 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	return resources.Result{}
 }
 
-// swapScores updates the scores of the new and the old primary before the promotion completes. Otherwise the scheduler would revert it.
+// swapScores updates the scores of the new primary and its rivals before the promotion completes. Otherwise the scheduler would revert it.
 func (r *Runner) swapScores(ctx context.Context, s settings, node string, before Record) {
-	err := r.c.Host.SetTransient(ctx, node, "master-"+s.resource, promotionScore("1000", s.freeSpace()))
-	if state, _ := r.c.Host.Now(); before.Primary != node && isReachable(state, before.Primary) {
-		if score, _ := r.c.Host.Attribute(ctx, before.Primary, "master-"+s.resource); score == "1000" {
-			err = errors.Join(err, r.c.Host.SetTransient(ctx, before.Primary, "master-"+s.resource, "100"))
+	err := r.c.Host.SetTransient(ctx, node, "master-"+s.resource, promotionScore(scorePrimary, s.freeSpace()))
+	for _, n := range others(before.Members, node) {
+		if !isReachable(r.clusterState(), n) {
+			continue
+		}
+		if score, _ := r.c.Host.Attribute(ctx, n, "master-"+s.resource); score == scorePrimary || score == scoreRescue {
+			err = errors.Join(err, r.c.Host.SetTransient(ctx, n, "master-"+s.resource, strconv.Itoa(scoreReplica)))
 		}
 	}
 	if err != nil {
@@ -175,8 +200,45 @@ const endConflicts = `select pg_terminate_backend(pid) from pg_stat_activity
 	where backend_type = 'client backend' and application_name <> 'paceline' and state <> 'idle' and exists (select from pg_stat_activity
 	where backend_type = 'startup' and (wait_event_type in ('Lock', 'BufferPin') or wait_event like 'RecoveryConflict%'))`
 
-// promoteServer calls pg_promote and waits until recovery has ended.
-func promoteServer(ctx context.Context, d *db) error {
+// lowerLimits restarts a new primary whose recovery needed higher limits than are configured. With other_sites, every start is a recovery.
+func (r *Runner) lowerLimits(ctx context.Context, s settings, d *db) error {
+	forced, err := d.rows(ctx, "select 1 from pg_settings where source = 'command line' and name like 'max%'")
+	if len(forced) == 0 {
+		return err
+	}
+	s.asPrimary = true
+	return r.restartServer(ctx, s)
+}
+
+var errArchiveHangs = errors.New("restore_command does not respond")
+
+// promoteWithoutArchive repeats a promotion from the timeline current to the reserved one, next, without restore_command.
+func (r *Runner) promoteWithoutArchive(ctx context.Context, s settings, current, next int) error {
+	r.log.Warn("restarting the server to promote it without restore_command, which does not respond", "res", s.resource)
+	s.noArchive = true
+	if err := r.restartServer(ctx, s); err != nil {
+		return err
+	}
+	if _, err := r.awaitReady(ctx, s); err != nil {
+		return err
+	}
+	if exists(s.historyFile(next)) { // the first attempt completed after all, and the next timeline is not reserved
+		return errArchiveHangs
+	}
+	d, err := s.connectLocal(ctx, forSQL)
+	if err != nil {
+		return err
+	}
+	defer d.close()
+	if err := s.skipTimelines(current, next); err != nil {
+		return err
+	}
+	return s.promoteServer(ctx, d, false)
+}
+
+// promoteServer calls pg_promote and waits until recovery has ended. If impatient, it does not wait for a restore_command that hangs.
+func (s settings) promoteServer(ctx context.Context, d *db, impatient bool) error {
+	fetch := fetchWatch{seen: time.Now()}
 	native.Doing(ctx, "promoting PostgreSQL")
 	if _, err := d.rows(ctx, "select pg_promote(false)"); err != nil {
 		return fmt.Errorf("promote PostgreSQL: %w", err)
@@ -188,6 +250,9 @@ func promoteServer(ctx context.Context, d *db) error {
 		}
 		if row[0] == "f" {
 			return nil
+		}
+		if impatient && fetch.hangs(s.datadir) {
+			return errArchiveHangs
 		}
 		if time.Since(waiting) > conflictMax {
 			_, _ = d.rows(ctx, endConflicts) // the promotion may complete without it
@@ -227,7 +292,7 @@ func (r *Runner) fetchLatestWAL(ctx context.Context, s settings, d *db, state cl
 	native.Doing(ctx, "fetching the latest WAL from %s", where)
 	ctx, cancel := context.WithTimeout(ctx, fetchMax)
 	defer cancel()
-	if err := d.set(ctx, "primary_conninfo", r.conninfo(s, where, "fetch"), "primary_slot_name", ""); err != nil {
+	if err := r.follow(ctx, s, d, r.conninfo(s, where, "fetch"), ""); err != nil {
 		return
 	}
 	for {
@@ -268,8 +333,11 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 	defer r.startController(req, s)
 	a, _ := r.loadState(s)
 	record, planned := r.prepareStop(ctx, s, req.Node)
-	if res := r.releaseVIP(ctx, req, s); res.Code != resources.OK {
-		return res
+	s.switchover = slices.ContainsFunc(r.clusterState().Instances, func(i cluster.Instance) bool {
+		return i.Of(s.resource) && i.Node != req.Node && !i.Ending
+	})
+	if planned && s.switchover {
+		r.runHook(ctx, s, "before_demote", req)
 	}
 	commitFloor := func() {}
 	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -281,10 +349,10 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 		}
 		d.close()
 		if err == nil && row[0] == "t" && !a.Promoted && r.isRunning(ctx, s) { // after a failed promotion it may still become a primary
-			return resources.Result{}
+			return r.releaseVIP(ctx, req, s)
 		}
 	}
-	if res := r.stopInstance(ctx, s); res.Code != resources.OK {
+	if res := r.shutDown(ctx, req, s); res.Code != resources.OK {
 		return res
 	}
 	commitFloor()
@@ -292,6 +360,9 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 		reportCtx, cancel := context.WithTimeout(ctx, readMax)
 		defer cancel()
 		_ = r.newController(req, s).reportCopy(reportCtx, cluster.Copy{State: "stopped"}) // the controller reports again
+		if planned && len(s.unarchived()) == 0 {
+			_ = r.markArchive(reportCtx, s, cluster.ArchiveOpen, "") // otherwise the controller does, when the node rejoins
+		}
 	}
 	// The controller restarts it as a replica, which may have to wait for the next primary.
 	return resultOf(r.notes.Save(s.resource, instanceState{}))
@@ -321,15 +392,20 @@ func (r *Runner) prepareStop(ctx context.Context, s settings, self string) (reco
 	connect, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	d, err := s.connectLocal(connect, forSQL)
-	if err != nil {
-		return record, true
+	crashed := sqlState(err) == cannotConnectNow
+	if err == nil {
+		defer d.close()
 	}
-	defer d.close()
-	if len(s.otherSites) == 0 { // a lost ticket must not be delayed either
+	if err == nil && len(s.otherSites) == 0 { // a lost ticket must not be delayed either
 		native.Doing(ctx, "running a checkpoint")
 		ctx, cancel := context.WithTimeout(ctx, remaining(ctx)/3)
 		defer cancel()
-		_, _ = d.conn.Exec(ctx, "checkpoint").ReadAll() // the shutdown makes one in any case
+		_, err = d.conn.Exec(ctx, "checkpoint").ReadAll() // the shutdown makes one in any case
+		crashed = err != nil && sqlState(err) == "" && ctx.Err() == nil
+	}
+	// A server that is restarting after a crash, as on a full disk, may never complete a fast shutdown.
+	if server, ok := postmaster(s.datadir); ok && crashed && !isStopping(s.datadir) {
+		_ = server.Signal(unix.SIGQUIT) // it may have ended by now
 	}
 	return record, true
 }

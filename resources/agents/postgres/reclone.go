@@ -55,9 +55,7 @@ var errUnmanaged = errors.New("nothing is changed while the resource is unmanage
 func (c *controller) recloneRequested(ctx context.Context) bool {
 	k := &c.copier
 	if time.Since(k.requestReadAt) > requestPause {
-		ctx, cancel := context.WithTimeout(ctx, readMax)
-		defer cancel()
-		if text, err := c.r.c.Host.Attribute(ctx, c.self, cluster.RecloneOf+c.s.resource); err == nil {
+		if text, err := c.readAttribute(ctx, c.self, cluster.RecloneOf+c.s.resource); err == nil {
 			k.request, k.requestReadAt = cluster.Reclone(text), time.Now()
 		}
 	}
@@ -123,6 +121,9 @@ func (c *controller) reclone(ctx context.Context, state cluster.State, why strin
 		if may, err := c.mayErase(ctx, state, short); err != nil || !may {
 			return requestPause, err
 		}
+	}
+	if may, err := c.releaseWAL(ctx); !may {
+		return busyInterval, err
 	}
 	if err := c.halt(ctx); err != nil {
 		return 0, err

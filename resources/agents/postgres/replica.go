@@ -20,8 +20,6 @@ import (
 const (
 	// driftAfter is how long a replica may be without a stream before the cause is investigated.
 	driftAfter = time.Second
-	// neverPromote is the promotion score of a node that lacks writes. It outweighs every preference.
-	neverPromote = "-INFINITY"
 	// noPrimaryAfter is how long an instance waits for a primary before it reports a problem.
 	noPrimaryAfter = 10 * time.Second
 )
@@ -42,9 +40,16 @@ type follower struct {
 	fileUpstream   string    // the upstream host configured meanwhile
 	recovery       recovery  // and its progress
 	orphan         time.Time // since when there is no primary; zero: there is one
-	outdated       string    // why it is below the committed floor; "" if it is not
-	floorCheckedAt time.Time // when that was checked
 	slotsCheckedAt time.Time // last maintenance of the slots
+
+	evidence      evidence
+	ineligible    string // why it may not be promoted; "" if it may
+	marksReadAt   time.Time
+	walEnd        attribute
+	fullPrimary   string // the primary whose disk was full at scoreReadAt
+	scoreReadAt   time.Time
+	missingSlots  []string // the primary's failover slots that were not usable here at slotsCopiedAt
+	slotsCopiedAt time.Time
 }
 
 // password returns the replication password of a database.
@@ -58,7 +63,8 @@ func (r *Runner) passfile(s settings) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, s.resource)
+	_ = os.Remove(filepath.Join(dir, s.resource)) // backups from earlier releases name this file
+	path := filepath.Join(dir, s.resource+".pgpass")
 	text := "*:*:*:" + role + ":" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(r.password(s)) + "\n"
 	if b, err := os.ReadFile(path); err == nil && string(b) == text {
 		return path, nil
@@ -107,12 +113,14 @@ func (c *controller) stepReplica(ctx context.Context, state cluster.State) (time
 	if err := c.pollOtherSites(ctx, state, true); err != nil {
 		return 0, err
 	}
-	if err := c.checkFloor(ctx); err != nil {
+	if err := c.gatherEvidence(ctx, state); err != nil {
 		return 0, err
 	}
-	score, lag := neverPromote, c.maxLagReason()
-	if c.record.Has(c.self) && lag == "" && f.outdated == "" {
-		score = promotionScore("100", c.s.freeSpace())
+	score, why := f.evidence.judge(reachableIn(state))
+	f.ineligible = why
+	lag := c.maxLagReason()
+	if lag != "" {
+		score = neverPromote
 	}
 	if err := c.setAttribute(ctx, &f.score, "master-"+c.s.resource, score); err != nil {
 		return 0, err
@@ -160,6 +168,7 @@ func (c *controller) stepStreaming(ctx context.Context, state cluster.State) (ti
 	c.copier.failure = nil
 	c.setDegraded("")
 	c.trimWAL(ctx)
+	c.logFailure(ctx, c.copySlots(ctx, state))
 	if c.record.isStandby() {
 		if err := errors.Join(c.updateStandbyCopies(ctx, state), c.measureLag(ctx)); err != nil {
 			return 0, err
@@ -171,26 +180,44 @@ func (c *controller) stepStreaming(ctx context.Context, state cluster.State) (ti
 		return pollInterval, err
 	}
 	f.slotsCheckedAt = time.Now()
-	return pollInterval, errors.Join(c.dropSlots(ctx, nil), c.s.mark(c.record.System))
+	c.logFailure(ctx, errors.Join(c.dropSlots(ctx, nil), c.s.mark(c.record.System)))
+	return pollInterval, nil
 }
 
-// checkFloor checks whether the local data is below the committed floor. A replica that streams, and was not, stays above it.
-func (c *controller) checkFloor(ctx context.Context) error {
+// gatherEvidence updates what the replica is judged by. An eligible one that has streamed stays above the floor.
+func (c *controller) gatherEvidence(ctx context.Context, state cluster.State) error {
 	f := &c.follower
-	if !f.floorCheckedAt.IsZero() && f.outdated == "" && (f.trusted || time.Since(f.floorCheckedAt) < recordInterval) {
+	e, log := &f.evidence, c.r.c.Host.LogLineage()
+	if primary := c.record.Primary; isReachable(state, primary) && time.Since(f.scoreReadAt) > requestPause {
+		f.fullPrimary, f.scoreReadAt = "", time.Now()
+		if score, _ := c.readAttribute(ctx, primary, "master-"+c.s.resource); score == scoreFull && c.refreshRecord(ctx, 0) == nil {
+			f.fullPrimary = primary
+		}
+	}
+	e.self, e.record, e.lacksSlots = c.self, c.record, len(f.missingSlots) > 0
+	e.full, e.primaryFull = c.s.freeSpace() < minFreeMiB, f.fullPrimary != "" && f.fullPrimary == c.record.Primary
+	if e.log == log && !e.marks.forked(c.record, log) && e.marks.outdatedReason(c.record, c.self, e.own) == "" &&
+		(f.trusted || time.Since(f.marksReadAt) < recordInterval) {
 		return nil
 	}
-	read, cancel := context.WithTimeout(ctx, readMax)
-	defer cancel()
-	m, err := c.r.marks(read, c.s, c.record.System)
+	m, err := c.readMarks(ctx)
 	if err != nil {
-		return &stateUnavailableError{err}
+		return err
 	}
 	own, err := c.localWAL(ctx)
-	if err == nil {
-		f.outdated, f.floorCheckedAt = m.outdatedReason(c.record, c.self, own.trail), time.Now()
+	if err != nil {
+		return err
 	}
-	return err
+	if m.log != e.marks.log && !m.forked(c.record, log) { // the Record was corrected first
+		if err := c.refreshRecord(ctx, 0); err != nil {
+			return err
+		}
+	}
+	e.record, e.marks, e.log, e.own, f.marksReadAt = c.record, m, log, own.trail, time.Now()
+	if m.forked(c.record, log) {
+		return c.compareCopies(ctx, state)
+	}
+	return nil
 }
 
 // hasPrimary reports whether an instance of this site is promoted.
@@ -241,20 +268,17 @@ const AcceptLoss = "accept-loss"
 
 // handleNoPrimary handles a replica without a primary. A promotion follows soon, unless all eligible nodes are missing.
 func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) error {
-	may, why := MayPromote(c.record, c.self, func(n string) bool { return isReachable(state, n) })
 	f := &c.follower
+	why := f.ineligible
 	if f.orphan.IsZero() {
 		f.orphan = time.Now()
 	}
-	if may && f.outdated == "" || c.hasPrimary(state) || c.expectsPromotion(ctx, state) {
+	if why == "" || c.hasPrimary(state) || c.expectsPromotion(ctx, state) {
 		c.setDegraded("")
 		if was, _ := cluster.ParseCopy(c.reportedCopy.value); f.trusted && !was.Unreadable && was.Note == "" && time.Since(f.orphan) < promotionGrace {
 			return nil // a failover takes no longer
 		}
 		return c.reportCopy(ctx, cluster.Copy{State: "stopped"})
-	}
-	if may {
-		why = f.outdated + ". Start the database on a node that has the current data"
 	}
 	row, err := c.db.row(ctx, 1, "select coalesce(to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD HH24:MI:SS TZ'), 'before it was copied')")
 	if err != nil {
@@ -265,12 +289,7 @@ func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) e
 	}
 	c.setDegraded(fmt.Sprintf("there is no primary: %s, or accept the loss of all writes that %s lacks (its last write: %s) with: paceline node attribute %s set %s %s --until-reboot",
 		why, c.self, row[0], c.self, AcceptLoss, c.s.resource))
-	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
-	if err != nil || consent != c.s.resource {
-		return err
-	}
-	// Clear the attribute first: it is valid once.
-	if err := c.r.c.Host.SetTransient(ctx, c.self, AcceptLoss, ""); err != nil {
+	if taken, err := c.takeConsent(ctx, c.self, AcceptLoss); !taken {
 		return err
 	}
 	gone := c.record.Copies
@@ -301,9 +320,13 @@ func (c *controller) reportReplica(ctx context.Context) error {
 		now.Note = "standby of " + c.standby.last.primary.host
 	case c.record.isStandby():
 		now.Note = "catching up with " + c.standby.last.primary.host
-	case c.record.Has(c.self) && c.follower.outdated == "":
+	case c.follower.ineligible == "":
 		now.State = "sync"
+		if missing := c.follower.missingSlots; len(missing) > 0 {
+			now.Note = cluster.LacksSlots + strings.Join(missing[:min(len(missing), findingsMax)], " ")
+		}
 	}
+	c.follower.evidence.lagSeconds = int(roundLag(now.Lag).Seconds())
 	return c.reportCopy(ctx, now)
 }
 
@@ -381,7 +404,7 @@ func (c *controller) setUpstream(ctx context.Context, from source) error {
 	}
 	c.log.Info("the replica now follows a different primary", "primary", from.name)
 	c.follower.since, c.follower.progressAt = time.Now(), time.Now()
-	return c.db.set(ctx, "primary_conninfo", want, "primary_slot_name", from.slot)
+	return c.r.follow(ctx, c.s, c.db, want, from.slot)
 }
 
 // halt stops the server before its data is changed, and records that it is not expected to run.

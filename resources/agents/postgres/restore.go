@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"paceline/resources/cluster"
+	"paceline/resources/host/clock"
+
+	"golang.org/x/sys/unix"
 )
 
 // restoreMarker is a file in the data directory from the decision that a restored backup replaces the database until that is committed. It
@@ -87,19 +92,31 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		c.setDegraded(why)
 		return true, c.reportRestore(ctx, "stopped", cluster.RestoreWaits)
 	}
+	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
+	if o := &c.housekeeping; err == nil && consent == c.s.resource && errors.Is(o.restoreFailure, errShortRecovery) {
+		o.restoreFailure, o.shortAccepted = nil, true
+	}
 	if c.housekeeping.restoreFailure != nil { // a recovery can take hours; a restart of the resource tries again
 		return true, c.reportRestore(ctx, "stopped", cluster.RestoreFailed+c.housekeeping.restoreFailure.Error())
+	}
+	m, err := c.readMarks(ctx)
+	if err != nil {
+		return true, err
+	}
+	if c.housekeeping.shortAccepted || f.foreign || c.record.isStandby() {
+		m.floor = point{}
 	}
 	version := c.record.Version
 	if err := c.s.write(marker, []byte(strconv.Itoa(version)), 0o600); err != nil {
 		return true, err
 	}
-	if err := errors.Join(c.r.c.Host.SetTransient(ctx, c.self, AcceptLoss, ""), c.reportRestore(ctx, "copying", cluster.RestoreRuns)); err != nil {
+	_, err = c.takeConsent(ctx, c.self, AcceptLoss)
+	if err := errors.Join(err, c.reportRestore(ctx, "copying", cluster.RestoreRuns)); err != nil {
 		return true, err
 	}
 	c.setDegraded("")
 	c.log.Warn("recovering a restored backup, which will replace the database")
-	if err := c.r.recoverBackup(ctx, c.s, l.System); err != nil {
+	if err := c.r.recoverBackup(ctx, c.s, l.System, m.floor); err != nil {
 		if ctx.Err() == nil {
 			c.housekeeping.restoreFailure = err
 			c.setDegraded(cluster.RestoreFailed + err.Error())
@@ -136,8 +153,8 @@ func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (res
 	}
 	decided, _ := os.ReadFile(filepath.Join(c.s.datadir, restoreMarker))
 	f.confirmed = consent == c.s.resource || string(decided) == strconv.Itoa(c.record.Version)
-	if f.promoted && consent == c.s.resource { // it must not confirm something else later
-		return f, c.r.c.Host.SetTransient(ctx, c.self, AcceptLoss, "")
+	if f.promoted {
+		return f, c.expireConsents(ctx, state, c.self)
 	}
 	for _, n := range state.Nodes {
 		if _, found := c.record.Found[n.Name]; n.Name == c.self || !found && !slices.Contains(c.record.Members, n.Name) {
@@ -154,9 +171,9 @@ func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (res
 	return f, nil
 }
 
-// recoverBackup replays the archive up to the recovery target, and removes the target. The server runs in single-user mode, so no client or
-// replica sees the data meanwhile. Afterwards the directory is that of a primary that was shut down cleanly.
-func (r *Runner) recoverBackup(ctx context.Context, s settings, system string) error {
+// recoverBackup replays the archive up to the recovery target, and removes the target. Without a target it must reach floor.
+// Afterwards the directory is that of a primary that was shut down cleanly.
+func (r *Runner) recoverBackup(ctx context.Context, s settings, system string, floor point) error {
 	conf, err := s.configFile()
 	if err != nil {
 		return err
@@ -172,16 +189,19 @@ func (r *Runner) recoverBackup(ctx context.Context, s settings, system string) e
 	if err := s.removeAll(filepath.Join(s.datadir, "standby.signal")); err != nil {
 		return err
 	}
-	args := []string{"--single", "-D", s.datadir}
+	args := []string{"-D", s.datadir}
 	for _, o := range options {
 		if !strings.HasPrefix(o, "recovery_target") {
 			args = append(args, "-c", o)
 		}
 	}
-	for _, o := range append(route, "hot_standby=off", "recovery_target_action=promote", "log_destination=stderr", "lc_messages=C", "synchronous_standby_names=") {
+	if s.dataVersion() >= 15 {
+		route = append(route, "archive_library=")
+	}
+	for _, o := range append(route, strings.Fields(isolated)...) {
 		args = append(args, "-c", o)
 	}
-	out, failed := s.run(ctx, s.archiveEnv(), "postgres", append(args, "template1")...)
+	out, failed := s.runRecovery(ctx, args)
 	if err := s.appendLog(out); err != nil {
 		r.log.Warn("cannot write the recovery's output to the server's log", "res", s.resource, "err", err)
 	}
@@ -192,11 +212,78 @@ func (r *Runner) recoverBackup(ctx context.Context, s settings, system string) e
 		}
 		return failed
 	}
+	if err := r.checkRecovered(ctx, s, floor); err != nil {
+		return err
+	}
 	kept, err := s.autoConf()
 	if err != nil {
 		return err
 	}
 	return s.write(filepath.Join(s.datadir, "postgresql.auto.conf"), []byte(kept), 0o600)
+}
+
+// isolated are the settings of a server that recovers a backup. It admits nobody, and neither runs subscriptions nor archives its new
+// timeline, because the result may be discarded.
+const isolated = `hot_standby=off recovery_target_action=promote listen_addresses= unix_socket_directories=. unix_socket_permissions=0 ssl=off
+	max_worker_processes=0 autovacuum=off archive_command= synchronous_standby_names= logging_collector=off log_destination=stderr lc_messages=C`
+
+// runRecovery runs a server until its recovery has ended, and returns its log. Unlike single-user mode, a server removes replayed WAL.
+func (s settings) runRecovery(ctx context.Context, args []string) (string, error) {
+	running, kill := context.WithCancel(context.WithoutCancel(ctx))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer kill()
+	wg.Go(func() {
+		for clock.Sleep(running, busyInterval) {
+			server, ok := postmaster(s.datadir)
+			switch {
+			case ctx.Err() != nil:
+				if ok && server.Signal(unix.SIGQUIT) == nil { // it ends its children
+					clock.Sleep(running, 2*shutdownAckTimeout)
+				}
+				kill()
+			case ok && pidFile(s.datadir, 8) == "ready" && !exists(filepath.Join(s.datadir, "recovery.signal")):
+				_ = server.Signal(unix.SIGINT) // it may have ended by now
+			}
+		}
+	})
+	out, err := s.run(running, s.archiveEnv(), "postgres", args...)
+	return out, cmp.Or(ctx.Err(), err)
+}
+
+var errShortRecovery = errors.New("the archive lacks WAL")
+
+// checkRecovered fails if a recovery was interrupted, or was meant to replay all writes and ended below floor.
+func (r *Runner) checkRecovered(ctx context.Context, s settings, floor point) error {
+	l, _, err := s.examineData(ctx)
+	if err != nil || !l.Clean {
+		return cmp.Or(err, errors.New("the server was stopped before it had finished (see "+s.log+")"))
+	}
+	have, targeted, err := r.recoverySettings(ctx, s)
+	if err != nil || targeted || have["recovery_target_timeline"] != "latest" || have["restore_command"] == "" || have["restore_command"] == "false" {
+		return err
+	}
+	// A shutdown checkpoint begins a new segment, which is not archived, and holds no write.
+	if offset := floor.at % (1 << 20); offset <= longPageHeader {
+		floor.at -= offset
+	}
+	own, err := s.trailTo(l.Checkpoint)
+	if err != nil || (trail{past: own.past}).contains(floor) { // the number of its own timeline may have been used before
+		return err
+	}
+	return fmt.Errorf("%w: the recovery did not reach %v, where the database had been. To use the result anyway and discard the later writes, run `paceline node "+
+		"attribute %s set %s %s --until-reboot`, and promote the resource when status no longer shows the recovery", errShortRecovery, floor, r.clusterState().Self, AcceptLoss, s.resource)
+}
+
+// recoverySettings returns the settings that direct a recovery, and whether they name a target.
+func (r *Runner) recoverySettings(ctx context.Context, s settings) (have map[string]string, targeted bool, err error) {
+	have = map[string]string{}
+	for _, name := range append([]string{"restore_command", "archive_mode", "recovery_target_timeline"}, recoveryTargets...) {
+		if have[name], err = s.configured(ctx, r.generated(s), name); err != nil {
+			return nil, false, err
+		}
+	}
+	return have, slices.ContainsFunc(recoveryTargets, func(name string) bool { return have[name] != "" }), nil
 }
 
 // errNoArchive keeps a recovery from ending with the backup's own WAL while an archive has later writes.
@@ -211,11 +298,9 @@ func (r *Runner) recoveryOptions(ctx context.Context, s settings, system string)
 	if err := s.unskipTimelines(); err != nil { // of an attempt that failed
 		return nil, err
 	}
-	have := map[string]string{}
-	for _, name := range append([]string{"restore_command", "archive_mode", "recovery_target_timeline"}, recoveryTargets...) {
-		if have[name], err = s.configured(ctx, r.generated(s), name); err != nil {
-			return nil, err
-		}
+	have, targeted, err := r.recoverySettings(ctx, s)
+	if err != nil {
+		return nil, err
 	}
 	if have["restore_command"] == "" {
 		if have["archive_mode"] != "off" {
@@ -227,7 +312,7 @@ func (r *Runner) recoveryOptions(ctx context.Context, s settings, system string)
 		return r.avoidArchivedTimelines(ctx, s, system, have["recovery_target_timeline"])
 	}
 	// A recovery that misses its target fails by itself.
-	if have["restore_command"] != "false" && !slices.ContainsFunc(recoveryTargets, func(name string) bool { return have[name] != "" }) {
+	if have["restore_command"] != "false" && !targeted {
 		if err := s.probeArchive(ctx, have["restore_command"]); err != nil {
 			return nil, err
 		}

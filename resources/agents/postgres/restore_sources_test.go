@@ -34,7 +34,7 @@ func TestRestoreReadsAnArchiveOfAGroup(t *testing.T) {
 	noError(t, os.Chown(a.dir+"/group", 0, group))
 	s := a.s
 	s.groups = append(s.groups, group)
-	noError(t, a.runner.recoverBackup(t.Context(), s, ""))
+	noError(t, a.runner.recoverBackup(t.Context(), s, "", point{}))
 	a.byHand("start")
 	a.has("1 2")
 }

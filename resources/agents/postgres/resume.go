@@ -24,7 +24,7 @@ func (r *Runner) isResumable(ctx context.Context, s settings, record Record, sel
 		return false, err
 	}
 	m, err := r.marks(ctx, s, record.System)
-	return err == nil && m.mayResume(record, self, own), err
+	return err == nil && m.mayResume(record, self, own) && !m.forked(record, r.c.Host.LogLineage()), err
 }
 
 // stepHeld is the controller's step for a held instance.
@@ -40,7 +40,11 @@ func (c *controller) stepHeld(ctx context.Context) (time.Duration, error) {
 	if err := c.refreshRecord(ctx, 0); err != nil {
 		return 0, err
 	}
-	if c.record.Primary != c.self || !c.record.Has(c.self) {
+	m, err := c.readMarks(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if c.record.Primary != c.self || !c.record.Has(c.self) || m.forked(c.record, c.r.c.Host.LogLineage()) {
 		return 0, c.r.notes.Save(c.s.resource, instanceState{})
 	}
 	c.setDegraded("")
@@ -80,10 +84,11 @@ func (r *Runner) resume(ctx context.Context, req resources.Request, s settings) 
 		return err
 	}
 	err = r.updateMarks(ctx, s, record.System, func(m *marks) error {
-		if !l.Clean || l.System != record.System || !m.mayResume(record, req.Node, own) {
+		log := r.c.Host.LogLineage()
+		if !l.Clean || l.System != record.System || !m.mayResume(record, req.Node, own) || m.forked(record, log) {
 			return errNotResumable
 		}
-		m.resumed, m.highest = own.point, own.timeline
+		m.resumed, m.highest, m.log = own.point, own.timeline, log
 		return nil
 	})
 	if err != nil {

@@ -24,6 +24,9 @@ func (c *controller) rewind(ctx context.Context, state cluster.State, p *primary
 	if err != nil {
 		return 0, err
 	}
+	if may, err := c.releaseWAL(ctx); !may {
+		return busyInterval, err
+	}
 	if err := c.withdraw(ctx); err != nil {
 		return 0, err
 	}

@@ -100,7 +100,7 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.updateStandbySignal(), s.resetAutoConf()); err != nil {
+	if err := errors.Join(s.updateStandbySignal(), s.resetAutoConf(), r.writeUpstream(s), r.retainWAL(s, len(s.unarchived()))); err != nil {
 		return fmt.Errorf("configure the server as a replica: %w", err)
 	}
 	// A copy of the data brings along the lock of a socket in it, with a process ID of another node.
@@ -120,11 +120,37 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 	}
 	defer func() { _ = log.Close() }()   // nothing is written through it
 	req.Params["log_file"] = pathOf(log) // the process agent opens it as root
-	native.Doing(ctx, "starting PostgreSQL")
-	if res := r.server.Run(ctx, req); res.Code != resources.OK {
-		return fmt.Errorf("%w: %s", errEnded, res.Reason)
+	hba, err := s.configured(ctx, r.generated(s), "hba_file")
+	if err != nil {
+		return err
 	}
-	return r.awaitUp(ctx, s)
+	undo, err := s.updateHBA(hba)
+	if err != nil {
+		return err
+	}
+	start := func() error {
+		native.Doing(ctx, "starting PostgreSQL")
+		if res := r.server.Run(ctx, req); res.Code != resources.OK {
+			return fmt.Errorf("%w: %s", errEnded, res.Reason)
+		}
+		return r.awaitUp(ctx, s)
+	}
+	if err = start(); errors.Is(err, errEnded) && undo != nil && undo() == nil { // the controller checks the new rules, and reports them
+		return start()
+	}
+	return err
+}
+
+// restartServer restarts the server during an operation.
+func (r *Runner) restartServer(ctx context.Context, s settings) error {
+	s.bindir, _ = s.findBinaries(s.dataVersion())
+	if res := r.stopServer(ctx, s); res.Code != resources.OK {
+		return errors.New(res.Reason)
+	}
+	if err := s.unskipTimelines(); err != nil {
+		return err
+	}
+	return r.startServer(ctx, s)
 }
 
 var errEnded = errors.New("PostgreSQL exited")

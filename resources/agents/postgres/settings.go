@@ -46,6 +46,15 @@ var meta = resources.MetaData{
 			Name: "hba", Reloadable: true, ShortDesc: "pg_hba.conf rules for all nodes, separated by semicolons",
 			LongDesc: "These rules come before each node's own pg_hba.conf rules and are applied with a reload.",
 		},
+		{
+			Name: "slots", Reloadable: true, ShortDesc: "Permanent physical replication slots for backup tools, separated by spaces",
+			LongDesc: "Every node keeps these slots at the primary's position, so they survive a failover. A slot that is removed from the list is not dropped.",
+		},
+		{
+			Name: "before_demote", Reloadable: true, ShortDesc: "Shell command to run on the primary before a switchover, for example to pause a connection pooler",
+			LongDesc: "It runs as the database user for at most 10 s. A failure is logged, and the switchover continues.",
+		},
+		{Name: "after_promote", Reloadable: true, ShortDesc: "Shell command to run on the new primary after every promotion, in the same way as before_demote"},
 		{Name: "http_port", Type: "integer", Reloadable: true, ShortDesc: "HTTP port on which each node serves the health checks /primary and /replica for load balancers; off by default"},
 		{
 			Name: "sslmode", Type: "select", Default: "prefer", Values: []string{"prefer", "require", "verify-ca", "verify-full"}, Reloadable: true,
@@ -113,7 +122,8 @@ type settings struct {
 	password   string        // "": the cluster's
 	server     []assignment  // the parameter settings
 	hba        []string
-	httpPort   int // 0: no listener
+	slots      []string // permanent ones
+	httpPort   int      // 0: no listener
 	sslMode    string
 	sslRoot    string
 	// upstream and slot are primary_conninfo and primary_slot_name at startup; "" without a primary. After a rewind, the server accepts no
@@ -121,9 +131,13 @@ type settings struct {
 	upstream, slot string
 	timeline       int  // the only one that the server follows; 0: the latest
 	asPrimary      bool // the server starts without recovery
+	noArchive      bool // the server starts without restore_command
+	switchover     bool // another instance may be waiting for this one to stop
 }
 
 var hostName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 
 func parseRequest(req resources.Request) (settings, error) {
 	v := resources.NewValues(&meta, req.Params)
@@ -142,6 +156,12 @@ func parseRequest(req resources.Request) (settings, error) {
 	}
 	if s.hba, err = parseHBA(v.String("hba")); err != nil {
 		v.Failf("hba", "%v", err)
+	}
+	s.slots = strings.Fields(v.String("slots"))
+	for _, name := range s.slots {
+		if !slotName.MatchString(name) || strings.HasPrefix(name, "paceline_") {
+			v.Failf("slots", "invalid slot name %q: use up to 63 lowercase letters, digits and underscores, without the prefix paceline_", name)
+		}
 	}
 	if v.Given("http_port") {
 		if s.httpPort = v.Int("http_port", 1, 65535); s.httpPort == s.port {

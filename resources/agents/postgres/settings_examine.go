@@ -99,6 +99,8 @@ func assess(all []observed, own []assignment, floor map[string]int) cluster.Setu
 			continue
 		case slices.Contains(owned, o.name):
 			continue
+		case forced && o.name == "restore_command":
+			out.Notes = append(out.Notes, "restore_command is disabled until the next restart, because it did not respond")
 		case forced && o.inFile && !sameValue(o.file, o.running):
 			out.Notes = append(out.Notes, fmt.Sprintf("%s is %s instead of %s: the agent needs that for replication and failover", o.name, o.running, o.file))
 		case o.pending && !forced:
@@ -140,6 +142,8 @@ const findingsQuery = `select 'commit', split_part(c, '=', 2), concat_ws(' in ',
 	and (slot_type = 'physical' or pg_is_in_recovery()) and to_jsonb(s) ->> 'synced' is distinct from 'true'
 	order by 1, 2, 3`
 
+const unusedSlot = "the unused replication slot %s retains WAL; if it is obsolete, run SELECT pg_drop_replication_slot('%[1]s')"
+
 // findingsMax bounds each list of findings: they are replicated to all nodes.
 const findingsMax = 8
 
@@ -164,7 +168,7 @@ func examineSettings(ctx context.Context, d *db, own []assignment, floor map[str
 		case "file":
 			files = append(files, r[1])
 		case "slot":
-			out.Notes = append(out.Notes, fmt.Sprintf("the unused replication slot %s retains WAL; if it is obsolete, run SELECT pg_drop_replication_slot('%[1]s')", r[1]))
+			out.Notes = append(out.Notes, fmt.Sprintf(unusedSlot, r[1]))
 		}
 	}
 	for _, list := range []*[]string{&out.Unsafe, &out.Rejected, &out.Notes} {

@@ -49,8 +49,8 @@ func (s settings) configured(ctx context.Context, file, name string) (string, er
 	return strings.TrimSpace(out[strings.LastIndexByte(out, '\n')+1:]), nil
 }
 
-// generate writes the generated file. It leaves out the settings that PostgreSQL rejects, so that a typing mistake stops no server, and
-// returns why.
+// generate writes the generated file. A setting that PostgreSQL rejects keeps its previous value, so that a typing mistake stops no
+// server; rejected says why.
 func (r *Runner) generate(ctx context.Context, s settings, conf string) (rejected []string, err error) {
 	path := r.generated(s)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -77,9 +77,14 @@ func (r *Runner) generate(ctx context.Context, s settings, conf string) (rejecte
 			return nil, fmt.Errorf("read %s: %w", conf, err)
 		}
 		for _, a := range s.server {
-			if l, err := try(a); err != nil {
+			l, err := try(a)
+			if err != nil {
 				rejected = append(rejected, fmt.Sprintf("%s in the settings parameter: %v", a.name, err))
-			} else {
+				if a.value = previousValue(path, a.name); a.value != "" {
+					l, err = try(a)
+				}
+			}
+			if err == nil {
 				level, own = l, append(own, a)
 			}
 		}
@@ -90,7 +95,17 @@ func (r *Runner) generate(ctx context.Context, s settings, conf string) (rejecte
 	if level == "logical" && s.dataVersion() >= slotSyncVersion {
 		defaults = append(defaults, assignment{"hot_standby_feedback", "on"}, assignment{"sync_replication_slots", "on"})
 	}
+	own = append(own, assignment{"include_if_exists", r.upstreamFile(s)}, assignment{"include_if_exists", r.retentionFile(s)})
 	return rejected, s.writeNamed(path, configText(defaults, conf, own))
+}
+
+// previousValue returns the value that the generated file has from the parameter settings, or "".
+func previousValue(path, name string) string {
+	text, _ := os.ReadFile(path) // there is none after a boot
+	_, value, _ := strings.Cut(string(text), "\ninclude = ")
+	_, value, _ = strings.Cut(value, "\n"+name+" = '")
+	value, _, _ = strings.Cut(value, "'\n")
+	return strings.NewReplacer("''", "'", `\\`, `\`).Replace(value)
 }
 
 // dataVersion is the major version of the data directory, or 0.
@@ -115,7 +130,7 @@ func (r *Runner) options(ctx context.Context, s settings, conf string, recovers 
 		return nil, err
 	}
 	file := r.generated(s)
-	names := []string{"wal_level", "listen_addresses", "unix_socket_directories", "hba_file"}
+	names := []string{"wal_level", "listen_addresses", "unix_socket_directories"}
 	if s.dataVersion() < 15 {
 		names = append(names, "stats_temp_directory")
 	}
@@ -129,9 +144,6 @@ func (r *Runner) options(ctx context.Context, s settings, conf string, recovers 
 			return nil, fmt.Errorf("read %s: %w", conf, err)
 		}
 		have[name] = value
-	}
-	if _, err := s.updateHBA(have["hba_file"]); err != nil {
-		return nil, err
 	}
 	for dir := range strings.SplitSeq(have["unix_socket_directories"]+","+have["stats_temp_directory"], ",") { // usually in /run, which a boot empties
 		if dir = strings.TrimSpace(dir); filepath.IsAbs(dir) {
@@ -152,6 +164,9 @@ func (r *Runner) options(ctx context.Context, s settings, conf string, recovers 
 	}
 	if len(s.otherSites) > 0 { // a slot would be on one node, and come too late for a site that was away at the promotion
 		out = append(out, "wal_keep_size="+strconv.Itoa(s.walKeepMiB())+"MB")
+	}
+	if s.noArchive {
+		out = append(out, "restore_command=")
 	}
 	if have["wal_level"] == "minimal" {
 		out = append(out, "wal_level=replica")
@@ -307,12 +322,13 @@ func (s settings) resetAutoConf() error {
 		return err
 	}
 	text += assignment{"synchronous_standby_names", blockAllWrites}.line()
-	// Also if they are empty: another cluster manager may have left its own in postgresql.conf.
-	text += assignment{"primary_conninfo", s.upstream}.line() + assignment{"primary_slot_name", s.slot}.line()
 	return s.write(filepath.Join(s.datadir, "postgresql.auto.conf"), []byte(text), 0o600)
 }
 
 const admitBegin, admitEnd = "# paceline begin: the other nodes, and the agent itself", "# paceline end"
+
+// ownHBALines is the most lines that precede the rules of the parameter hba.
+const ownHBALines = 5
 
 // hbaText puts the agent's rules and those of the parameter hba before the administrator's.
 func hbaText(file, owner string, rules []string) string {
@@ -333,24 +349,32 @@ func hbaText(file, owner string, rules []string) string {
 	return strings.Join(slices.Concat(lines, rules, []string{admitEnd, file}), "\n")
 }
 
-// updateHBA brings the agent's block in pg_hba.conf up to date, and reports whether the file changed.
-func (s settings) updateHBA(path string) (changed bool, err error) {
+// updateHBA brings the agent's block in pg_hba.conf up to date. undo returns to the previous rules; it is nil if nothing changed.
+func (s settings) updateHBA(path string) (undo func() error, err error) {
 	b, err := s.readFile(path)
-	if err != nil {
-		return false, err
+	old := string(b)
+	text := hbaText(old, s.owner, s.hba)
+	if err != nil || text == old {
+		return nil, err
 	}
-	text := hbaText(string(b), s.owner, s.hba)
-	if text == string(b) {
-		return false, nil
+	if err := s.writeHBA(path, text); err != nil {
+		return nil, err
 	}
-	err = s.write(path, []byte(text), 0o600)
+	if !strings.Contains(old, admitBegin) {
+		old = hbaText(old, s.owner, nil)
+	}
+	return func() error { return s.writeHBA(path, old) }, nil
+}
+
+func (s settings) writeHBA(path, text string) error {
+	err := s.write(path, []byte(text), 0o600)
 	if errors.Is(err, fs.ErrPermission) { // the directory may be root's
 		err = s.asOwner(func() error { return overwrite(path, text) })
 	}
 	if err != nil {
-		return false, fmt.Errorf("user %s cannot update hba_file: %w; if the path is right, make the file writable for that user", s.owner, err)
+		return fmt.Errorf("user %s cannot update hba_file: %w; if the path is right, make the file writable for that user", s.owner, err)
 	}
-	return true, nil
+	return nil
 }
 
 // overwrite changes a file in place.

@@ -126,12 +126,12 @@ func ownDirectory(t *testing.T, files map[string]string) settings {
 }
 
 func TestReplicaKeepsNoRecoveryTarget(t *testing.T) {
-	s := ownDirectory(t, map[string]string{"postgresql.auto.conf": "restore_command = 'x'\nRecovery_Target_Time='y'\n\trecovery_target_action\t= 'promote'"})
+	s := ownDirectory(t, map[string]string{"postgresql.auto.conf": "primary_conninfo = 'z'\nrestore_command = 'x'\nRecovery_Target_Time='y'\n\trecovery_target_action\t= 'promote'"})
 	if err := s.resetAutoConf(); err != nil {
 		t.Fatal(err)
 	}
 	b, _ := os.ReadFile(filepath.Join(s.datadir, "postgresql.auto.conf"))
-	if text := strings.ToLower(string(b)); strings.Contains(text, "recovery_target") || !strings.Contains(text, "restore_command") || !strings.Contains(text, "primary_conninfo = ''") {
+	if text := strings.ToLower(string(b)); strings.Contains(text, "recovery_target") || !strings.Contains(text, "restore_command") || strings.Contains(text, "primary_conninfo") {
 		t.Error(text)
 	}
 }

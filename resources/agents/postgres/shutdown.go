@@ -24,8 +24,10 @@ import (
 const (
 	// shutdownAckTimeout is how long a server may take to acknowledge a shutdown request.
 	shutdownAckTimeout = 5 * time.Second
-	// archiverMax and senderMax are how long a server that has written its shutdown checkpoint waits for an archiver that makes no progress,
-	// and for replicas.
+	// consumerMax is how long a shutdown waits for WAL consumers other than the cluster's replicas.
+	consumerMax = time.Second
+	// archiverMax and senderMax are how long a server that has written its shutdown checkpoint waits for the archiver, and for replicas.
+	// Unless another node is waiting to be promoted, the archiver's progress extends its time.
 	archiverMax, senderMax = 3 * time.Second, 10 * time.Second
 )
 
@@ -82,6 +84,17 @@ func (r *Runner) hasRoguePrimary(ctx context.Context, s settings) bool {
 	defer cancel()
 	record, err := r.readRecord(ctx, s)
 	return err == nil && record.System == l.System
+}
+
+// shutDown stops the instance, and only then releases the virtual IP: without it, clients would not learn that their sessions have ended.
+func (r *Runner) shutDown(ctx context.Context, req resources.Request, s settings) resources.Result {
+	res := r.stopInstance(ctx, s)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(sqlMax, remaining(ctx)))
+	defer cancel()
+	if released := r.releaseVIP(ctx, req, s); res.Code == resources.OK {
+		return released
+	}
+	return res
 }
 
 // stopInstance stops the instance's server. A foreign server is spared only if the agent does not run this data, and it is no rogue
@@ -150,8 +163,8 @@ func (r *Runner) stopServer(ctx context.Context, s settings) resources.Result {
 	return r.server.Run(ctx, r.processRequest(s, resources.Stop, remaining(ctx)))
 }
 
-// watchShutdown cuts a shutdown short if waiting is useless: the server is frozen, or has written its shutdown checkpoint and only waits
-// for a hung archive_command. The returned function ends the watch.
+// watchShutdown cuts a shutdown short if waiting is useless: the server is frozen, or waits for a WAL consumer or for
+// archive_command. The returned function ends the watch.
 func (s settings) watchShutdown(ctx context.Context) (stop func()) {
 	server, ok := postmaster(s.datadir)
 	ctx, cancel := context.WithCancel(ctx)
@@ -167,16 +180,22 @@ func (s settings) watchShutdown(ctx context.Context) (stop func()) {
 				_ = server.Signal(unix.SIGKILL) // it may have ended by now
 				return
 			}
+			senders, unknown := walSenders(server)
+			for _, p := range senders {
+				if time.Since(began) > consumerMax && !strings.Contains(p.Command(200), "walsender "+role+" ") {
+					_ = p.Signal(unix.SIGTERM) // as above
+				}
+			}
 			if down.IsZero() {
 				if l, _, err := s.examineData(ctx); err != nil || !l.Clean {
 					continue
 				}
 				down = time.Now()
 			}
-			if now := s.unarchived(); archived.IsZero() || now < waiting {
+			if now := len(s.unarchived()); archived.IsZero() || now < waiting && !s.switchover {
 				waiting, archived = now, time.Now()
 			}
-			if time.Since(archived) > archiverMax && (!hasWALSender(server) || time.Since(down) > senderMax) {
+			if time.Since(archived) > archiverMax && (len(senders) == 0 && unknown == nil || time.Since(down) > senderMax) {
 				_ = server.Signal(unix.SIGQUIT) // as above
 				return
 			}
@@ -185,16 +204,10 @@ func (s settings) watchShutdown(ctx context.Context) (stop func()) {
 	return func() { cancel(); wg.Wait() }
 }
 
-// unarchived counts the WAL files that wait for the archiver.
-func (s settings) unarchived() int {
-	entries, _ := os.ReadDir(filepath.Join(s.datadir, "pg_wal", "archive_status")) // without the directory there are none
-	return len(slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !strings.HasSuffix(e.Name(), ".ready") }))
-}
-
-// hasWALSender reports whether a server still has a WAL sender: each ends when its replica has the shutdown checkpoint.
-func hasWALSender(server procfs.ID) bool {
+// walSenders returns a server's WAL senders: that of a replica ends when the replica has the shutdown checkpoint.
+func walSenders(server procfs.ID) ([]procfs.Process, error) {
 	all, err := procfs.List()
-	return err != nil || slices.ContainsFunc(all, func(p procfs.Process) bool {
-		return p.Parent == server.PID && strings.Contains(p.Command(200), "walsender")
-	})
+	return slices.DeleteFunc(all, func(p procfs.Process) bool {
+		return p.Parent != server.PID || !strings.Contains(p.Command(200), "walsender")
+	}), err
 }

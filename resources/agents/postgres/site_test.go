@@ -28,6 +28,7 @@ var testedBindir = flag.String("bindir", "", "the programs of the PostgreSQL to 
 type memoryLedger struct {
 	mu    sync.Mutex
 	texts map[string]string
+	forks int
 }
 
 func (l *memoryLedger) Get(_ context.Context, name string) (string, error) {
@@ -58,7 +59,16 @@ func (l *memoryLedger) SetPermanent(ctx context.Context, node, name, value strin
 }
 
 func (l *memoryLedger) Attribute(ctx context.Context, node, name string) (string, error) {
-	return l.Get(ctx, node+"/"+name)
+	if value, err := l.Get(ctx, node+"/"+name); value != "" {
+		return value, err
+	}
+	return l.Get(ctx, node+"/permanent/"+name)
+}
+
+func (l *memoryLedger) LogLineage() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strconv.Itoa(l.forks)
 }
 
 // testHost is the daemon of one node.

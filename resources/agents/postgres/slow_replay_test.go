@@ -54,7 +54,7 @@ restore_command='test -e DIR/%f && { test -e pg_wal/%f || test -e DIR/slept || {
 	a.sql("insert into t values (2)")
 	a.overrun()
 	a.overrun()
-	a.until("the archiver", func() bool { return a.s.unarchived() == 0 })
+	a.until("the archiver", func() bool { return len(a.s.unarchived()) == 0 })
 	a.sql("checkpoint")
 	b.do(resources.Start)
 	b.follows("1 2")

@@ -76,6 +76,11 @@ func (d *db) set(ctx context.Context, pairs ...string) error {
 			return fmt.Errorf("set %s: %w", pairs[i], err)
 		}
 	}
+	return d.reload(ctx, pairs...)
+}
+
+// reload reloads the configuration, and returns when this connection has the given values.
+func (d *db) reload(ctx context.Context, pairs ...string) error {
 	if _, err := d.rows(ctx, "select pg_reload_conf()"); err != nil {
 		return err
 	}
@@ -127,11 +132,12 @@ func sqlState(err error) string {
 func (s settings) connectLocal(ctx context.Context, kind protocol) (*db, error) {
 	ctx, cancel := context.WithTimeout(ctx, sqlMax)
 	defer cancel()
-	return s.dialLocal(ctx, kind)
+	return s.dialLocal(ctx, kind, "session_preload_libraries", "local_preload_libraries") // a wrong name must not lock the agent out
 }
 
-// dialLocal is connectLocal without a timeout. Clients that use up max_connections do not lock the agent out.
-func (s settings) dialLocal(ctx context.Context, kind protocol) (*db, error) {
+// dialLocal is connectLocal without a timeout, for a session in which some settings are cleared. Clients that use up max_connections
+// do not lock the agent out.
+func (s settings) dialLocal(ctx context.Context, kind protocol, cleared ...string) (*db, error) {
 	dir, err := socketDir(s.datadir)
 	if err != nil {
 		return nil, err
@@ -144,6 +150,9 @@ func (s settings) dialLocal(ctx context.Context, kind protocol) (*db, error) {
 		return s.dialAsOwner(filepath.Join(dir, ".s.PGSQL."+strconv.Itoa(s.port)))
 	}
 	c.RuntimeParams["synchronous_commit"], c.ConnectTimeout = "local", 0
+	for _, name := range cleared {
+		c.RuntimeParams[name] = ""
+	}
 	d, err := open(ctx, c, kind)
 	if kind == forSQL && sqlState(err) == tooManyConnections {
 		return open(ctx, c, forBoth)

@@ -122,11 +122,7 @@ func (c *controller) mayInitialize(ctx context.Context, state cluster.State) (bo
 	}
 	c.setDegraded(fmt.Sprintf("this node has no data, and %s. If no site has the database yet, initialize it here: paceline node attribute %s set %s %s --until-reboot",
 		c.standby.last.why, c.self, BeginAnew, c.s.resource))
-	consent, err := c.r.c.Host.Attribute(ctx, c.self, BeginAnew)
-	if err != nil || consent != c.s.resource {
-		return false, err
-	}
-	return true, c.r.c.Host.SetTransient(ctx, c.self, BeginAnew, "") // it is valid once
+	return c.takeConsent(ctx, c.self, BeginAnew)
 }
 
 // handleNoRemotePrimary handles a replica that finds no primary at the other sites. That is normal while the ticket moves.
@@ -235,7 +231,7 @@ func (r *Runner) fetchFromOtherSites(ctx context.Context, s settings, d *db, rec
 		return nil
 	}
 	native.Doing(ctx, "fetching the latest WAL from %s", best.host)
-	if err := d.set(ctx, "primary_conninfo", r.conninfo(s, best.host, standbyName(self)), "primary_slot_name", ""); err != nil {
+	if err := r.follow(ctx, s, d, r.conninfo(s, best.host, standbyName(self)), ""); err != nil {
 		return err
 	}
 	if err := s.waitForPosition(ctx, best.Found); err != nil {

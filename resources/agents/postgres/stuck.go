@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/resources/cluster"
 	"paceline/resources/host/procfs"
 )
 
@@ -71,12 +72,46 @@ func (r *recovery) isCatchingUp(now, moved time.Time, fetching bool) bool {
 	return recent(moved) || recent(r.advanced) || recent(r.fetched) && now.Sub(moved) < recoveryStallMax
 }
 
-// runsRestoreCommand reports whether the server on a data directory is running its restore_command, which is a child of the startup process.
-func runsRestoreCommand(datadir string) bool {
+// restoreProcess returns the running restore_command of the server on a data directory, which is a child of the startup process; 0: none.
+func restoreProcess(datadir string) int {
 	server, running := postmaster(datadir)
 	all, _ := procfs.List() // without the list none is found
-	return running && slices.ContainsFunc(all, func(p procfs.Process) bool {
-		return p.Parent == server.PID && strings.Contains(p.Command(200), "startup") &&
-			slices.ContainsFunc(all, func(child procfs.Process) bool { return child.Parent == p.PID })
+	for _, p := range all {
+		if running && p.Parent == server.PID && strings.Contains(p.Command(200), "startup") {
+			if i := slices.IndexFunc(all, func(child procfs.Process) bool { return child.Parent == p.PID }); i >= 0 {
+				return all[i].PID
+			}
+		}
+	}
+	return 0
+}
+
+// restoreMax is how long one restore_command may hold up a server that can do without the archive. PostgreSQL exits if the command is killed,
+// so the server is restarted without it.
+const restoreMax = 3 * time.Second
+
+// fetchWatch times a server's restore_command.
+type fetchWatch struct {
+	pid         int
+	since, seen time.Time
+}
+
+func (w *fetchWatch) hangs(datadir string) bool {
+	if time.Since(w.seen) < pollInterval {
+		return false
+	}
+	w.seen = time.Now()
+	if pid := restoreProcess(datadir); pid == 0 || pid != w.pid {
+		w.pid, w.since = pid, w.seen
+	}
+	return w.seen.Sub(w.since) > restoreMax
+}
+
+// isHeldByArchive reports whether restore_command keeps the replica from following the primary, or from becoming ready for a promotion.
+func (c *controller) isHeldByArchive(state cluster.State) bool {
+	follows := c.record.Primary != c.self && slices.ContainsFunc(state.Instances, func(i cluster.Instance) bool {
+		return i.Of(c.s.resource) && i.Node == c.record.Primary && i.Role == "Promoted" && !i.Ending && isReachable(state, i.Node)
 	})
+	return c.follower.verified == "" && !c.needsArchive && !c.record.isStandby() && (follows || c.db == nil && c.record.Has(c.self)) &&
+		c.checkManaged(state) == nil && c.fetch.hangs(c.s.datadir)
 }

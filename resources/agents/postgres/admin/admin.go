@@ -13,7 +13,7 @@ import (
 // Extension covers the agent postgres.
 var Extension = extension.Extension{
 	Reserved:         []string{"accept-loss", "begin-anew", "nosync"},
-	ReservedPrefixes: []string{cluster.CopyOf, cluster.RecloneOf},
+	ReservedPrefixes: []string{cluster.CopyOf, cluster.RecloneOf, cluster.ArchiveOf, "wal-end-"},
 	Report:           report,
 	Problems:         problems,
 	Checks:           []extension.Check{{Name: "configuration", Run: checkSettings}},

@@ -50,9 +50,10 @@ func byText(all []setup, texts func(setup) []string, do func(text, nodes string)
 	}
 }
 
-// problems lists the settings of replicated services that void the guarantee or are invalid.
+// problems lists the settings of replicated services that void the guarantee or are invalid, and incomplete archives.
 func problems(in extension.Input) (out []api.Problem) {
 	forEachSetup(in.CIB, in.Status, func(clone, primitive string, all []setup) {
+		out = append(out, archiveProblems(in, clone, primitive)...)
 		byText(all, func(s setup) []string { return s.Unsafe }, func(text, nodes string) {
 			out = append(out, api.Problem{Name: "data-unsafe", Severity: api.SeverityWarning, Object: clone,
 				What: fmt.Sprintf("%s can lose acknowledged writes: %s on %s", clone, text, nodes),
