@@ -85,7 +85,11 @@ func TestPostgresFaults(t *testing.T) {
 		}
 		f, r := deck[0], &pgRound{c: c, w: w, rng: rng}
 		deck = deck[1:]
-		err := r.play(t.Context(), f)
+		play := r.play
+		if archive && suite.Is("postgres") && f.name != "tablespace" { // its replay would write to the node's own tablespace
+			play = r.playAndRestore
+		}
+		err := play(t.Context(), f)
 		if err = errors.Join(err, words.two()); err != nil {
 			status, _ := c.Run(t.Context(), r.other, "status")
 			t.Fatalf("fault %d of %d (seed %d), %s (primary %s, replica %s): %v\n%s\n%s", round+1, rounds, seed, f.name, r.primary, r.replica, err, status, pgLogs(c))

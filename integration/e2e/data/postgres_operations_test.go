@@ -235,8 +235,21 @@ func TestPostgresLogicalSlots(t *testing.T) {
 		a.answers(a.primary, "show synchronized_standby_slots", "paceline_"+next)
 		a.sql(a.primary, fmt.Sprintf("insert into t values (%d)", i))
 		must(t, pgFit(a.ctx, a.c, next))
-		a.run("resource", "move", "dbs", next)
+		a.until("^<nil>$", func() (string, error) { // it is refused until the agent has seen the slot
+			_, err := a.c.Run(a.ctx, next, "resource", "move", "dbs", next)
+			return fmt.Sprint(err), nil
+		})
 		a.whole(2)
+		if i == 0 {
+			old := a.replicas()[0]
+			a.shows("status", "failover slots not synchronized: feed")
+			if out, err := a.c.Run(a.ctx, next, "resource", "move", "dbs", old); !strings.Contains(fmt.Sprint(out, err), "would lose unread changes") {
+				t.Fatalf("a move to a node without the slot: %s, %v", out, err)
+			}
+			if out := a.run("node", "standby", old, "--dry-run"); !strings.Contains(out, "writes to pg block") {
+				t.Errorf("standby of the last replica: %s", out)
+			}
+		}
 		a.answers(next, fmt.Sprintf("select count(*) from pg_logical_slot_peek_changes('feed', null, null) where data like '%%n[integer]:%d'", i), "1")
 	}
 }

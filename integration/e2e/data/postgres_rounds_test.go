@@ -23,11 +23,11 @@ const (
 
 // pgPrepare makes the database of the fault test on node1, and a location for a tablespace on all nodes.
 func pgPrepare(ctx context.Context, c *cluster.Cluster, archive bool) error {
-	conf := "max_wal_size=64MB\nmin_wal_size=32MB\n"
+	conf := "wal_level=logical\nmax_wal_size=64MB\nmin_wal_size=32MB\n"
 	if archive {
 		conf += fmt.Sprintf(`archive_mode=on
-archive_command='while test -e %[1]s/hangs; do sleep 1; done; gzip -1 <%%p >%[1]s/%%f.part && mv %[1]s/%%f.part %[1]s/%%f'
-restore_command='test -e %[1]s/%%f && zcat <%[1]s/%%f >%%p'
+archive_command='while test -e %[1]s/hangs; do sleep 1; done; test ! -e %[1]s/slow || sleep 4; gzip -1 <%%p >%[1]s/%%f.part && mv %[1]s/%%f.part %[1]s/%%f'
+restore_command='while test -e %[1]s/hangs; do sleep 1; done; test -e %[1]s/%%f && zcat <%[1]s/%%f >%%p'
 `, pgArchive)
 	}
 	for _, n := range c.Nodes() {
@@ -91,6 +91,44 @@ var pgFaults = []pgFault{
 		r.run("resource", "move", "dbs", r.replica)
 		r.shell(r.primary, "rm "+pgArchive+"/hangs")
 	}},
+	{name: "planned move while the archive is slow", do: func(r *pgRound) {
+		r.shell(r.primary, "touch "+pgArchive+"/slow")
+		r.run("resource", "move", "dbs", r.replica)
+		r.shell(r.primary, "rm "+pgArchive+"/slow")
+	}},
+	{name: "power cut while the archive hangs", do: func(r *pgRound) {
+		r.shell(r.primary, "touch "+pgArchive+"/hangs")
+		r.sql(r.primary, "select pg_switch_wal()")
+		r.kill(r.primary)
+		r.began = time.Now()
+		r.resumes()
+		if r.sql(r.whole(2), "show archive_mode") == "on" {
+			r.until("status to report the archive", func() bool { return r.statusHas("may lack the last segments") })
+		}
+		r.shell(r.other, "rm "+pgArchive+"/hangs")
+		r.boot(r.primary)
+	}},
+	{name: "planned move beside a stalled logical consumer", do: func(r *pgRound) {
+		r.sql(r.primary, "select pg_create_logical_replication_slot('feed', 'test_decoding')")
+		r.shell(r.primary, "cd /; setsid setpriv --reuid postgres "+postgresBin()+"/pg_recvlogical -U postgres -d postgres -S feed --start -n -f - >/dev/null 2>&1 & echo $! >/run/consumer")
+		r.until("the consumer", func() bool {
+			return r.sql(r.primary, "select active from pg_replication_slots where slot_name = 'feed'") != "f"
+		})
+		r.shell(r.primary, "kill -STOP $(cat /run/consumer)")
+		r.run("resource", "move", "dbs", r.replica)
+		r.shell(r.primary, "kill -KILL $(cat /run/consumer)")
+		r.whole(3)
+		r.sql(r.primary, "select pg_drop_replication_slot('feed')")
+	}},
+	{name: "forced quorum on an outdated node", do: func(r *pgRound) {
+		r.kill(r.other)
+		r.resumes()
+		r.kill(r.primary, r.replica)
+		r.boot(r.other)
+		r.until("a forced quorum", func() bool { _, err := r.c.Run(r.ctx, r.other, "cluster", "force-quorum", "--yes"); return err == nil })
+		r.until("status to ask for the other nodes", func() bool { return r.statusHas("does not know which node has the latest writes") })
+		r.boot(r.primary, r.replica)
+	}},
 	{name: "planned restart", do: func(r *pgRound) { r.run("resource", "stop", "dbs", "--wait"); r.run("resource", "start", "dbs") }},
 	{name: "standby", do: func(r *pgRound) { n := r.either(); r.standby(n); r.resumes(); r.run("node", "online", n) }},
 	{name: "promotion that the next primary does not see", do: func(r *pgRound) {
@@ -127,6 +165,7 @@ var pgFaults = []pgFault{
 	}},
 	{name: "tablespace", weight: 2, do: func(r *pgRound) {
 		if r.sql(r.primary, "select count(*) from pg_tablespace where spcname = 'space'") == "0" {
+			r.shell(r.replica, "rm -r "+pgTablespace) // the agent creates it
 			r.sql(r.primary, "create tablespace space location '"+pgTablespace+"'; alter table numbers set tablespace space")
 		} else {
 			r.sql(r.primary, "alter table numbers set tablespace pg_default; drop tablespace space")
@@ -196,6 +235,51 @@ func (r *pgRound) play(ctx context.Context, f pgFault) error {
 	r.try(r.compare)
 	r.recovery = time.Since(r.began).Round(time.Millisecond)
 	r.try(func() error { return r.w.nothingLost(ctx) })
+	return r.err
+}
+
+func (r *pgRound) statusHas(words string) bool {
+	out, _ := r.c.Run(r.ctx, r.other, "status") // its exit status reports problems
+	return strings.Contains(strings.Join(strings.Fields(out), " "), words)
+}
+
+// playAndRestore is play between a base backup and its restore. The archive must deliver every acknowledged write, unless status reports a gap.
+func (r *pgRound) playAndRestore(ctx context.Context, f pgFault) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*roundMax)
+	defer cancel()
+	const dir = "/var/verify"
+	r.ctx = ctx
+	keeper := r.whole(3)
+	r.shell(keeper, "rm -rf "+dir+"; install -d -o postgres "+dir+"; cd /; su postgres -c 'pg_basebackup -c fast -D "+dir+"/data -T "+pgTablespace+"="+dir+"/space'")
+	if err := r.play(ctx, f); err != nil {
+		return err
+	}
+	r.ctx = ctx
+	acked := r.w.acknowledged()
+	last := r.sql(r.whole(3), "select pg_walfile_name(pg_switch_wal())")
+	r.until("the archive", func() bool {
+		_, err := r.c.Node(keeper).Exec(ctx, "test", "-e", pgArchive+"/"+last)
+		conf, _ := r.c.Run(ctx, keeper, "configure", "show") // a failure is no match
+		return err == nil && strings.Count(conf, "wal-archive-pg=open") == 1 || r.statusHas("may have a gap")
+	})
+	if r.statusHas("may have a gap") {
+		for _, n := range r.c.Nodes() {
+			_, _ = r.c.Run(ctx, keeper, "node", "attribute", n.Name, "delete", "wal-archive-pg") // not every node has it
+		}
+		return r.err
+	}
+	r.try(func() error {
+		out, err := r.c.Node(keeper).ExecInput(ctx, strings.NewReader("copy numbers to '"+dir+"/rows'\n"), "su", "postgres", "-c", "cd "+dir+"/data && touch recovery.signal && "+
+			postgresBin()+"/postgres --single -F -D . -c archive_mode=off -c hot_standby=off -c recovery_target_timeline=$((0x"+last[:8]+")) postgres >&2 && cat ../rows")
+		have := map[string]bool{}
+		for row := range strings.FieldsSeq(out) {
+			have[row] = true
+		}
+		if i := slices.IndexFunc(acked, func(n int) bool { return !have[strconv.Itoa(n)] }); err == nil && i >= 0 {
+			return fmt.Errorf("a restore lacks the acknowledged write %d, and status reports no gap", acked[i])
+		}
+		return err
+	})
 	return r.err
 }
 

@@ -77,9 +77,17 @@ func TestPostgres(t *testing.T) {
 		if err := pgFit(ctx, c, next); err != nil {
 			return err
 		}
+		conn, err := w.connectWithin(ctx, storyMax)
+		if err != nil {
+			return err
+		}
+		query := conn.Exec(ctx, "select pg_sleep(600)")
 		began := time.Now()
 		if _, err := c.Run(ctx, next, "resource", "move", "dbs", next); err != nil {
 			return err
+		}
+		if err := query.Close(); err == nil || ctx.Err() != nil {
+			return fmt.Errorf("a running query was not ended: %v", err)
 		}
 		back, err := w.after(ctx, began)
 		if err != nil {

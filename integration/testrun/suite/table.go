@@ -68,7 +68,7 @@ var All = []Suite{
 		Tests: e2e + "data -run 'SitesUnder.*Faults$'"},
 	{Name: "database", About: "power off the primary of a replicated Redis N times", Nightly: true, Count: 50, Tests: e2e + "data -run '^TestDatabase$'"},
 	{Name: "postgres", About: "inject N random faults into PostgreSQL under load, and compare failover with PAF and Patroni", Nightly: true, Count: 50,
-		Tests: e2e + "data -run '^TestPostgres(Faults|Peer|Patroni|Restore|TLSAndNoSync)$'"},
+		Tests: e2e + "data -run '^TestPostgres(Faults|Peer|Patroni|Pooler|Restore|TLSAndNoSync)$'"},
 	{Name: "postgres-older", About: "power off PostgreSQL nodes while one runs WITH, an earlier pacelined", Nightly: true, Input: Tools + "/pacelined",
 		Tests: e2e + "data -run '^TestPostgresFaults$' -faults '^power cut of (the primary|a replica)$'"},
 	{Name: "postgres-minor", About: "upgrade PostgreSQL under load, from WITH/old/bin to the minor version in WITH/new/bin", Nightly: true, Input: Tools + "/postgres-minor",
