@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -95,12 +96,16 @@ func (w walFiles) end(from LSN, page func(at LSN) []byte) LSN {
 		}
 		return true
 	}
-	end := from
+	end, previous := from, LSN(0)
 	for {
 		var header []byte
-		if !take(recordHeader, func(b []byte) { header = append(header, b...) }) {
+		var start LSN
+		// A recycled segment has old records with valid checksums: only the link to the previous record tells them apart.
+		if !take(recordHeader, func(b []byte) { header, start = append(header, b...), cmp.Or(start, at) }) ||
+			previous != 0 && LSN(binary.NativeEndian.Uint64(header[8:])) != previous {
 			return end
 		}
+		previous = start
 		length, sum := LSN(binary.NativeEndian.Uint32(header)), uint32(0)
 		if length < recordHeader || !take(length-recordHeader, func(b []byte) { sum = crc32.Update(sum, castagnoli, b) }) ||
 			crc32.Update(sum, castagnoli, header[:recordChecksumAt]) != binary.NativeEndian.Uint32(header[recordChecksumAt:]) {
