@@ -2,9 +2,13 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"paceline/resources/cluster"
 )
@@ -40,11 +44,34 @@ func (c *controller) checkLineage(ctx context.Context) error {
 	return err
 }
 
+// finalTrail returns the server's trail, and whether that is all the WAL of this node. One sample does not tell: a segment is missing while
+// the server replaces it with the archive's.
+func (c *controller) finalTrail(ctx context.Context) (own trail, final bool, err error) {
+	f := &c.follower
+	if time.Since(f.sampledAt) < recordInterval {
+		return own, false, nil
+	}
+	disk, err := c.s.onDisk(ctx)
+	fetched, absent := os.Stat(filepath.Join(c.s.datadir, "pg_wal", "RECOVERYXLOG"))
+	own, err1 := c.s.serverTrail(ctx)
+	last := f.sampled
+	f.sampled, f.sampledAt = point{}, time.Now()
+	if err = errors.Join(err, err1); err != nil || own.before(disk.point) || absent == nil && fetched.Size() > 0 {
+		return own, false, err
+	}
+	f.sampled = own.point
+	return own, last == own.point, nil
+}
+
 // compareCopies publishes this replica's trail, and confirms the complete copies once all nodes have published theirs.
 func (c *controller) compareCopies(ctx context.Context, state cluster.State) error {
 	const timelinesMax = 16
 	e, name := c.follower.evidence, walEndOf+c.s.resource
-	text, ends := e.log, e.own.ends()
+	own, final, err := c.finalTrail(ctx)
+	if !final {
+		return err
+	}
+	text, ends := e.log, own.ends()
 	for _, end := range ends[max(0, len(ends)-timelinesMax):] {
 		text += fmt.Sprintf(",%d %v", end.timeline, end.at)
 	}
@@ -62,6 +89,7 @@ func (c *controller) compareCopies(ctx context.Context, state cluster.State) err
 		}
 	}
 	if complete := completeCopies(nodes, trails); slices.Contains(complete, c.self) {
+		c.log.Info("compared the WAL of all copies", "ends", fmt.Sprint(trails))
 		return c.confirmCopies(ctx, complete, e.log)
 	}
 	return nil

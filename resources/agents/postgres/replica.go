@@ -45,6 +45,8 @@ type follower struct {
 	evidence      evidence
 	ineligible    string // why it may not be promoted; "" if it may
 	marksReadAt   time.Time
+	sampled       point // by finalTrail
+	sampledAt     time.Time
 	walEnd        attribute
 	fullPrimary   string // the primary whose disk was full at scoreReadAt
 	scoreReadAt   time.Time
