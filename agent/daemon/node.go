@@ -249,7 +249,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.alerts = alerts.New(alerts.Config{
 		Name: f.Node, ID: n.id.ID, Cluster: f.Cluster, Version: d.opt.Version, File: filepath.Join(data, "alerts.json"), Node: n,
 		Follow: n.store.Follow, Changed: d.notify.Subscribe, Status: d.server.Status, Logger: n.log,
-		Tools: d.opt.toolsPath(), Socket: d.opt.socketPath(), Secrets: n.secrets.Lookup,
+		Tools: d.opt.toolsPath(), Socket: d.opt.socketPath(), Variables: d.opt.agentEnvironment, Secrets: n.secrets.Lookup,
 	}, n.asked)
 	n.tokens = peer.OpenIssued(filepath.Join(data, "tokens.json"))
 	n.registerMemberHandlers()
@@ -288,12 +288,12 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	guard.Open = opt.watchdog
 	fencer := stonith.New(stonith.Config{
 		Node: n.file.Node, Driver: opt.Devices, Pills: guard.Station(), BMCs: n.newBMCs(), Dir: filepath.Join(opt.RunDir, "fencing"), Logger: n.log,
-		Cmapctl: filepath.Join(opt.toolsPath(), "corosync-cmapctl"), Secrets: n.secrets.Lookup,
+		Cmapctl: filepath.Join(opt.toolsPath(), "corosync-cmapctl"), Variables: opt.agentEnvironment, Secrets: n.secrets.Lookup,
 	})
 	n.registry = opt.Registry
 	if n.registry == nil {
 		n.registry = builtin.Registry(builtin.Config{
-			StateDir: opt.RunDir, Tools: opt.linkTools(n.log), Socket: opt.socketPath(),
+			StateDir: opt.RunDir, Tools: opt.linkTools(n.log), Socket: opt.socketPath(), Variables: opt.agentEnvironment,
 			Cgroup: cgroup.Own(), TraceDir: opt.traceDir(), Host: agentHost{n.overview, n.attributes.Ledger(), n}, Logger: n.log,
 			Guests:  n.outfit(),
 			JobLogs: opt.jobLogs(), Output: opt.outputStore(),

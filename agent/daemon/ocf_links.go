@@ -1,9 +1,14 @@
 package daemon
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+
+	"paceline/agent/sys/envfile"
+	"paceline/resources/ocf"
 )
 
 // socketPath is where the daemon listens.
@@ -19,7 +24,7 @@ func (o *Options) linkTools(log *slog.Logger) string {
 		return ""
 	}
 	dir := o.toolsPath()
-	err := os.MkdirAll(dir, 0o755)
+	err := os.MkdirAll(filepath.Join(dir, ocf.DaemonsDir), 0o755)
 	for _, name := range o.Tools {
 		if err != nil {
 			break
@@ -36,4 +41,13 @@ func (o *Options) linkTools(log *slog.Logger) string {
 		return ""
 	}
 	return dir
+}
+
+// agentEnvironment returns the operator's variables for agents. It reads the file each time, so a change needs no reload.
+func (o *Options) agentEnvironment() map[string]string {
+	text, err := os.ReadFile(filepath.Join(o.ConfigDir, envfile.Name))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		o.Logger.Error("an agent runs without its environment variables", "err", err)
+	}
+	return envfile.Parse(text)
 }

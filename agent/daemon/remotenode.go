@@ -177,7 +177,7 @@ func (n *remoteNode) agents() *resources.Registry {
 	opt := &n.opt
 	return builtin.Registry(builtin.Config{
 		StateDir: opt.RunDir, Tools: opt.linkTools(opt.Logger), Socket: opt.socketPath(), Cgroup: cgroup.Own(), TraceDir: opt.traceDir(),
-		JobLogs: opt.jobLogs(), Output: opt.outputStore(), Logger: opt.Logger,
+		JobLogs: opt.jobLogs(), Output: opt.outputStore(), Variables: opt.agentEnvironment, Logger: opt.Logger,
 		ClusterName: func() string { return n.creds.Now().Cluster },
 	})
 }

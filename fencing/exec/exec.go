@@ -28,6 +28,9 @@ type Config struct {
 	// Cmapctl is the program that agents get in the place of corosync-cmapctl while Corosync does not run. Empty: they keep their default.
 	Cmapctl string
 	Logger  *slog.Logger
+
+	// Variables returns the operator's environment variables for agents; it may be nil.
+	Variables func() map[string]string
 }
 
 // Driver runs agents. It implements fencing.Driver.
@@ -37,6 +40,7 @@ type Driver struct {
 	turns *turns
 
 	cmapctl, corosyncPID string
+	variables            func() map[string]string
 
 	mu   sync.Mutex
 	meta map[string]cached // by file
@@ -60,7 +64,7 @@ func New(c Config) *Driver {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Driver{path: c.Path, log: c.Logger, turns: newTurns(), meta: map[string]cached{}, cmapctl: c.Cmapctl, corosyncPID: corosyncPIDFile}
+	return &Driver{path: c.Path, log: c.Logger, turns: newTurns(), meta: map[string]cached{}, cmapctl: c.Cmapctl, variables: c.Variables, corosyncPID: corosyncPIDFile}
 }
 
 // find returns the file of an agent. The error is fs.ErrNotExist if there is none.
@@ -258,7 +262,7 @@ func (d *Driver) act(ctx context.Context, file string, dev fencing.Device, meta 
 		keep = listMax
 	}
 	began := time.Now()
-	out := run(ctx, file, nil, input, keep)
+	out := d.run(ctx, file, nil, input, keep)
 	d.log.Debug("fence agent exited", "device", dev.ID, "agent", dev.Agent, "action", action, "target", target,
 		"code", out.code, "took", time.Since(began))
 	command := fencing.Command(dev, action)

@@ -157,7 +157,7 @@ func (d *Driver) ask(ctx context.Context, file string, limit, afterTimeout time.
 		return c, c.err
 	}
 	c = cached{modified: info.ModTime(), size: info.Size()}
-	c.raw, c.meta, c.err = askNow(ctx, file, limit)
+	c.raw, c.meta, c.err = d.askNow(ctx, file, limit)
 	c.asked = time.Now()
 	if ctx.Err() != nil && c.err != nil {
 		return c, c.err // the caller's time ran out, which says nothing about the agent
@@ -169,11 +169,11 @@ func (d *Driver) ask(ctx context.Context, file string, limit, afterTimeout time.
 }
 
 // askNow runs an agent for its meta-data.
-func askNow(ctx context.Context, file string, limit time.Duration) ([]byte, MetaData, error) {
+func (d *Driver) askNow(ctx context.Context, file string, limit time.Duration) ([]byte, MetaData, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// Most take options as arguments too; those that do not read the same from standard input.
-	out := run(ctx, file, []string{"-o", fencing.MetaData}, []byte("action="+fencing.MetaData+"\n"), metaDataMax)
+	out := d.run(ctx, file, []string{"-o", fencing.MetaData}, []byte("action="+fencing.MetaData+"\n"), metaDataMax)
 	switch {
 	case out.err != nil:
 		return nil, MetaData{}, fmt.Errorf("meta-data: %w", out.err)

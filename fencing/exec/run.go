@@ -30,13 +30,13 @@ type outcome struct {
 const marker = "PACELINE_FENCE_RUN"
 
 // run runs a program to its end, or until ctx ends. Nothing that it began is left when run returns.
-func run(ctx context.Context, file string, args []string, input []byte, keep int) outcome {
+func (d *Driver) run(ctx context.Context, file string, args []string, input []byte, keep int) outcome {
 	mark := marker + "=" + rand.Text()
 	stdout, stderr := &tail{keep: keep}, &tail{keep: outputMax}
 	cmd := osexec.CommandContext(ctx, file, args...)
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stdout, cmd.Stderr = stdout, stderr
-	cmd.Env = append(environment(), mark)
+	cmd.Env = append(d.environment(), mark)
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.WaitDelay = pipeWait
@@ -60,8 +60,8 @@ func run(ctx context.Context, file string, args []string, input []byte, keep int
 	return out
 }
 
-// environment is the daemon's own without what is between it and systemd.
-func environment() []string {
+// environment is the daemon's own without what is between it and systemd, and the operator's variables.
+func (d *Driver) environment() []string {
 	var env []string
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -69,6 +69,14 @@ func environment() []string {
 		case "NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES", "LC_ALL", marker:
 		default:
 			env = append(env, v)
+		}
+	}
+	if d.variables != nil {
+		for name, value := range d.variables() {
+			if name == "PATH" {
+				value += ":" + os.Getenv(name)
+			}
+			env = append(env, name+"="+value)
 		}
 	}
 	return append(env, "LC_ALL=C.UTF-8")

@@ -59,6 +59,9 @@ type Config struct {
 
 	oneShot bool             // the process ends with the operation
 	tracked *attribute.Local // connects trackers and hooks
+
+	// Variables returns the operator's environment variables for OCF agents and init scripts; it may be nil.
+	Variables func() map[string]string
 }
 
 // native is the table of agents in process.
@@ -140,7 +143,7 @@ func Registry(c Config) *resources.Registry {
 		}
 	}
 	g.Register(remote.Agent, remote.New(remote.Config{RunDir: c.StateDir})) // before the script of that name; members have one that connects
-	agents := ocf.Config{Root: c.OCFRoot, RunDir: c.StateDir, Tools: c.Tools, Socket: c.Socket, Cgroup: c.Cgroup, Trace: c.TraceDir, Logger: c.Logger}
+	agents := ocf.Config{Root: c.OCFRoot, RunDir: c.StateDir, Tools: c.Tools, Socket: c.Socket, Cgroup: c.Cgroup, Trace: c.TraceDir, Variables: c.Variables, Logger: c.Logger}
 	units := systemd.New(systemd.Config{Logger: c.Logger})
 	init := ocf.NewScripts("", agents)
 	g.RegisterClass("ocf", guest.Containers{Runner: ocf.New(agents), Provisioner: c.Guests, RunDir: c.StateDir})

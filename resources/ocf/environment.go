@@ -2,6 +2,7 @@ package ocf
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,10 @@ import (
 
 // searchPath is the PATH of agents: the usual places, whatever the daemon was started with.
 const searchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// DaemonsDir is the subdirectory of the tools for the stand-in of pacemakerd. Links outlive a downgrade, and an earlier release cannot
+// answer to that name, so the link must not be on that release's PATH.
+const DaemonsDir = "daemons"
 
 // featureSet is the crm_feature_set that agents are told. They compare it to learn which names and variables the manager knows;
 // this is the one in which the promoted and unpromoted roles got their names.
@@ -33,8 +38,17 @@ func (r *Runner) environment(req resources.Request) []string {
 		"OCF_RESOURCE_PROVIDER":      req.Agent.Provider,
 		"OCF_RESKEY_crm_feature_set": featureSet,
 	}
+	if r.variables != nil {
+		for k, v := range r.variables() {
+			if k == "PATH" && v != "" {
+				env[k] = v + ":" + searchPath
+			} else if _, own := env[k]; !own {
+				env[k] = v
+			}
+		}
+	}
 	if r.tools != "" {
-		env["PATH"] = r.tools + ":" + searchPath
+		env["PATH"] = r.tools + ":" + filepath.Join(r.tools, DaemonsDir) + ":" + env["PATH"]
 		env["HA_SBIN_DIR"] = r.tools // where the shell functions of agents look for them, whatever the PATH
 	}
 	if r.socket != "" {

@@ -34,12 +34,16 @@ type Config struct {
 	Cgroup  string            // a cgroup (version 2) that is ours to divide, so that no operation can hide from its time-out; empty: none
 	Trace   string            // where the output of operations with the parameter trace_ra is kept; empty: nowhere
 	Logger  *slog.Logger      // nil: none
+
+	// Variables returns the operator's environment variables for agents, which the runner's own override; it may be nil.
+	Variables func() map[string]string
 }
 
 // Runner runs the class "ocf".
 type Runner struct {
 	root, scratch string
 	extra         map[string]string
+	variables     func() map[string]string
 	tools, socket string
 	scripts       string // not empty: the runner is one of init scripts in that folder
 	log           *slog.Logger
@@ -62,7 +66,7 @@ type cachedMeta struct {
 
 // New makes a Runner. It marks all open files of this process as not to be inherited.
 func New(c Config) *Runner {
-	r := &Runner{root: c.Root, scratch: c.Scratch, extra: c.Env, tools: c.Tools, socket: c.Socket, log: c.Logger, meta: map[string]cachedMeta{}, asking: map[string]*sync.Mutex{}}
+	r := &Runner{root: c.Root, scratch: c.Scratch, extra: c.Env, variables: c.Variables, tools: c.Tools, socket: c.Socket, log: c.Logger, meta: map[string]cachedMeta{}, asking: map[string]*sync.Mutex{}}
 	if r.root == "" {
 		r.root = "/usr/lib/ocf"
 	}

@@ -34,6 +34,9 @@ type Config struct {
 	// Status returns the cluster's status; it is called only on the coordinator.
 	Status func(ctx context.Context) (*api.Status, error)
 	Logger *slog.Logger
+
+	// Variables returns the operator's environment variables for alert agents; it may be nil.
+	Variables func() map[string]string
 }
 
 // Alerts is one node's alert service.

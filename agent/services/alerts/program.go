@@ -74,6 +74,11 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 	}
 	cmd := exec.CommandContext(ctx, to.Path)
 	cmd.Dir = "/"
+	if w.c.Variables != nil {
+		for name, value := range w.c.Variables() { // later entries override these
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -59,12 +60,15 @@ type Config struct {
 	Secrets secret.Store
 	// Cmapctl is paceline's corosync-cmapctl, for fence agents that derive keys from the node list.
 	Cmapctl string
+
+	// Variables returns the operator's environment variables for fence agents; it may be nil.
+	Variables func() map[string]string
 }
 
 // New returns a fencer. It runs nothing by itself.
 func New(c Config) *Fencer {
 	if c.Driver == nil {
-		c.Driver = builtin.New(exec.New(exec.Config{Cmapctl: c.Cmapctl, Logger: c.Logger}), c.Pills).WithBMCs(c.BMCs)
+		c.Driver = builtin.New(exec.New(exec.Config{Cmapctl: c.Cmapctl, Variables: c.Variables, Logger: c.Logger}), c.Pills).WithBMCs(c.BMCs)
 	}
 	return &Fencer{driver: c.Driver, secrets: c.Secrets, marks: c.Dir, log: c.Logger, node: c.Node, asked: map[string]answer{}}
 }
@@ -164,6 +168,8 @@ func (f *Fencer) CarryOut(ctx context.Context, o fencing.Order) error {
 func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Result {
 	mark := filepath.Join(f.marks, strings.ReplaceAll(req.Resource, string(filepath.Separator), "_"))
 	switch req.Operation {
+	case resources.ValidateAll:
+		return f.validate(ctx, req)
 	case resources.Stop:
 		if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return resources.Errorf(resources.GenericError, "%v", err)
@@ -191,6 +197,22 @@ func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Resul
 		return r
 	}
 	return resources.Errorf(resources.Unimplemented, "fence devices do not support the operation %q", req.Operation)
+}
+
+// validate has an agent check its parameters. An agent that does not advertise the action has no objection.
+func (f *Fencer) validate(ctx context.Context, req resources.Request) resources.Result {
+	meta, err := f.MetaData(ctx, req.Agent)
+	if err == nil && strings.Contains(string(meta), `"validate-all"`) {
+		// The cluster supplies the target, so its absence is no mistake.
+		params := map[string]string{}
+		maps.Copy(params, req.Params)
+		params["pcmk_host_map"] = "node:node"
+		err = f.driver.Do(ctx, fencing.Device{ID: req.Resource, Agent: req.Agent.Type, Params: params}, req.Operation, "node")
+	}
+	if err != nil {
+		return resources.Errorf(resources.GenericError, "%v", err)
+	}
+	return resources.Result{}
 }
 
 // ask has the device answer a monitor.
