@@ -32,10 +32,10 @@ var meta = resources.MetaData{
 		{Name: "daemon", ShortDesc: ignored},
 	},
 	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 60 * time.Second},
-		{Name: resources.Stop, Timeout: 60 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 30 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
+		{Name: resources.Start, Timeout: 90 * time.Second},
+		{Name: resources.Stop, Timeout: 100 * time.Second},
+		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
+		{Name: resources.ValidateAll, Timeout: 30 * time.Second},
 		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
 	},
 }
