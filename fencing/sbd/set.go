@@ -132,7 +132,7 @@ func Create(ctx context.Context, devices []Medium, o CreateOptions) (Header, err
 			return h, fmt.Errorf("create SBD device: %w", err)
 		}
 		if what := contents(raw); what != "" && !o.Overwrite {
-			return h, fmt.Errorf("create SBD device %s: %s", m.Name(), what)
+			return h, fmt.Errorf("create SBD device %s: %s; if no cluster or other software uses it, add --overwrite", m.Name(), what)
 		}
 	}
 	for i, m := range devices {
