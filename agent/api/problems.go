@@ -14,10 +14,14 @@ const ProblemOtherManager = "other-manager"
 // ProblemDRBDHandler names a problem with the handlers of the DRBD resource that is its object.
 const ProblemDRBDHandler = "drbd-handler"
 
+// RejectedCallPrefix and a resource's ID name the transient attribute in which the tools record a call of its agent that they rejected.
+const RejectedCallPrefix = "rejected-call-"
+
 // ProblemKinds lists the names of all problems that a cluster can have, sorted.
 var ProblemKinds = []ProblemKind{
 	{"address-collision", "Two nodes claim the same address.", false},
 	{"address-missing", "One of a node's cluster addresses is not configured on any of its interfaces, so the other nodes cannot reach it there.", false},
+	{"agent-call-rejected", "One of the Pacemaker-compatible tools rejected a call from a resource agent.", false},
 	{"agent-missing", "The agent of a configured resource is not installed on one or all nodes.", true},
 	{"balancer-without-members", "A load balancer has no backend that accepts new connections: its clients get no response.", false},
 	{"bmc-only", "A node can be fenced only through its BMC, which a power failure takes down with it.", true},

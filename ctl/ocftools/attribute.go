@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/beevik/etree"
 
@@ -14,15 +15,15 @@ import (
 
 // attributeCall is what a call of crm_attribute or crm_master comes to.
 type attributeCall struct {
-	name, set, node, kind, lifetime string
-	id                              string         // of the pair
-	pattern                         *regexp.Regexp // instead of a name
-	utilization                     bool           // of a node
-	promotion                       string
-	command                         string // update, delete; query is the default
-	update, fallback                string
-	quiet                           bool
-	delay                           string
+	name, set, node, kind string
+	id                    string         // of the pair
+	pattern               *regexp.Regexp // instead of a name
+	utilization           bool           // of a node
+	promotion             string
+	command               string // update, delete; query is the default
+	update, fallback      string
+	quiet                 bool
+	delay                 string
 }
 
 // crmAttribute sets, deletes or prints an attribute of a node, or an option of the cluster.
@@ -35,16 +36,19 @@ func crmAttribute(c *call) error {
 	o.text(&a.name, "name", "n", "attr-name")
 	o.text(&a.id, "id", "i", "attr-id")
 	o.text(&a.set, "set-name", "s")
-	o.text(&a.node, "node", "N", "node-uname", "U", "uname")
-	o.text(&a.kind, "type", "t")
-	o.text(&a.lifetime, "lifetime", "l")
+	o.node(&a.node, "node", "N", "node-uname", "U", "uname")
 	o.maybe(&a.promotion, "promotion", "p")
 	o.text(&pattern, "pattern", "P")
 	o.bool(&a.utilization, "utilization", "z")
 	o.text(&a.delay, "delay")
+	o.commandWith(&a.command, &a.update, "list-options", "L")
+	o.bool(new(bool), "all", "a") // --list-options always lists all
 	o.bool(&a.quiet, "quiet", "q", "Q")
 	if err := o.parse(c); err != nil {
 		return err
+	}
+	if a.command == "list-options" {
+		return c.listOptions(a.update)
 	}
 	if n := count(o.has("name"), o.has("pattern"), o.has("promotion")); n > 1 {
 		return fail(exitUsage, "only one of --name, --pattern and --promotion is allowed, got %d", n)
@@ -70,6 +74,7 @@ func (a *attributeCall) commands(o *options) {
 	o.command(&a.command, "delete", "D", "delete-attr")
 	o.command(&a.command, "query", "G", "get-value")
 	o.text(&a.fallback, "default", "d")
+	o.section(&a.kind)
 }
 
 // crmMaster is crm_attribute for the promotion score of the resource whose agent calls.
@@ -80,8 +85,7 @@ func crmMaster(c *call) error {
 	o.common(c)
 	a.commands(o)
 	o.text(&rsc, "resource", "r")
-	o.text(&a.node, "node", "N", "node-uname", "U", "uname")
-	o.text(&a.lifetime, "lifetime", "l")
+	o.node(&a.node, "node", "N", "node-uname", "U", "uname")
 	o.bool(&a.quiet, "quiet", "q", "Q")
 	if err := o.parse(c); err != nil {
 		return err
@@ -101,42 +105,38 @@ func (a *attributeCall) promote(c *call, rsc string) error {
 		return fail(exitUsage, "no resource specified: name one, or set OCF_RESOURCE_INSTANCE")
 	}
 	a.name = "master-" + rsc
-	if a.lifetime == "" {
-		a.lifetime = "reboot"
-	}
+	a.kind = cmp.Or(a.kind, "status")
 	return nil
 }
 
-// scope says which attributes are meant: by the section, else by the lifetime, else by whether a node is named.
+// section adds --type and --lifetime, which are one option: a lifetime is another name for a section of the CIB.
+func (o *options) section(to *string) {
+	o.add(needsValue, func(s string) {
+		s = strings.ToLower(s)
+		*to = cmp.Or(map[string]string{"reboot": "status", "forever": "nodes"}[s], s, *to)
+	}, "lifetime", "l", "type", "t")
+}
+
+// scope says which attributes are meant: by the section, else by whether a node is named.
 func (a *attributeCall) scope() (string, error) {
-	switch a.kind {
-	case "crm_config":
+	switch {
+	case a.kind == "status":
+		return api.ScopeTransient, nil
+	case a.kind == "nodes" || a.kind == "" && a.node != "":
+		return api.ScopePermanent, nil
+	case a.kind == "crm_config" || a.kind == "":
 		return api.ScopeOption, nil
-	case "status":
-		return api.ScopeTransient, nil
-	case "nodes", "":
-	default:
-		return "", fail(exitUnsupported, "unsupported --type %s: expected crm_config, nodes, status, rsc_defaults or op_defaults", a.kind)
+	case a.kind == "tickets":
+		return "", fail(exitUnsupported, "unsupported --type tickets: use crm_ticket")
 	}
-	switch a.lifetime {
-	case "reboot", "status":
-		return api.ScopeTransient, nil
-	case "forever", "nodes":
-		return api.ScopePermanent, nil
-	case "":
-		if a.kind == "" && a.node == "" {
-			return api.ScopeOption, nil
-		}
-		return api.ScopePermanent, nil
-	}
-	return "", fail(exitUsage, "invalid --lifetime %s: expected reboot or forever", a.lifetime)
+	return "", fail(exitUsage, "invalid --type or --lifetime %s: expected reboot, forever, crm_config, nodes, status, rsc_defaults or op_defaults", a.kind)
 }
 
 func (a *attributeCall) run(c *call, o *options) error {
-	if a.node == "localhost" || a.node == "auto" {
-		a.node = ""
+	if o.has("node") {
+		a.kind = cmp.Or(a.kind, "nodes")
 	}
-	if a.lifetime != "" || a.kind == "status" || a.kind == "nodes" {
+	if a.kind == "status" || a.kind == "nodes" {
 		a.node = c.attributeNode(a.node)
 	}
 	if a.id != "" {
@@ -249,6 +249,9 @@ func (a *attributeCall) print(c *call, o *options, scope string) error {
 			return err
 		}
 		list = []api.Attribute{{Name: a.name, Value: h.Cluster}}
+	}
+	if len(list) == 0 && scope == api.ScopeOption && a.name == "cluster-infrastructure" { // agents choose by it how to read `crm_node --list`
+		list = []api.Attribute{{Name: a.name, Value: "corosync"}}
 	}
 	return a.show(c, o, section[scope], list)
 }

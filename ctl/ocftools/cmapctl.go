@@ -20,15 +20,6 @@ func cmapTool(c *call) error {
 	o.bool(&quiet, "q")
 	o.bool(&ignored, "b")
 	o.refused("there is no Corosync, and only the cluster's name and node list can be read: see `paceline cluster status`", "s", "p", "d", "D", "t", "T", "m", "C")
-	var keys, options []string
-	for _, arg := range c.args {
-		if strings.HasPrefix(arg, "-") {
-			options = append(options, arg)
-		} else {
-			keys = append(keys, arg)
-		}
-	}
-	c.args = options
 	if err := o.parse(c); err != nil {
 		return err
 	}
@@ -43,7 +34,7 @@ func cmapTool(c *call) error {
 	if err != nil {
 		return err
 	}
-	entries := cmapEntries(h, &r.CIB.Configuration)
+	entries, keys := cmapEntries(h, &r.CIB.Configuration), o.rest
 	if len(keys) == 0 && !exact {
 		keys = []string{""}
 	}

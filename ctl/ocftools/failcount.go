@@ -16,7 +16,7 @@ func crmFailcount(c *call) error {
 	o := newOptions()
 	o.common(c)
 	o.text(&rsc, "resource", "r", "resource-id")
-	o.text(&node, "node", "N", "node-uname", "U", "uname")
+	o.node(&node, "node", "N", "node-uname", "U", "uname")
 	o.text(&operation, "operation", "n")
 	o.text(&interval, "interval", "I")
 	o.bool(&query, "query", "G", "get-value")
@@ -35,9 +35,6 @@ func crmFailcount(c *call) error {
 		return fail(exitUsage, "--resource is required")
 	case o.has("interval") && operation == "":
 		return fail(exitUsage, "--interval requires --operation")
-	}
-	if node == "localhost" || node == "auto" {
-		node = ""
 	}
 	every, err := resources.ParseDuration("0" + strings.TrimSpace(interval))
 	if err != nil {

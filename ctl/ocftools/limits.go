@@ -33,3 +33,9 @@ const (
 	askRarely = time.Second
 	askMax    = 10 * time.Second
 )
+
+// rejectionMax bounds a rejected call, and its cause, in the status. Parameters shorter than secretMin are not hidden there.
+const (
+	rejectionMax = 300
+	secretMin    = 3
+)

@@ -119,19 +119,47 @@ func optionMetadata(table func() []cib.Known) func(*call) error {
 		if !slices.Equal(c.args, []string{"metadata"}) {
 			return fail(exitUnsupported, "only `%s metadata` is supported: pacelined does the work of this daemon", c.name)
 		}
-		root := element("resource-agent", "name", c.name, "version", featureVersion)
-		root.CreateElement("version").SetText("1.1")
-		describe(root, "Options of paceline")
-		list := root.CreateElement("parameters")
-		for _, k := range table() {
-			for _, name := range slices.Concat(cib.OptionNames(k.Name), k.Old) {
-				if name == k.Name || !strings.Contains(name, "_") { // spellings with underscores are obsolete
-					list.AddChild(parameter(name, k))
-				}
+		return writeXML(c.stdout, optionsAsAgent(c.name, table()))
+	}
+}
+
+func optionsAsAgent(name string, table []cib.Known) *etree.Element {
+	root := element("resource-agent", "name", name, "version", featureVersion)
+	root.CreateElement("version").SetText("1.1")
+	describe(root, "Options of paceline")
+	list := root.CreateElement("parameters")
+	for _, k := range table {
+		names := slices.Concat(cib.OptionNames(k.Name), k.Old)
+		for i, name := range names {
+			if slices.Index(names, name) == i && (name == k.Name || !strings.Contains(name, "_")) { // spellings with underscores are obsolete
+				list.AddChild(parameter(name, k))
 			}
 		}
-		return writeXML(c.stdout, root)
 	}
+	return root
+}
+
+// listOptions answers --list-options, which has replaced `DAEMON metadata` in Pacemaker 3.
+func (c *call) listOptions(kind string) error {
+	var root *etree.Element
+	switch kind {
+	case "cluster":
+		root = optionsAsAgent("cluster-options", cib.ClusterOptions())
+	case "primitive":
+		root = optionsAsAgent("primitive-meta", cib.MetaAttributes())
+	case "fencing":
+		root = optionsAsAgent("fence-attributes", cib.DeviceParameters())
+	default:
+		return fail(exitUsage, "invalid --list-options %s: expected cluster, primitive or fencing", kind)
+	}
+	text := ""
+	for _, p := range root.FindElements("./parameters/parameter") {
+		p.CreateAttr("advanced", "0")
+		p.CreateAttr("generated", "0")
+		text += "  * " + get(p, "name") + ": " + p.SelectElement("shortdesc").Text() + "\n"
+	}
+	c.say(text, root)
+	return nil
 }
 
 // optionsOf divides the cluster options among the daemons. Clients add the lists up, and reject an empty one.

@@ -33,7 +33,7 @@ func TestMetadata(t *testing.T) {
 		{"pacemaker-controld", exitUnsupported, ""},
 		{"iso8601 -d 2031-W02-1", 0, "^Date: 2031-01-0"},
 		{"iso8601 -d soon", exitInvalidParameter, ""},
-		{"crm_resource --list-options cluster", exitUsage, "unknown option --list-options"},
+		{"crm_resource --list-options other", exitUsage, "invalid --list-options"},
 	} {
 		if code, out := invoke(t, nil, nil, k.line); code != k.code || !regexp.MustCompile(k.prints).MatchString(out) {
 			t.Errorf("%s: exit status %d, want %d and %q:\n%.2000s", k.line, code, k.code, k.prints, out)
@@ -52,7 +52,7 @@ func TestQuorumAndFencingHistory(t *testing.T) {
 // A new name on the PATH of agents can change what an existing agent does.
 func TestToolsOnThePathOfAgents(t *testing.T) {
 	const want = "attrd_updater cibadmin corosync-cmapctl crm-fence-peer.9.sh crm-unfence-peer.9.sh crm_attribute crm_diff crm_failcount crm_master " +
-		"crm_mon crm_node crm_resource crm_standby crm_ticket crm_verify crmadmin dlm_tool"
+		"crm_mon crm_node crm_resource crm_standby crm_ticket crm_verify crmadmin dlm_tool daemons/pacemakerd"
 	if got := strings.Join(AgentNames(), " "); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

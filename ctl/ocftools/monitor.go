@@ -17,8 +17,9 @@ type monCall struct {
 	show                     sections
 	node, resource           string // what is about others is left out
 	byNode, inactive, detail bool
-	old                      bool // --as-xml: the root element of former times
-	unmanaged                bool // the cluster is in maintenance mode
+	old                      bool     // --as-xml: the root element of former times
+	unmanaged                bool     // the cluster is in maintenance mode
+	hosts                    []string // the nodes that can run resources
 }
 
 // crmMon prints the state of the cluster: what XML has is the model of the text, too.
@@ -35,7 +36,7 @@ func crmMon(c *call) error {
 	o.bool(&asXML, "as-xml", "X")
 	o.list(&include, "include", "I")
 	o.list(&exclude, "exclude", "U")
-	o.text(&m.node, "node")
+	o.node(&m.node, "node")
 	o.text(&m.resource, "resource")
 	o.bool(&m.byNode, "group-by-node", "n")
 	o.bool(&m.inactive, "inactive", "r")
@@ -183,9 +184,10 @@ func (m *monCall) view(s *api.Status, c *cib.CIB) []*etree.Element {
 	add("nodes", m.nodes(s, c))
 	add("resources", m.resources(s, c))
 	add("attributes", m.attributes(c))
-	if m.show["operations"] || m.show["failcounts"] || m.show["timing"] {
-		m.show["operations"] = true
+	if m.show["operations"] = m.show["operations"] || m.show["timing"]; m.show["operations"] {
 		add("operations", m.history(c))
+	} else {
+		add("failcounts", m.history(c))
 	}
 	add("failures", m.failures(s))
 	add("fencing", fenceHistory(s))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/beevik/etree"
@@ -53,7 +54,12 @@ func (m *monCall) history(c *cib.CIB) *etree.Element {
 				}
 			}
 			if n := failures(attributesOf(n), h.ID, ""); n != "0" {
-				e.CreateAttr("fail-count", n)
+				e.CreateAttr("fail-count", strings.Replace(n, "INFINITY", strconv.Itoa(cib.Infinity), 1))
+			} else if !m.show["operations"] {
+				continue
+			}
+			if node.AddChild(e); !m.show["operations"] {
+				continue
 			}
 			ops := slices.Clone(h.Ops)
 			slices.SortStableFunc(ops, func(a, b *cib.OpRecord) int {
@@ -64,7 +70,6 @@ func (m *monCall) history(c *cib.CIB) *etree.Element {
 			for _, op := range ops {
 				e.AddChild(operation(op))
 			}
-			node.AddChild(e)
 		}
 	}
 	return list

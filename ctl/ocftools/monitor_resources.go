@@ -17,6 +17,12 @@ import (
 func (m *monCall) resources(s *api.Status, c *cib.CIB) *etree.Element {
 	list := element("resources")
 	unique := numbered(&c.Configuration)
+	m.hosts = nil
+	for _, n := range s.Nodes {
+		if n.Role != api.RoleWitness {
+			m.hosts = append(m.hosts, n.Name)
+		}
+	}
 	for _, r := range s.Resources {
 		asked := func(k api.Resource) bool { return k.ID == m.resource || tagged(c, m.resource, k.ID) }
 		if m.resource != "" && !asked(r) && !slices.ContainsFunc(leaves(r.Children), asked) {
@@ -41,7 +47,7 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 	case "primitive":
 		return m.instances(r, s, unique[r.ID], wanted)
 	case "clone":
-		if wanted = len(s.Nodes); c.Resource(r.ID) != nil {
+		if wanted = len(m.hosts); c.Resource(r.ID) != nil {
 			if v, ok := valueIn("clone-max", c.Resource(r.ID).Meta); ok {
 				if n, err := strconv.Atoi(v); err == nil {
 					wanted = n
@@ -50,6 +56,9 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 		}
 		e = element("clone", "id", r.ID, "multi_state", word(r.Promotable), "unique", word(uniqueIn(r, unique)), "managed", word(r.Managed),
 			"disabled", word(r.Disabled), "failed", word(r.Failed), "failure_ignored", "false")
+		if len(r.Children) == 1 && r.Children[0].Kind == "group" {
+			r.Children, wanted = groupInstances(r.Children[0], uniqueIn(r, unique), wanted), 1
+		}
 	case "group":
 		e = element("group", "id", r.ID, "number_resources", fmt.Sprint(len(r.Children)), "managed", word(r.Managed),
 			"disabled", word(r.Disabled))
@@ -83,6 +92,25 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 		}
 	}
 	return []*etree.Element{e}
+}
+
+// groupInstances divides a cloned group into one group for each instance of the clone, including stopped ones up to wanted.
+func groupInstances(group api.Resource, unique bool, wanted int) []api.Resource {
+	nodes := activeNodes(group, false)
+	out := make([]api.Resource, max(wanted, len(nodes)))
+	for i := range out {
+		suffix := ":" + strconv.Itoa(i)
+		out[i] = group
+		out[i].ID, out[i].Children = group.ID+suffix, nil
+		for _, k := range group.Children {
+			k.ID += unless(!unique, suffix)
+			k.Instances = slices.DeleteFunc(slices.Clone(k.Instances), func(in api.Instance) bool {
+				return unique && in.Name != k.ID || !unique && slices.Index(nodes, in.Node) != i
+			})
+			out[i].Children = append(out[i].Children, k)
+		}
+	}
+	return out
 }
 
 func uniqueIn(r api.Resource, unique map[string]bool) bool {

@@ -1,11 +1,13 @@
 package ocftools
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/beevik/etree"
+
+	"paceline/agent/cib"
 )
 
 // text renders the XML view as text, which scripts also parse.
@@ -13,7 +15,7 @@ func (m *monCall) text(view []*etree.Element) string {
 	var b strings.Builder
 	for _, e := range view {
 		lines := m.lines(e)
-		if len(lines) == 0 {
+		if len(lines) == 0 && e.Tag != "node_history" {
 			continue
 		}
 		if b.Len() > 0 {
@@ -44,6 +46,9 @@ func (m *monCall) title(tag string) string {
 	case "node_attributes":
 		return "Node Attributes"
 	case "node_history":
+		if !m.show["operations"] {
+			return "Migration Summary"
+		}
 		return "Operations"
 	case "failures":
 		return "Failed Resource Actions"
@@ -84,9 +89,12 @@ func (m *monCall) lines(e *etree.Element) []string {
 		}
 	case "node_history":
 		for _, n := range e.ChildElements() {
-			say("* Node: %s:", get(n, "name"))
-			for _, r := range n.ChildElements() {
-				say("  * %s: migration-threshold=%s%s:", get(r, "id"), get(r, "migration-threshold"), given(" fail-count=", get(r, "fail-count")))
+			for i, r := range n.ChildElements() {
+				if i == 0 {
+					say("* Node: %s:", get(n, "name"))
+				}
+				say("  * %s: migration-threshold=%s%s%s", get(r, "id"), get(r, "migration-threshold"), given(" fail-count=", get(r, "fail-count")),
+					unless(len(r.Child) == 0, ":"))
 				for _, o := range r.ChildElements() {
 					say("    * (%s) %s:%s rc=%s (%s)", get(o, "call"), get(o, "task"), given(" interval=", get(o, "interval")),
 						get(o, "rc"), get(o, "rc_text"))
@@ -213,7 +221,7 @@ func instanceLine(r *etree.Element, where bool) string {
 	if n := r.SelectElement("node"); n != nil && where {
 		state += " " + get(n, "name")
 	}
-	for _, f := range [][3]string{{"blocked", "true", "blocked"}, {"managed", "false", "unmanaged"}} {
+	for _, f := range [][3]string{{"target_role", "Stopped", "disabled"}, {"blocked", "true", "blocked"}, {"managed", "false", "unmanaged"}} {
 		if get(r, f[0]) == f[1] {
 			state += " (" + f[2] + ")"
 		}
@@ -231,7 +239,7 @@ func (m *monCall) resourceLines(r *etree.Element) []string {
 		}
 		return []string{instanceLine(r, true)}
 	case "group":
-		out = append(out, "* Resource Group: "+get(r, "id")+":")
+		out = append(out, "* Resource Group: "+get(r, "id")+disabled(r)+":")
 	case "bundle":
 		out = append(out, "* Container bundle: "+get(r, "id")+":")
 	case "replica":
@@ -255,33 +263,40 @@ func (m *monCall) resourceLines(r *etree.Element) []string {
 
 // cloneLines groups healthy instances by role, and lists the others individually.
 func (m *monCall) cloneLines(r *etree.Element) []string {
-	var names []string
 	var rest []string
-	at := map[string]string{}
+	name, stopped, at := "-", false, map[string][]string{}
 	for _, k := range r.ChildElements() {
-		if len(names) == 0 || names[len(names)-1] != get(k, "id") {
-			names = append(names, get(k, "id"))
+		name = cib.BaseID(get(k, "id"))
+		members := k.SelectElements("resource")
+		if len(members) == 0 {
+			members = append(members, k)
 		}
-		role, node := get(k, "role"), k.SelectElement("node")
-		special := get(k, "failed") == "true" || get(k, "managed") != "true"
+		role, node := get(members[0], "role"), k.FindElement(".//node")
+		special := slices.ContainsFunc(members, func(e *etree.Element) bool {
+			return get(e, "failed") == "true" || get(e, "managed") != "true" || get(e, "role") != role
+		})
 		switch {
-		case k.Tag != "resource" || m.detail || node != nil && (special || strings.HasSuffix(role, "ing")):
+		case m.detail || node == nil && get(r, "unique") == "true" || node != nil && (special || strings.HasSuffix(role, "ing")):
 			for _, l := range m.resourceLines(k) {
 				rest = append(rest, "  "+l)
 			}
 		case node != nil:
-			at[role] += get(node, "name") + " "
+			at[role] = append(at[role], get(node, "name"))
+		default:
+			stopped = m.inactive
 		}
 	}
-	kind := ""
-	if get(r, "multi_state") == "true" {
-		kind = " (promotable)"
+	if stopped {
+		used := r.FindElements(".//node")
+		at["Stopped"+disabled(r)] = slices.DeleteFunc(slices.Clone(m.hosts), func(host string) bool {
+			return slices.ContainsFunc(used, func(n *etree.Element) bool { return get(n, "name") == host })
+		})
 	}
-	out := []string{fmt.Sprintf("* Clone Set: %s [%s]%s:", get(r, "id"), cmp.Or(strings.Join(names, " "), "-"), kind)}
-	out = append(out, rest...)
-	for _, role := range []string{"Promoted", "Unpromoted", "Started"} {
-		if nodes := at[role]; nodes != "" {
-			out = append(out, fmt.Sprintf("  * %s: [ %s]", role, nodes))
+	kind := unless(get(r, "multi_state") != "true", " (promotable)")
+	out := append([]string{fmt.Sprintf("* Clone Set: %s [%s]%s%s:", get(r, "id"), name, kind, disabled(r))}, rest...)
+	for _, role := range []string{"Promoted", "Unpromoted", "Started", "Stopped" + disabled(r)} {
+		if nodes := at[role]; len(nodes) > 0 {
+			out = append(out, fmt.Sprintf("  * %s: [ %s ]", role, strings.Join(nodes, " ")))
 		}
 	}
 	if len(out) == 1 && !m.inactive {
@@ -289,3 +304,5 @@ func (m *monCall) cloneLines(r *etree.Element) []string {
 	}
 	return out
 }
+
+func disabled(r *etree.Element) string { return unless(get(r, "disabled") != "true", " (disabled)") }

@@ -107,8 +107,7 @@ func crmAdmin(c *call) error {
 	o.command(&command, "dc_lookup", "D")
 	o.commandWith(&command, &value, "status", "S")
 	o.command(&command, "pacemakerd", "P")
-	o.commandWith(&command, &value, "nodes", "N")
-	o.optional = append(o.optional, "nodes", "N")
+	o.add(optionalValue, func(s string) { command, value = "nodes", s }, "nodes", "N")
 	o.text(&ignored, "timeout", "t")
 	o.text(&ignored, "ipc-name", "i")
 	o.bool(&export, "bash-export", "B")
@@ -135,6 +134,7 @@ func crmAdmin(c *call) error {
 		c.say(unless(quiet, "Status of pacemakerd: ")+"'Pacemaker is running' (last updated "+s.Time.UTC().Format("2006-01-02 15:04:05Z")+")\n",
 			element("pacemakerd", "sys_from", "pacemakerd", "state", "running", "last_updated", s.Time.UTC().Format("2006-01-02 15:04:05Z")))
 	default:
+		value = c.nodeName(value)
 		at := slices.IndexFunc(s.Nodes, func(n api.Node) bool { return n.Name == value })
 		if at < 0 || !s.Nodes[at].Online {
 			return fail(exitNoHost, "node %s is not online", value)

@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/ocf"
 )
 
 // daemon is what the tools ask of this node's daemon.
@@ -20,6 +21,7 @@ type daemon interface {
 	Health(ctx context.Context) (*api.Health, error)
 	Status(ctx context.Context) (*api.Status, error)
 	Configuration(ctx context.Context, revision uint64) (*api.ConfigurationReply, error)
+	LastConfiguration(ctx context.Context) (*api.ConfigurationReply, error)
 	CIB(ctx context.Context) (*api.CIBReply, error)
 	LastCIB(ctx context.Context) (*api.CIBReply, error)
 	Change(ctx context.Context, r api.ChangeRequest) (*api.ChangeReply, error)
@@ -85,6 +87,7 @@ var tools = []struct {
 	{"pacemaker-controld", optionMetadata(optionsOf("controld"))},
 	{"pacemaker-fenced", optionMetadata(cib.DeviceParameters)},
 	{"pacemaker-schedulerd", optionMetadata(optionsOf("schedulerd"))},
+	{"pacemakerd", pacemakerd},
 	{"stonith_admin", stonithAdmin},
 }
 
@@ -100,10 +103,11 @@ func Names() []string {
 // AgentNames lists the tools that come first on the PATH of agents. The others serve DRBD, pcs and crmsh: an agent that found one of them
 // might conclude that Corosync runs, or miss an option of the real program.
 func AgentNames() []string {
-	return slices.DeleteFunc(Names(), func(name string) bool {
-		return strings.HasPrefix(name, "pacemaker-") ||
+	names := slices.DeleteFunc(Names(), func(name string) bool {
+		return strings.HasPrefix(name, "pacemaker") ||
 			slices.Contains([]string{"corosync-quorumtool", "crm-fence-peer.sh", "crm-unfence-peer.sh", "crm_shadow", "crm_simulate", "iso8601", "stonith_admin"}, name)
 	})
+	return append(names, ocf.DaemonsDir+"/pacemakerd")
 }
 
 // Main runs the tool of that name with the process's environment and streams, and returns its exit code.
@@ -145,7 +149,9 @@ func run(c *call) int {
 		return exitUsage
 	}
 	c.daemon = c.target()
-	code := c.codeOf(tools[i].run(c))
+	err := tools[i].run(c)
+	c.reportRejection(err)
+	code := c.codeOf(err)
 	if err := c.finish(code); err != nil && code == exitOK {
 		return c.codeOf(err)
 	}

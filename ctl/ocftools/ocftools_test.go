@@ -148,6 +148,10 @@ func (f *fake) Configuration(context.Context, uint64) (*api.ConfigurationReply, 
 	return &api.ConfigurationReply{Configuration: &testCIB().Configuration}, f.err
 }
 
+func (f *fake) LastConfiguration(ctx context.Context) (*api.ConfigurationReply, error) {
+	return f.Configuration(ctx, 0)
+}
+
 // testCIB is a state with something of each kind that the tools read.
 func testCIB() *cib.CIB {
 	c, warnings, err := cibxml.Decode(strings.NewReader(`<cib><configuration>
@@ -250,9 +254,17 @@ func TestTools(t *testing.T) {
 		{"crm_standby -D", 0, "", "permanent///standby for resource db\ntransient///standby for resource db"},
 		{"crm_standby -v maybe", 64, "crm_standby: invalid --update maybe: expected on or off", ""},
 		{"crm_attribute -N alpha -v 3", 64, "crm_attribute: --name is required", ""},
-		{"crm_attribute -n", 64, "crm_attribute: flag needs an argument", ""},
+		{"crm_attribute -n", 64, "crm_attribute: -n needs a value", ""},
 		{"crm_attribute --bogus", 64, "crm_attribute: unknown option --bogus", ""},
-		{"crm_attribute -n x -v 3 more", 64, `crm_attribute: unexpected argument "more"`, ""},
+		{"crm_attribute stray -v 3 more --promotion", 0, "", "transient///master-db=3 for resource db"},
+		{"crm_resource --cleanup ip", 64, `crm_resource: unexpected argument "ip"`, ""},
+		{"crm_attribute -N GAMMA -n master-db -l forever -t Reboot -q", 0, "5\n", ""},
+		{"crm_attribute -N localhost -n site -q", 0, "x\n", ""},
+		{"crm_attribute -n cluster-infrastructure -q", 0, "corosync\n", ""},
+		{"crm_master --no Gamma --qui", 0, "5\n", ""},
+		{"crm_master --qu", 64, "crm_master: unknown option --qu", ""},
+		{"pacemakerd -$", 0, "Pacemaker 2.1.5\n", ""},
+		{"pacemakerd", 3, "pacemakerd: only --version", ""},
 		{"attrd_updater -n pingd -U 300 -d 5s", 0, "", "transient///pingd=300 delay 5000000000ns new false for resource db"},
 		{"attrd_updater -n pingd -B 300 -d 10", 0, "", "transient///pingd=300 delay 10000000000ns new true for resource db"},
 		{"attrd_updater -n master-db -Y -d 1", 0, "", "transient///master-db=100 delay 1000000000ns new true for resource db"},

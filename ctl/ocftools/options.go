@@ -1,10 +1,8 @@
 package ocftools
 
 import (
-	"errors"
-	"flag"
-	"fmt"
-	"io"
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -15,147 +13,178 @@ const version = "Pacemaker " + featureVersion
 // featureVersion is the release of Pacemaker whose tools these follow.
 const featureVersion = "2.1.5"
 
-// options reads a command line as getopt does: long and short names, values in the next argument, after '=' or attached to a
+// options reads a command line as Pacemaker's tools do: long and short names, values in the next argument, after '=' or attached to a
 // short name, and several short names in one argument. The last of an option given twice counts.
 type options struct {
-	set      *flag.FlagSet
-	bools    map[string]bool
-	optional []string // names whose value may be missing
-	given    map[string]bool
-	stopped  error // what an option that ends the call says
+	known   map[string]option
+	given   map[string]bool
+	nodes   []*string // values that name a node
+	rest    []string  // arguments that belong to no option
+	stopped error     // what an option that ends the call says
 }
 
-func newOptions() *options {
-	o := &options{set: flag.NewFlagSet("", flag.ContinueOnError), bools: map[string]bool{}, given: map[string]bool{}}
-	o.set.SetOutput(io.Discard)
-	o.set.Usage = func() {}
-	return o
+type option struct {
+	name  string // the first of its names
+	value arity
+	set   func(value string)
 }
 
-// text adds an option with a value; the first name is the one that has asks for.
-func (o *options) text(to *string, names ...string) {
+type arity int
+
+const (
+	noValue arity = iota
+	needsValue
+	optionalValue
+)
+
+var (
+	// abbreviating are the tools that accept a unique prefix of a long option.
+	abbreviating = []string{"cibadmin", "crm_failcount", "crm_master", "crm_standby"}
+	// strict are the tools that refuse an argument that belongs to no option. The others ignore it.
+	strict = []string{"cibadmin", "crm_resource", "crm_shadow"}
+)
+
+func newOptions() *options { return &options{known: map[string]option{}, given: map[string]bool{}} }
+
+// add adds an option; the first name is the one that has asks for.
+func (o *options) add(value arity, set func(string), names ...string) {
 	for _, n := range names {
-		o.set.Func(n, "", func(s string) error {
-			*to = s
-			o.given[names[0]] = true
-			return nil
-		})
+		o.known[n] = option{name: names[0], value: value, set: set}
 	}
+}
+
+// text adds an option with a value.
+func (o *options) text(to *string, names ...string) {
+	o.add(needsValue, func(s string) { *to = s }, names...)
+}
+
+// node adds an option whose value names a node: see nodeName.
+func (o *options) node(to *string, names ...string) {
+	o.text(to, names...)
+	o.nodes = append(o.nodes, to)
 }
 
 // list adds an option with a value that may be given several times.
 func (o *options) list(to *[]string, names ...string) {
-	for _, n := range names {
-		o.set.Func(n, "", func(s string) error {
-			*to = append(*to, s)
-			o.given[names[0]] = true
-			return nil
-		})
-	}
+	o.add(needsValue, func(s string) { *to = append(*to, s) }, names...)
 }
 
 func (o *options) bool(to *bool, names ...string) {
-	for _, n := range names {
-		o.bools[n] = true
-		o.set.BoolFunc(n, "", func(string) error {
-			*to = true
-			o.given[names[0]] = true
-			return nil
-		})
-	}
+	o.add(noValue, func(string) { *to = true }, names...)
 }
 
 // command adds options of which the last one given says what is to be done: to gets the first of its names.
 func (o *options) command(to *string, names ...string) {
-	for _, n := range names {
-		o.bools[n] = true
-		o.set.BoolFunc(n, "", func(string) error {
-			*to = names[0]
-			return nil
-		})
-	}
+	o.add(noValue, func(string) { *to = names[0] }, names...)
 }
 
 // commandWith adds a command that has a value.
 func (o *options) commandWith(to, value *string, names ...string) {
-	for _, n := range names {
-		o.set.Func(n, "", func(s string) error {
-			*to, *value = names[0], s
-			return nil
-		})
-	}
+	o.add(needsValue, func(s string) { *to, *value = names[0], s }, names...)
 }
 
 // maybe adds an option whose value may be missing.
 func (o *options) maybe(to *string, names ...string) {
-	o.text(to, names...)
-	o.optional = append(o.optional, names...)
+	o.add(optionalValue, func(s string) { *to = s }, names...)
 }
 
 // refused adds an option of the manual that does not exist here, with the reason or what does it instead.
 func (o *options) refused(why string, names ...string) {
 	for _, n := range names {
-		o.bools[n] = true
-		o.set.BoolFunc(n, "", func(string) error {
-			o.stopped = fail(exitUnsupported, "%s is not supported: %s", dashed(n), why)
-			return o.stopped
-		})
+		o.add(noValue, func(string) { o.stopped = fail(exitUnsupported, "%s is not supported: %s", dashed(n), why) }, n)
 	}
 }
 
 // has says whether an option was given, by the first of its names.
 func (o *options) has(name string) bool { return o.given[name] }
 
-// common adds the options that all tools have.
+// common adds the options that all tools have. A tool may give their names another meaning.
 func (o *options) common(c *call) {
-	var yes bool
 	o.text(&c.out.form, "output-as")
 	o.text(&c.out.to, "output-to")
-	o.bool(&yes, "text-fancy")
+	o.bool(new(bool), "text-fancy")
 	o.bool(&c.verbose, "verbose", "V")
-	for _, n := range []string{"version", "$"} {
-		o.bools[n] = true
-		o.set.BoolFunc(n, "", func(string) error {
-			c.say(version + " (the tools of paceline)\n")
-			o.stopped = failure{code: exitOK}
-			return o.stopped
-		})
-	}
+	o.add(noValue, func(string) {
+		c.say(version + " (the tools of paceline)\n")
+		o.stopped = failure{code: exitOK}
+	}, "version", "$")
+	o.add(noValue, func(string) {
+		text := c.name + " of paceline:"
+		for _, name := range slices.Sorted(maps.Keys(o.known)) {
+			text += " " + dashed(name)
+		}
+		c.say(text + "\n")
+		o.stopped = failure{code: exitOK}
+	}, "help", "help-all", "h", "?")
 }
 
-// parse reads the arguments, and begins the output. Arguments that belong to no option are refused.
+// parse reads the arguments, and begins the output.
 func (o *options) parse(c *call) error {
-	for _, n := range []string{"help", "help-all", "h", "?"} {
-		if o.set.Lookup(n) == nil {
-			o.bools[n] = true
-			o.set.BoolFunc(n, "", func(string) error { return flag.ErrHelp })
-		}
+	o.read(c.args, slices.Contains(abbreviating, c.name))
+	if err := cmp.Or(c.open(), o.stopped); err != nil {
+		return err
 	}
-	err := o.set.Parse(o.expand(c.args))
-	if opened := c.open(); opened != nil {
-		return opened
+	if len(o.rest) > 0 && slices.Contains(strict, c.name) {
+		return fail(exitUsage, "unexpected argument %q", o.rest[0])
 	}
-	switch {
-	case o.stopped != nil:
-		return o.stopped
-	case errors.Is(err, flag.ErrHelp) || err != nil && strings.HasSuffix(err.Error(), flag.ErrHelp.Error()):
-		fmt.Fprintf(c.stdout, "%s of paceline: %s\n", c.name, strings.Join(o.names(), " "))
-		return failure{code: exitOK}
-	case err != nil:
-		if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
-			return fail(exitUsage, "unknown option %s: this tool follows %s; --help lists its options", dashed(name), version)
-		}
-		return fail(exitUsage, "%v", err)
-	case o.set.NArg() > 0:
-		return fail(exitUsage, "unexpected argument %q", o.set.Arg(0))
+	for _, node := range o.nodes {
+		*node = c.nodeName(*node)
 	}
 	return nil
 }
 
-func (o *options) names() []string {
-	var out []string
-	o.set.VisitAll(func(f *flag.Flag) { out = append(out, dashed(f.Name)) })
-	return out
+func (o *options) read(args []string, abbreviated bool) {
+	take := func(name, value string, attached bool) {
+		opt, known := o.known[name]
+		switch {
+		case !known:
+			o.stopped = fail(exitUsage, "unknown option %s: this tool follows %s; --help lists its options", dashed(name), version)
+			return
+		case attached || opt.value == noValue:
+		case len(args) > 0 && (opt.value == needsValue || !strings.HasPrefix(args[0], "-")):
+			value, args = args[0], args[1:]
+		case opt.value == needsValue:
+			o.stopped = fail(exitUsage, "%s needs a value", dashed(name))
+		}
+		o.given[opt.name] = true
+		opt.set(value)
+	}
+	for len(args) > 0 && o.stopped == nil {
+		arg := args[0]
+		args = args[1:]
+		switch {
+		case arg == "--":
+			o.rest, args = append(o.rest, args...), nil
+		case len(arg) < 2 || arg[0] != '-':
+			o.rest = append(o.rest, arg)
+		case arg[1] == '-':
+			name, value, attached := strings.Cut(arg[2:], "=")
+			if abbreviated {
+				name = o.complete(name)
+			}
+			take(name, value, attached)
+		default: // -Gq, -lreboot
+			for rest := arg[1:]; rest != "" && o.stopped == nil; rest = rest[1:] {
+				if take(rest[:1], rest[1:], len(rest) > 1); o.known[rest[:1]].value != noValue {
+					break
+				}
+			}
+		}
+	}
+}
+
+// complete returns the only option that begins with prefix, or else the prefix.
+func (o *options) complete(prefix string) string {
+	found := ""
+	for name, opt := range o.known {
+		if strings.HasPrefix(name, prefix) {
+			if found != "" && found != opt.name {
+				return prefix
+			}
+			found = opt.name
+		}
+	}
+	return cmp.Or(found, prefix)
 }
 
 func dashed(name string) string {
@@ -163,43 +192,4 @@ func dashed(name string) string {
 		return "-" + name
 	}
 	return "--" + name
-}
-
-// expand takes short options that are written together apart, and gives options without their optional value an empty one.
-func (o *options) expand(args []string) []string {
-	var out []string
-	for i := 0; i < len(args); i++ {
-		arg := args[i]
-		name, _, valued := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		switch {
-		case !strings.HasPrefix(arg, "-") || arg == "-" || arg == "--":
-			return append(out, args[i:]...)
-		case strings.HasPrefix(arg, "--") || len(arg) == 2:
-		default: // -Gq, -lreboot
-			for rest := arg[1:]; rest != ""; rest = rest[1:] {
-				if !o.bools[rest[:1]] {
-					out = append(out, "-"+rest[:1]+"="+rest[1:])
-					if len(rest) == 1 && i+1 < len(args) && !slices.Contains(o.optional, rest) {
-						i++
-						out[len(out)-1] += args[i]
-					}
-					break
-				}
-				out = append(out, "-"+rest[:1])
-			}
-			continue
-		}
-		switch {
-		case valued || o.bools[name] || o.set.Lookup(name) == nil:
-			out = append(out, arg)
-		case slices.Contains(o.optional, name) && (i+1 == len(args) || strings.HasPrefix(args[i+1], "-")):
-			out = append(out, arg+"=")
-		case i+1 < len(args):
-			out = append(out, arg+"="+args[i+1])
-			i++
-		default:
-			out = append(out, arg)
-		}
-	}
-	return out
 }

@@ -24,6 +24,8 @@ type resourceCall struct {
 	newValue, lifetime, timeoutText  string
 	meta, utilization, promoted      bool
 	quiet, recursive, force, expired bool
+	agent                            resources.Agent // to validate
+	parameters                       []string
 }
 
 // resourceCommands are the commands of crm_resource, and whether each needs a resource.
@@ -36,6 +38,8 @@ var resourceCommands = map[string]struct {
 	"list-standards": {(*resourceCall).agents, false}, "list-ocf-providers": {(*resourceCall).agents, false},
 	"list-agents": {(*resourceCall).agents, false}, "list-ocf-alternatives": {(*resourceCall).agents, false},
 	"show-metadata": {func(r *resourceCall, c *call) error { return c.showMetadata(r.value) }, false},
+	"list-options":  {func(r *resourceCall, c *call) error { return c.listOptions(r.value) }, false},
+	"validate":      {(*resourceCall).validate, false},
 	"query-xml":     {(*resourceCall).queryXML, true}, "query-xml-raw": {(*resourceCall).queryXML, true},
 	"get-parameter": {(*resourceCall).get, true}, "locate": {(*resourceCall).locate, true},
 	"constraints": {(*resourceCall).constraints, true}, "stack": {(*resourceCall).constraints, true}, "why": {(*resourceCall).why, false},
@@ -59,18 +63,23 @@ func crmResource(c *call) error {
 		o.command(&r.command, names...)
 	}
 	for _, names := range [][]string{
-		{"list-agents"}, {"list-ocf-alternatives"}, {"get-parameter", "g"}, {"set-parameter", "p"}, {"delete-parameter", "d"}, {"show-metadata"},
+		{"list-agents"}, {"list-ocf-alternatives"}, {"get-parameter", "g"}, {"set-parameter", "p"}, {"delete-parameter", "d"}, {"show-metadata"}, {"list-options"},
 	} {
 		o.commandWith(&r.command, &r.value, names...)
 	}
-	o.refused("use `paceline verify` to have the agents validate their parameters", "validate", "class", "agent", "provider", "option")
+	o.add(optionalValue, func(string) { r.command = "validate" }, "validate")
+	o.text(&r.agent.Class, "class")
+	o.text(&r.agent.Provider, "provider")
+	o.text(&r.agent.Type, "agent")
+	o.list(&r.parameters, "option")
+	o.bool(&yes, "all") // --list-options always lists all
 	o.refused("use `paceline resource refresh` to probe the resource again", "fail", "F", "force-check")
 	o.refused("this tool does not start or stop resources outside the cluster's control; use `paceline resource maintenance` to release a resource first",
 		"force-start", "force-stop", "force-promote", "force-demote")
 	o.refused("the cluster compares parameters itself; `paceline configure apply --dry-run` shows what a change restarts", "digests")
 	o.bool(&r.promoted, "promoted", "master")
 	o.text(&r.rsc, "resource", "r")
-	o.text(&r.node, "node", "N", "H", "host-uname")
+	o.node(&r.node, "node", "N", "H", "host-uname")
 	o.text(&r.operation, "operation", "n")
 	o.text(&r.every, "interval", "I")
 	o.text(&r.newValue, "parameter-value", "v")
@@ -95,9 +104,6 @@ func crmResource(c *call) error {
 	}
 	if r.command == "set-parameter" && !o.has("parameter-value") {
 		return fail(exitUsage, "--parameter-value is required")
-	}
-	if r.node == "localhost" || r.node == "auto" {
-		r.node = ""
 	}
 	return do.run(&r, c)
 }
@@ -223,8 +229,10 @@ func (r *resourceCall) cleanUp(c *call) error {
 func (r *resourceCall) place(c *call) error {
 	q := api.ResourceRequest{Node: r.node, Stay: r.command == "move", Message: r.command + " by " + c.origin(), Yes: true}
 	switch {
-	case r.expired && (c.file() == nil || r.command != "clear"):
-		return nil // the cluster removes expired constraints itself
+	case r.expired && r.command == "clear":
+		return r.clearConstraints(c)
+	case r.expired:
+		return nil
 	case r.lifetime != "":
 		ms, err := cib.ParseMilliseconds(r.lifetime)
 		if err != nil || ms <= 0 {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // crmStandby sets, deletes or prints whether a node is in standby.
@@ -12,18 +14,15 @@ func crmStandby(c *call) error {
 	var query, remove, quiet bool
 	o := newOptions()
 	o.common(c)
-	o.text(&node, "node", "N", "node-uname", "U", "uname")
+	o.node(&node, "node", "N", "node-uname", "U", "uname")
 	o.text(&update, "update", "v", "attr-value")
-	o.text(&lifetime, "lifetime", "l")
+	o.section(&lifetime)
 	o.bool(&query, "query", "G", "get-value")
 	o.bool(&remove, "delete", "D", "delete-attr")
 	o.bool(&quiet, "quiet", "q", "Q")
 	o.refused("a node has only one attribute with that name", "id", "i")
 	if err := o.parse(c); err != nil {
 		return err
-	}
-	if node == "localhost" || node == "auto" {
-		node = ""
 	}
 	if n := count(o.has("update"), remove, query); n > 1 {
 		return fail(exitUsage, "only one of --query, --update and --delete is allowed, got %d", n)
@@ -32,9 +31,9 @@ func crmStandby(c *call) error {
 	scopes := []string{api.ScopePermanent, api.ScopeTransient} // without a lifetime: what holds, and what there is to delete
 	switch lifetime {
 	case "":
-	case "forever", "nodes":
+	case "nodes":
 		scopes = scopes[:1]
-	case "reboot", "status":
+	case "status":
 		scopes = scopes[1:]
 	default:
 		return fail(exitUsage, "invalid --lifetime %s: expected reboot or forever", lifetime)
@@ -44,9 +43,7 @@ func crmStandby(c *call) error {
 	}
 	var value *string
 	if o.has("update") {
-		switch update {
-		case "on", "off", "true", "false":
-		default:
+		if _, err := cib.ParseBool(update); err != nil {
 			return fail(exitUsage, "invalid --update %s: expected on or off", update)
 		}
 		value, scopes = &update, scopes[:1] // for good, unless said otherwise
@@ -66,7 +63,7 @@ func (c *call) printStandby(node string, scopes []string, quiet bool) error {
 		if err != nil {
 			return err
 		}
-		if len(reply.Attributes) > 0 && value != "on" && value != "true" {
+		if len(reply.Attributes) > 0 && !settings.True(value, false) {
 			scope, value = s, reply.Attributes[0].Value
 		}
 	}

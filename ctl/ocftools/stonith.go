@@ -9,11 +9,14 @@ import (
 func stonithAdmin(c *call) error {
 	var command, node, agent, ignored string
 	var implied bool
+	var parameters []string
 	o := newOptions()
 	o.common(c)
 	o.commandWith(&command, &node, "history", "H")
 	o.command(&command, "list-installed", "I")
 	o.command(&command, "metadata", "M")
+	o.command(&command, "validate", "K")
+	o.list(&parameters, "option", "o")
 	o.text(&agent, "agent", "a")
 	o.text(&ignored, "timeout", "t")
 	o.bool(&implied, "broadcast", "b") // all nodes have the same history
@@ -23,23 +26,26 @@ func stonithAdmin(c *call) error {
 	o.refused("the cluster limits the fencing history automatically", "cleanup", "c")
 	o.refused("devices and levels are configuration: see `paceline configure show`", "register", "R", "deregister", "D", "register-level", "r",
 		"deregister-level", "d", "list-registered", "L")
-	o.refused("use `paceline fence test NODE`", "list", "l", "list-targets", "s", "query", "Q", "validate", "K")
+	o.refused("use `paceline fence test NODE`", "list", "l", "list-targets", "s", "query", "Q")
 	o.refused("use --history", "last", "h")
 	if err := o.parse(c); err != nil {
 		return err
 	}
 	switch command {
+	case "validate":
+		return c.validateDevice(agent, parameters)
 	case "metadata":
 		return c.showMetadata("stonith:" + agent)
 	case "list-installed":
 		return (&resourceCall{command: "list-agents", value: "stonith"}).agents(c)
 	case "":
-		return fail(exitUsage, "one of --history, --list-installed and --metadata is required")
+		return fail(exitUsage, "one of --history, --list-installed, --validate and --metadata is required")
 	}
 	s, err := c.daemon.Status(c.ctx)
 	if err != nil {
 		return err
 	}
+	node = c.nodeName(node)
 	events := fenceHistory(s)
 	events.RemoveAttr("status")
 	for _, e := range events.ChildElements() {

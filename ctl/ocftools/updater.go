@@ -36,7 +36,7 @@ func attrdUpdater(c *call) error {
 	o.text(&u.name, "name", "n")
 	o.text(&u.pattern, "pattern", "P")
 	o.text(&u.delay, "delay", "d")
-	o.text(&u.node, "node", "N")
+	o.node(&u.node, "node", "N")
 	o.bool(&u.all, "all", "A")
 	o.bool(&u.private, "private", "p")
 	o.text(&ignored, "set", "s")     // a node has one set of transient attributes
@@ -46,9 +46,6 @@ func attrdUpdater(c *call) error {
 	o.bool(&yes, "quiet", "q")
 	if err := o.parse(c); err != nil {
 		return err
-	}
-	if u.node == "localhost" || u.node == "auto" {
-		u.node = ""
 	}
 	u.node = c.attributeNode(u.node)
 	switch {

@@ -390,7 +390,7 @@ func (p DoctorInput) configuration() api.Check {
 // daemons reports what the daemons detect themselves: disk errors, rejected peers, foreign packets.
 func (p DoctorInput) daemons() api.Check {
 	c := api.Check{Name: "daemons", Text: "no daemon reports a problem"}
-	c.Findings = slices.Concat(p.Live.Problems, OtherManagers(&p.CIB.Configuration, ReportedSoftware(p.CIB)))
+	c.Findings = slices.Concat(p.Live.Problems, rejectedCalls(p.CIB), OtherManagers(&p.CIB.Configuration, ReportedSoftware(p.CIB)))
 	return c
 }
 

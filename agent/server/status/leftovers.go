@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/scheduler"
 )
 
 // ID prefixes of the constraints that moves and bans create, as in Pacemaker's tools.
@@ -34,7 +35,7 @@ func Leftovers(c *cib.Configuration) []api.Constraint {
 					o.Node = e.Attribute.Value
 				}
 				if e.Date != nil && e.Date.Operation == "lt" {
-					o.Expires, _ = time.Parse("2006-01-02 15:04:05Z", e.Date.End) // another form: no date is shown
+					o.Expires, _ = scheduler.ParseDate(e.Date.End, time.Local) // an invalid date is not shown
 				}
 			}
 		}

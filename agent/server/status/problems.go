@@ -88,6 +88,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 			add("witness-lost", api.SeverityWarning, n.Name, "witness "+n.Name+" is unreachable"+what, hint)
 		}
 	}
+	out = append(out, rejectedCalls(c)...)
 	out = append(out, deviceConflicts(c)...)
 	out = append(out, failedPowerOns(c, st.Time)...)
 	out = append(out, OtherManagers(&c.Configuration, ReportedSoftware(c))...)

@@ -25,8 +25,8 @@ func (m Machine) Scan(ctx context.Context) cib.Software {
 	for _, p := range m.processes() {
 		switch p.name {
 		case "pacemakerd", "pacemaker-contr": // the controller outlives a killed pacemakerd; the kernel cuts names at 15 bytes
-			// pcs and crmsh run `pacemaker-controld metadata`, which manages nothing.
-			if !slices.Equal(p.args[1:], []string{"metadata"}) {
+			// pcs and crmsh run `pacemaker-controld metadata`, and agents ask pacemakerd for its version. Neither manages anything.
+			if !slices.ContainsFunc(p.args[1:], func(arg string) bool { return slices.Contains(queries, arg) }) {
 				s.Pacemaker = cib.SoftwareRunning
 			}
 		case "keepalived":
@@ -57,6 +57,8 @@ type process struct {
 	args []string
 	dir  string // its working directory
 }
+
+var queries = []string{"metadata", "-$", "--version", "-F", "--features"}
 
 var programs = []string{"pacemakerd", "pacemaker-contr", "keepalived", "sbd"}
 

@@ -34,6 +34,7 @@ func TestScan(t *testing.T) {
 		{name: "Pacemaker running", program: "pacemakerd", args: "pacemakerd", want: "pacemaker=running"},
 		{name: "Pacemaker in a container", program: "pacemakerd", args: "pacemakerd", network: "other"},
 		{name: "a query for metadata", program: "pacemaker-contr", args: "pacemaker-controld\x00metadata\x00"},
+		{name: "a query for the version", program: "pacemakerd", args: "pacemakerd\x00-$\x00"},
 		{name: "a zombie", program: "pacemakerd"},
 		{name: "Pacemaker enabled", enabled: "pacemaker.service", want: "pacemaker=enabled"},
 		{name: "keepalived running", program: "keepalived", args: "keepalived\x00-n", want: "keepalived=running" + addresses},

@@ -1,0 +1,99 @@
+package ocftools
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+)
+
+func outputOf(t *testing.T, f *fake, line string) string {
+	var out bytes.Buffer
+	words := strings.Fields(line)
+	run(&call{ctx: t.Context(), name: words[0], args: words[1:], env: os.Getenv, daemon: f, stdout: &out, stderr: &out})
+	return out.String()
+}
+
+func TestRejectedCallIsAProblem(t *testing.T) {
+	t.Setenv("OCF_RESOURCE_INSTANCE", "db:1")
+	t.Setenv("OCF_RESKEY_CRM_meta_on_node", "alpha")
+	t.Setenv("OCF_RESKEY_key", "hunter2")
+	f := &fake{}
+	outputOf(t, f, "crm_attribute -n missing -G")
+	outputOf(t, f, "crm_attribute -v hunter2 --bogus")
+	if len(f.told) != 1 || !strings.HasPrefix(f.told[0], "transient///rejected-call-db=crm_attribute -v '$OCF_RESKEY_key' --bogus: unknown") {
+		t.Fatalf("recorded %q", f.told)
+	}
+	f.have = []api.Attribute{{Scope: api.ScopeTransient, Node: "alpha", Name: "rejected-call-db"}}
+	if outputOf(t, f, "crm_mon -d"); len(f.told) != 1 {
+		t.Errorf("a second call was recorded: %q", f.told)
+	}
+	state := testCIB()
+	state.Status.Nodes[0].Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "rejected-call-db", Value: "crm_mon -d"}}}}
+	for _, p := range statusOf(state).Problems {
+		if p.Name == "agent-call-rejected" && strings.Contains(p.What, "crm_mon -d") {
+			return
+		}
+	}
+	t.Error("the status does not show the call")
+}
+
+func TestWhatOtherProgramsSearchFor(t *testing.T) {
+	for line, want := range map[string]string{
+		"crm_mon -1rf":             `(?s)Stopped: \[ beta \].*Migration Summary:\n$`,
+		"crm_attribute --help-all": "--list-options",
+		"crm_attribute --list-options=cluster --all --output-as=xml":                                               `<parameter name="stonith-enabled"`,
+		"crm_resource --list-options=primitive --output-as=xml":                                                    `<parameter name="target-role"`,
+		"crm_resource --validate --output-as xml --class ocf --provider paceline --agent vip --option ip=nonsense": `<output source="stderr">.*nonsense`,
+		"stonith_admin --validate --output-as xml --agent fence_missing":                                           `valid="false"`,
+	} {
+		if got := outputOf(t, &fake{}, line); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s: want %s in\n%s", line, want, got)
+		}
+	}
+}
+
+func TestClonedGroupInText(t *testing.T) {
+	member := func(id string, nodes ...string) api.Resource {
+		r := api.Resource{ID: id, Kind: "primitive", Managed: true}
+		for _, n := range nodes {
+			r.Instances = append(r.Instances, api.Instance{Node: n, Role: "Started"})
+		}
+		return r
+	}
+	s := &api.Status{Nodes: []api.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}, {Name: "w", Role: api.RoleWitness}}, Resources: []api.Resource{
+		{ID: "all", Kind: "clone", Children: []api.Resource{{ID: "g", Kind: "group", Children: []api.Resource{member("x", "a", "b"), member("y", "a")}}}},
+	}}
+	m := &monCall{inactive: true}
+	const want = "* Clone Set: all [g]: * Resource Group: g:1: * x (): Started b * y (): Stopped * Started: [ a ] * Stopped: [ c ]"
+	if got := strings.Join(strings.Fields(strings.Join(m.lines(m.resources(s, &cib.CIB{})), " ")), " "); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+// A stray argument in front changes nothing about how the others are read.
+func FuzzOptions(f *testing.F) {
+	f.Add("-qnx --na=y -p -- -n")
+	f.Add("- --= -n")
+	f.Fuzz(func(t *testing.T, line string) {
+		read := func(line string) (got struct {
+			name, promotion string
+			quiet, failed   bool
+		}) {
+			o := newOptions()
+			o.text(&got.name, "name", "n")
+			o.maybe(&got.promotion, "promotion", "p")
+			o.bool(&got.quiet, "quiet", "q")
+			o.read(strings.Split(line, " "), true)
+			got.failed = o.stopped != nil
+			return got
+		}
+		if a, b := read(line), read(" "+line); a != b {
+			t.Errorf("%+v became %+v", a, b)
+		}
+	})
+}
