@@ -22,7 +22,7 @@ func carried(name string) bool {
 	if strings.HasPrefix(name, "#") {
 		return strings.HasPrefix(name, "#health") || name == "#node-unfenced"
 	}
-	return !slices.Contains([]string{"shutdown", "terminate", "probe_complete"}, name)
+	return !slices.Contains([]string{"shutdown", "terminate", "probe_complete"}, name) && !strings.HasPrefix(name, api.RejectedCallPrefix)
 }
 
 func transient(c *cib.CIB, node string) map[string]string {

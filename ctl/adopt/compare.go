@@ -172,12 +172,24 @@ func ParseGraph(text []byte) ([]Decision, error) {
 }
 
 // Objections lists why a manager must not take over: its probes differ from the other's status, or its plan would disturb a service.
+//
+// Some agents, such as SAP HANA's, report the promoted role in a probe only if the manager already knows it. A promotion of the instance
+// that the other manager has promoted only confirms its role, and is no objection.
 func Objections(theirs, ours []Instance, manager string, plan []Decision) []string {
-	out := differences("finds", theirs, ours)
+	theirs, ours = slices.Clone(theirs), slices.Clone(ours)
+	old, probed := theirs, ours
+	if manager == "Pacemaker" {
+		old, probed = ours, theirs
+	}
+	var out []string
 	for _, d := range plan {
-		if !d.Device {
+		promoted := Instance{Resource: d.Resource, Node: d.Node, Promoted: true}
+		at := slices.Index(probed, Instance{Resource: d.Resource, Node: d.Node})
+		if d.Operation == "promote" && at >= 0 && slices.Contains(old, promoted) {
+			probed[at] = promoted
+		} else if !d.Device {
 			out = append(out, manager+" plans the "+d.String())
 		}
 	}
-	return out
+	return append(differences("finds", theirs, ours), out...)
 }

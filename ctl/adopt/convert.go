@@ -49,7 +49,7 @@ func copied(c *cib.CIB) (*cib.CIB, error) {
 func (s *Source) clusterName() string { return cmp.Or(s.Cluster, "paceline") }
 
 func (s *Source) nodeTimeout() time.Duration {
-	return min(max(s.Token, cib.NodeTimeoutMin), cib.NodeTimeoutMax)
+	return min(max(s.Stall, cib.NodeTimeoutMin), cib.NodeTimeoutMax)
 }
 
 // nodeTimeoutChange writes milliseconds, because options do not take Go's "1m30s".

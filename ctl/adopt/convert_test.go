@@ -72,7 +72,7 @@ func TestConfigurationThereAndBack(t *testing.T) {
 	if n, _ := conf.NodeNumber("aaaaaaaaaaaaaaaa"); n != (cib.NodeNumber{Number: 1, Position: 1}) || conf.NodeByName("a").ID != "aaaaaaaaaaaaaaaa" {
 		t.Errorf("node a has the number %+v and the ID %s", n, conf.NodeByName("a").ID)
 	}
-	if !inMaintenance(live) || !settings.WaitForAll(live) || settings.NodeTimeout(live) != s.Token || len(conf.Constraints) != 2 {
+	if !inMaintenance(live) || !settings.WaitForAll(live) || settings.NodeTimeout(live) != s.Stall || len(conf.Constraints) != 2 {
 		t.Errorf("want maintenance mode, wait-for-all, the token timeout and the constraint of DRBD's handler: %+v", conf)
 	}
 	if got := settings.Of(conf).Params(conf.Resource("web"))["password"]; got != "secret:file:/var/lib/pacemaker/lrm/secrets/web/password" {
@@ -242,5 +242,21 @@ func TestObjections(t *testing.T) {
 	}
 	if got := fmt.Sprint(Decide(source(t, ` standby="true"`, "").CIB, time.Unix(0, 0))); got != "[start of web on a]" {
 		t.Errorf("paceline plans %s", got)
+	}
+}
+
+func TestPromotionThatConfirmsARole(t *testing.T) {
+	known := []Instance{{Resource: "db", Node: "a", Promoted: true}, {Resource: "db", Node: "b"}}
+	probed := []Instance{{Resource: "db", Node: "a"}, {Resource: "db", Node: "b"}}
+	for nodes, accepted := range map[string]bool{"a": true, "b": false, "a b": false, "": false} {
+		var plan []Decision
+		for node := range strings.FieldsSeq(nodes) {
+			plan = append(plan, Decision{Operation: "promote", Resource: "db", Node: node})
+		}
+		for _, got := range [][]string{Objections(known, probed, "paceline", plan), Objections(probed, known, "Pacemaker", plan)} {
+			if (len(got) == 0) != accepted {
+				t.Errorf("promotions on %q: got %q", nodes, got)
+			}
+		}
 	}
 }

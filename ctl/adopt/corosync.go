@@ -3,6 +3,8 @@ package adopt
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,10 +14,12 @@ import (
 type Corosync struct {
 	Cluster string
 	Members []Member      // in the order of the node list
-	Token   time.Duration // effective: with the share of each node beyond the second
+	Stall   time.Duration // that a node survives: the effective token timeout, and then the consensus timeout
 	Quorum  map[string]string
 	// QDevice is the host of the quorum device, or its model if it has no host; empty without a device.
 	QDevice string
+	// Ignored lists the keys that adoption does not read, as SECTION.KEY.
+	Ignored []string
 }
 
 // Member is an entry of the node list. Corosync can do without a name or a number.
@@ -121,12 +125,30 @@ func ParseCorosync(text string) (*Corosync, error) {
 	}
 	token, errToken := totem.number("token", tokenDefault)
 	each, errEach := totem.number("token_coefficient", coefficientDefault)
-	if err := cmp.Or(errToken, errEach); err != nil {
+	consensus, errConsensus := totem.number("consensus", 0)
+	if err := cmp.Or(errToken, errEach, errConsensus); err != nil {
 		return nil, err
 	}
 	ms := int64(token) + int64(max(len(c.Members)-2, 0))*int64(each)
-	c.Token = time.Duration(min(ms, 1<<32)) * time.Millisecond
+	c.Stall = time.Duration(min(ms+cmp.Or(int64(consensus), ms*6/5), 1<<32)) * time.Millisecond
+	c.Ignored = slices.Compact(slices.Sorted(slices.Values(root.ignored(""))))
 	return c, nil
+}
+
+// usedKey matches the keys that carry over, that lead to a decision, or that have only one possible value.
+var usedKey = regexp.MustCompile(`^(totem\.(version|cluster_name|token|token_coefficient|consensus)|nodelist\.node\.(name|nodeid|quorum_votes|ring[0-7]_addr)|` +
+	`quorum\.(provider|two_node|wait_for_all|auto_tie_breaker|last_man_standing|device\.(model|net\.host)))$`)
+
+func (s *section) ignored(prefix string) (keys []string) {
+	for key := range s.values {
+		if !usedKey.MatchString(prefix + key) {
+			keys = append(keys, prefix+key)
+		}
+	}
+	for _, c := range s.children {
+		keys = append(keys, c.ignored(prefix+c.name+".")...)
+	}
+	return keys
 }
 
 func parseMember(s *section) (Member, error) {

@@ -45,11 +45,15 @@ nodelist {
 func TestParseCorosync(t *testing.T) {
 	got, err := ParseCorosync(strings.ReplaceAll(corosyncText, "\n", "\r\n"))
 	want := &Corosync{
-		Cluster: "shop", Token: 30650 * time.Millisecond, Quorum: map[string]string{"wait_for_all": "1"}, QDevice: "arbiter",
+		Cluster: "shop", Stall: (30650 + 36780) * time.Millisecond, Ignored: []string{"totem.interface.token"},
+		Quorum: map[string]string{"wait_for_all": "1"}, QDevice: "arbiter",
 		Members: []Member{{"b", 7, []string{"10.0.0.2", "fd00::2"}, 1}, {"", 0, []string{"a"}, 1}, {"", 3, []string{"10.0.0.3"}, 2}},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+	if got, err := ParseCorosync("totem {\nconsensus: 500\n}"); err != nil || got.Stall != 3500*time.Millisecond {
+		t.Errorf("with a consensus timeout: got %+v, %v", got, err)
 	}
 	for text, want := range map[string]string{
 		"totem {\n": "line 1: the section is not closed", "\n}": "line 2: expected", "totem { token: 1 }": "line 1: expected",
@@ -70,8 +74,8 @@ func FuzzCorosync(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if c.Token < 0 {
-			t.Errorf("the token timeout is %v", c.Token)
+		if c.Stall < 0 {
+			t.Errorf("the token timeout is %v", c.Stall)
 		}
 		s, err := NewSource(c, state)
 		if err != nil {

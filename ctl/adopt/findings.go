@@ -14,9 +14,10 @@ import (
 
 // Findings say how a cluster can be handed over.
 type Findings struct {
-	Maps      []string `json:"maps"`      // what carries over
-	Decisions []string `json:"decisions"` // what changes, and needs --yes
-	Blockers  []string `json:"blockers"`  // what must be fixed first
+	Maps      []string `json:"maps"`             // what carries over
+	Decisions []string `json:"decisions"`        // what changes, and needs --yes
+	Blockers  []string `json:"blockers"`         // what must be fixed first
+	Unused    []string `json:"unused,omitempty"` // settings that were found, and do not carry over
 }
 
 func (f *Findings) maps(format string, args ...any) {
@@ -25,6 +26,10 @@ func (f *Findings) maps(format string, args ...any) {
 
 func (f *Findings) decide(format string, args ...any) {
 	f.Decisions = append(f.Decisions, fmt.Sprintf(format, args...))
+}
+
+func (f *Findings) unused(format string, args ...any) {
+	f.Unused = append(f.Unused, fmt.Sprintf(format, args...))
 }
 
 func (f *Findings) block(format string, args ...any) {
@@ -38,6 +43,7 @@ type Facts struct {
 	ReadSecret func(parameter, reference string) error
 	Instances  []Instance // Pacemaker's
 	Witness    bool       // paceline's cluster has one
+	Service    Service
 }
 
 // Assess says what a take-over carries over, changes, and cannot do.
@@ -46,6 +52,7 @@ func Assess(s *Source, facts Facts) Findings {
 	f.membership(s, facts.Witness)
 	f.configuration(s, facts)
 	f.state(s, facts.Instances)
+	f.service(facts.Service)
 	return f
 }
 
@@ -57,13 +64,16 @@ func (f *Findings) membership(s *Source, witness bool) {
 			f.decide("node %s has %d votes, but paceline gives each voter one", m.Name, m.Votes)
 		}
 	}
-	if timeout := s.nodeTimeout(); timeout == s.Token {
-		f.maps("token timeout: node-timeout=%v", timeout)
+	if timeout := s.nodeTimeout(); timeout == s.Stall {
+		f.maps("token and consensus timeouts: node-timeout=%v", timeout)
 	} else {
-		f.decide("the token timeout of %v is outside the range of node-timeout, which becomes %v", s.Token, timeout)
+		f.decide("the sum of the token and consensus timeouts, %v, is outside the range of node-timeout, which becomes %v", s.Stall, timeout)
 	}
 	if s.Quorum["wait_for_all"] == "1" {
 		f.maps("wait_for_all: wait-for-all=true")
+	}
+	for _, key := range s.Ignored {
+		f.unused("%s in corosync.conf", key)
 	}
 	f.minority(s, witness)
 	for _, key := range []string{"auto_tie_breaker", "last_man_standing"} {
@@ -129,7 +139,7 @@ func (f *Findings) configuration(s *Source, facts Facts) {
 		f.decide("omitted from the configuration, also after --give-back: %s", text)
 	}
 	for _, n := range settings.RemoteNodes(s.CIB) {
-		f.block("%s runs pacemaker_remoted, which paceline cannot connect to: remove it, and add it again after the take-over (docs/how-to/remote-nodes.md)", n.Name)
+		f.block("%s runs pacemaker_remoted, which paceline cannot connect to: remove it, and add it again after the take-over (docs/how-to/from-pacemaker.md)", n.Name)
 	}
 	for _, n := range conf.Nodes {
 		if _, listed := s.Member(n.Uname); !listed && n.Type != cib.NodeRemote {
@@ -164,6 +174,8 @@ func (f *Findings) agent(id string, a cib.Agent, sbd bool, exists func(string) b
 	need, needs := cib.StackNeedOf(a.String())
 	switch {
 	case a.String() == controld: // built in
+	case a.Type == "ClusterMon":
+		f.unused("%s uses %s, which cannot start again because crm_mon does not run as a daemon: delete it, and use alerts or the web UI", id, a)
 	case needs && !sbd:
 		f.decide("agent %s (used by %s) needs %s: %s", a, id, need.Needs, need.Instead)
 	case a.Class == "stonith" && strings.Contains(a.Type, "/"):
@@ -181,7 +193,7 @@ func (f *Findings) agent(id string, a cib.Agent, sbd bool, exists func(string) b
 func (f *Findings) state(s *Source, instances []Instance) {
 	for _, name := range s.Names() {
 		if st := stateOf(s.CIB, name); st == nil || !settings.Online(st) {
-			f.block("node %s is not online in Pacemaker: start it", name)
+			f.block("node %s is not online in Pacemaker: start it, or remove it from the cluster (docs/how-to/from-pacemaker.md)", name)
 		}
 	}
 	var active []string

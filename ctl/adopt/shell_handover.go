@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -82,6 +83,9 @@ func (n *Node) HandOver(ctx context.Context, goal Goal) (*Adoption, error) {
 	r := &Adoption{Schema: api.Schema, Node: name, Phase: h.view.Phase}
 	if goal == TakeOver {
 		r.Notes = n.testFencing(ctx, name)
+		if target, _ := filepath.EvalSymlinks("/usr/sbin/crm_attribute"); filepath.Base(target) != "pacelined" {
+			r.Notes = append(r.Notes, "the tools in /usr/sbin are not paceline's, so hooks and scripts that call them cannot see this cluster (docs/how-to/from-pacemaker.md)")
+		}
 	}
 	return r, nil
 }

@@ -52,12 +52,15 @@ func (n *Node) survey(ctx context.Context) (*Source, Findings, error) {
 	if status, err := n.API.Status(ctx); err == nil {
 		facts.Witness = slices.ContainsFunc(status.Nodes, func(n api.Node) bool { return n.Role == api.RoleWitness && n.Online })
 	}
+	facts.Service, err = readService(ctx)
 	f := Assess(s, facts)
 	if inMaintenance(s.CIB) {
 		f.block("Pacemaker is in maintenance mode, so its status may be outdated: end that first")
 	}
-	if u, err := unitOf(ctx, "pacemaker"); err != nil || !u.active {
+	if u, errUnit := unitOf(ctx, "pacemaker"); errUnit != nil || !u.active {
 		f.block("Pacemaker does not run as the systemd unit pacemaker.service, so it cannot be stopped and masked")
+	} else if err != nil {
+		f.block("%v", err)
 	}
 	return s, f, nil
 }

@@ -46,6 +46,9 @@ func run(ctx context.Context, input, program string, args ...string) ([]byte, er
 // tool runs one of Pacemaker's tools. paceline has tools of the same names, so PATH is not used.
 func tool(ctx context.Context, input, name string, args ...string) ([]byte, error) {
 	path := "/usr/sbin/" + name
+	if exists(divertedTools + name) {
+		path = divertedTools + name
+	}
 	if target, err := filepath.EvalSymlinks(path); err != nil || filepath.Base(target) == "pacelined" {
 		return nil, fmt.Errorf("%s is missing or is not Pacemaker's: Pacemaker must be installed on this node", path)
 	}
@@ -275,6 +278,9 @@ func startStack(ctx context.Context, name string) error {
 	}
 	if !inMaintenance(c) {
 		return fmt.Errorf("%s is not in maintenance mode, so Pacemaker would act as soon as it starts: run --take-over on every node to cancel", savedCIB)
+	}
+	if err := switchTools(ctx, "restore"); err != nil {
+		return err
 	}
 	if err := systemctl(ctx, append([]string{"unmask"}, stackUnits...)...); err != nil {
 		return err

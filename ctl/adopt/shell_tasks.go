@@ -71,7 +71,10 @@ func (n *Node) perform(ctx context.Context, task Task, state State) error {
 	case CheckGiveBack:
 		return n.checkGiveBack(ctx, state)
 	case Freeze:
-		return freeze(ctx)
+		if err := freeze(ctx); err != nil {
+			return err
+		}
+		return carryEnvironment(ctx)
 	case Import:
 		return n.importState(ctx, state)
 	case Thaw:
@@ -84,7 +87,12 @@ func (n *Node) perform(ctx context.Context, task Task, state State) error {
 	case Reprobe:
 		return n.reprobe(ctx)
 	case MaskStack:
-		return maskStack(ctx)
+		if err := maskStack(ctx); err != nil {
+			return err
+		}
+		if err := switchTools(ctx, "divert"); err != nil { // no reason to leave the resources unmanaged
+			n.Say("warning: " + err.Error())
+		}
 	case StartCorosync:
 		if err := n.checkDrift(ctx, state); err != nil {
 			return err
@@ -134,6 +142,9 @@ func (n *Node) checkTakeOver(ctx context.Context) error {
 	}
 	if len(f.Decisions) > 0 && !n.Yes {
 		return api.Errorf(api.CodeConfirm, "", "the take-over needs a decision:\n  %s", strings.Join(f.Decisions, "\n  ")).WithHint("add --yes to accept this")
+	}
+	for _, text := range f.Unused {
+		n.Say("does not carry over: " + text)
 	}
 	return nil
 }

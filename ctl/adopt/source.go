@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/envfile"
 )
 
 // Source is a Pacemaker cluster as one of its nodes sees it.
@@ -28,12 +28,7 @@ type SBD struct {
 
 // ParseSBD reads the shell variables in sbd's settings.
 func ParseSBD(text string) SBD {
-	values := map[string]string{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-			values[name] = strings.Trim(value, `"'`)
-		}
-	}
+	values := envfile.Parse([]byte(text))
 	return SBD{Disks: values["SBD_DEVICE"], Watchdog: cmp.Or(values["SBD_WATCHDOG_DEV"], "/dev/watchdog"), Timeout: cmp.Or(values["SBD_WATCHDOG_TIMEOUT"], "5")}
 }
 

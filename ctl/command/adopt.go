@@ -85,6 +85,7 @@ func (in *invocation) printFindings(r *adopt.Adoption) {
 		}
 	}
 	list("Carries over", r.Findings.Maps)
+	list("Does not carry over", r.Findings.Unused)
 	list("Needs a decision", r.Findings.Decisions)
 	list("Blocks the hand-over", r.Findings.Blockers)
 	if p := r.Replay; p != nil && p.Inputs == 0 {
@@ -107,7 +108,7 @@ func (in *invocation) printAdoption(r *adopt.Adoption, goal adopt.Goal) {
 	case goal == "" && r.Phase == adopt.Joined:
 		in.printf("\nWhen all nodes have joined, run on each: paceline cluster adopt --take-over\n")
 	case goal == adopt.TakeOver:
-		in.printf("Until you remove Pacemaker, its tools in /usr/sbin cannot see this cluster. --give-back needs it installed.\n")
+		in.printf("Keep Pacemaker installed for as long as you may need --give-back.\n")
 	}
 	in.printNotes(r.Notes)
 }
