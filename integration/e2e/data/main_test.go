@@ -9,6 +9,7 @@ import (
 func TestMain(m *testing.M) {
 	labtest.Main(m, labtest.Weights{
 		"TestSiteWithAnOlderNode":     labtest.Busy,
+		"TestAdoptedDatabases":        labtest.Busy,
 		"TestDatabase":                labtest.Busy,
 		"TestDatabasesOfDebian":       labtest.Busy,
 		"TestPostgres":                labtest.Database,

@@ -96,12 +96,15 @@ func TestAdoption(t *testing.T) {
 	t.Log(report)
 	same := regexp.MustCompile(`for ([1-9]\d*) of (\d+) saved`).FindStringSubmatch(report)
 	if same == nil || strings.Contains(report, "could not be replayed") || !strings.Contains(report, "ticket north: grant") || strings.Contains(report, "Needs a decision") {
-		t.Error("the dry run must replay the inputs, and find that everything carries over")
+		t.Error("the dry run must replay the inputs, and need no decision")
+	}
+	if !regexp.MustCompile(`(?s)REGION.*SITE.*Does not carry over.*logging.to_syslog.*PCMK_debug.*site.conf`).MatchString(report) {
+		t.Error("the dry run must list the environment, and the settings that are not used")
 	}
 	c.adopt()
 	c.handOver(takeOver, "paceline manages", ourTools)
 	c.await("node1", "PATH="+ourTools+":$PATH; crm_node -l; corosync-cmapctl nodelist; paceline configure show; paceline status", "11 node1", "5 node2",
-		`nodelist.node.2.name \(str\) = node3`, "node-timeout=4650ms", "rack=7", `Protected:\s+yes`)
+		`nodelist.node.2.name \(str\) = node3`, "node-timeout=10230ms", "rack=7", `Protected:\s+yes`)
 	labtest.NotFenced(t, c.Cluster)
 
 	stop := c.watch()

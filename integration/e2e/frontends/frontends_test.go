@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	labtest.Main(m, labtest.Weights{
-		"TestPcs": labtest.Busy, "TestCrmsh": labtest.Busy, "TestAnsible": labtest.Busy,
+		"TestPcs": labtest.Busy, "TestCrmsh": labtest.Busy, "TestAnsible": labtest.Busy, "TestGeneratedCalls": labtest.Busy,
 		"TestAdoption": labtest.Sensitive, "TestAdoptionInterrupted": labtest.Sensitive,
 	})
 }

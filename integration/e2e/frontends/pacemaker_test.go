@@ -3,7 +3,6 @@ package frontends
 import (
 	"context"
 	"crypto/md5"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,13 +21,15 @@ import (
 	"paceline/integration/testrun/suite"
 )
 
-// daemonAgent runs a process in its manager's cgroup, as most OCF agents do. It can be promoted, and fails with a wrong password.
+// daemonAgent runs a process in its manager's cgroup, as most OCF agents do. It can be promoted, and fails with a wrong password
+// or without Pacemaker's environment.
 const daemonAgent = `#!/bin/sh
 name=${OCF_RESOURCE_INSTANCE%:*}
 pid=/run/$name.pid promoted=/run/$name.promoted
 runs() { [ -s $pid ] && kill -0 "$(cat $pid)" 2>/dev/null; }
 score() { [ "$name" != db ] || ${HA_SBIN_DIR:-/usr/sbin}/crm_attribute -l reboot -n master-db "$@"; }
 [ "${OCF_RESKEY_password:-hunter2}" = hunter2 ] || exit 6
+[ "$1" = meta-data ] || [ "$SITE $REGION" = "north far away" ] || exit 6
 case $1 in
 meta-data) echo '<?xml version="1.0"?><resource-agent name="daemon" version="1"><version>1.1</version>
 <parameters><parameter name="password"><content type="string"/></parameter></parameters>
@@ -84,51 +85,17 @@ type oldCluster struct {
 	t *testing.T
 }
 
-func preparePacemaker(l *lab.Lab) error {
-	conf := "totem {\nversion: 2\ncluster_name: old\ntoken: 4000\n}\nsystem {\nsched_rr: no\nmove_to_root_cgroup: no\n}\n" +
-		"quorum {\nprovider: corosync_votequorum\n}\nlogging {\nto_syslog: yes\n}\nnodelist {\n"
-	for i, n := range l.Nodes() {
-		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nring0_addr: %s\n}\n", n.Name, []int{11, 5, 8}[i], n.Addr)
-	}
-	errs := []error{l.PutAgent("daemon", daemonAgent)}
-	for _, n := range l.Nodes() {
-		for path, text := range map[string]string{
-			"/etc/corosync/corosync.conf":                        conf + "}\n",
-			"/etc/lab-sbin/fence_lab":                            "#!/bin/sh\nexec /lab/bin/fence_lab \"$@\"\n",
-			"/var/lib/pacemaker/lrm/secrets/batch/password":      "hunter2\n",
-			"/var/lib/pacemaker/lrm/secrets/batch/password.sign": fmt.Sprintf("%x\n", md5.Sum([]byte("hunter2"))),
-		} {
-			errs = append(errs, os.MkdirAll(filepath.Dir(n.Disk(path)), 0o755), os.WriteFile(n.Disk(path), []byte(text), 0o700))
-		}
-		errs = append(errs, os.Chmod(n.Disk("/etc/lab-sbin/fence_lab"), 0o755))
-		for _, unit := range []string{"corosync.service", "pacemaker.service"} {
-			errs = append(errs, os.Symlink("/lib/systemd/system/"+unit, n.Disk("/etc/systemd/system/lab.target.wants/"+unit)))
-		}
-		errs = append(errs, os.Symlink("../packages.service", n.Disk("/etc/systemd/system/lab.target.wants/packages.service")))
-	}
-	return errors.Join(errs...)
-}
-
-// packagesUnit does at each boot what the packages would have done on a real machine.
-const packagesUnit = `[Unit]
-Before=corosync.service pacemaker.service pacelined.service
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=/bin/mount -t overlay overlay -o lowerdir=/etc/lab-sbin:/usr/sbin /usr/sbin
-ExecStart=/usr/bin/install -d -o hacluster -g haclient /var/lib/pacemaker /var/lib/pacemaker/cib /var/lib/pacemaker/cores /var/lib/pacemaker/pengine /var/log/pacemaker
-ExecStart=/usr/bin/install -d /var/lib/corosync /run/resource-agents
-`
-
 func startPacemaker(t *testing.T) oldCluster {
 	suite.Need(t, "adoption")
-	o := labtest.StoryLab(t, 3)
-	o.Systemd = true
-	o.Units = map[string]string{"packages.service": packagesUnit, "web.service": "[Service]\nExecStart=/bin/bash -c 'exec -a service-web sleep 1000000'\n"}
-	booted, err := cluster.Boot(t.Context(), cluster.Options{Bin: labtest.Binaries(t), Lab: o, Prepare: preparePacemaker})
-	labtest.Must(t, err)
-	labtest.CleanUp(t, booted)
-	c := oldCluster{booted, t}
+	c := oldCluster{labtest.BootPacemaker(t, []string{"node1", "node2", "node3"}, map[string]string{
+		"/etc/systemd/system/web.service":                    "[Service]\nExecStart=/bin/bash -c 'exec -a service-web sleep 1000000'\n",
+		"/etc/systemd/system/pacemaker.service.d/site.conf":  "[Service]\nEnvironment=SITE=north\n",
+		"/etc/default/pacemaker":                             "REGION=\"far away\"\nPCMK_debug=no\n",
+		"/var/lib/pacemaker/lrm/secrets/batch/password":      "hunter2\n",
+		"/var/lib/pacemaker/lrm/secrets/batch/password.sign": fmt.Sprintf("%x\n", md5.Sum([]byte("hunter2"))),
+		"/etc/lab-sbin/fence_lab":                            "#!/bin/sh\n[ \"$SITE\" = north ] && exec /lab/bin/fence_lab \"$@\"\n",
+	}), t}
+	labtest.Must(t, c.PutAgent("daemon", daemonAgent))
 	t.Cleanup(func() {
 		if t.Failed() {
 			out, _ := c.Node("node2").Exec(context.Background(), "sh", "-c", "crm_mon -1Arf; paceline status; journalctl -n 60 -u pacemaker -u corosync")
@@ -136,7 +103,7 @@ func startPacemaker(t *testing.T) oldCluster {
 		}
 	})
 	c.await("node1", "crm_attribute -n dc-deadtime -v 4s && crm_mon -1", `Online: \[ node1 node2 node3 \]`)
-	_, err = c.Node("node1").ExecInput(t.Context(), strings.NewReader(pacemakerConfiguration), "cibadmin", "--replace", "--scope=configuration", "--xml-pipe")
+	_, err := c.Node("node1").ExecInput(t.Context(), strings.NewReader(pacemakerConfiguration), "cibadmin", "--replace", "--scope=configuration", "--xml-pipe")
 	labtest.Must(t, err)
 	c.sh("node2", "crm_ticket -t north --grant --force && attrd_updater -n license -U yes && attrd_updater -n 'fail-count-web#monitor_10000' -U 2")
 	c.awaitWhole("/usr/sbin")

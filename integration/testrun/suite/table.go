@@ -51,6 +51,10 @@ var All = []Suite{
 		Prepare: e2e + `frontends/fetch.sh "$WITH"`, Tests: e2e + "frontends"},
 	{Name: "adoption", About: "adopt a running Pacemaker cluster and give it back (pacemaker, corosync)", Nightly: true,
 		Tests: e2e + "frontends -run '^TestAdoption'"},
+	{Name: "adopted-databases", About: "adopt PAF, Galera and Redis from Pacemaker, remove it, and fail over", Nightly: true,
+		Tests: e2e + "data -run '^TestAdoptedDatabases$'"},
+	{Name: "tool-calls", About: "compare N generated calls of the tools with a running Pacemaker's", Nightly: true, Count: 5000,
+		Tests: e2e + "frontends -run '^TestGeneratedCalls$'"},
 
 	// On real daemons in the lab.
 	{Name: "cuts", About: "power off the active node N times", Nightly: true, Count: 50, Tests: e2e + "cluster -run '^TestPowerCuts$'"},
