@@ -264,6 +264,7 @@ func TestTools(t *testing.T) {
 		{"crm_master --no Gamma --qui", 0, "5\n", ""},
 		{"crm_master --qu", 64, "crm_master: unknown option --qu", ""},
 		{"pacemakerd -$", 0, "Pacemaker 2.1.5\n", ""},
+		{"attrd_updater -n lsn -N GAMMA", 0, "name=\"lsn\" host=\"GAMMA\" value=\"3\"\n", ""},
 		{"pacemakerd", 3, "pacemakerd: only --version", ""},
 		{"attrd_updater -n pingd -U 300 -d 5s", 0, "", "transient///pingd=300 delay 5000000000ns new false for resource db"},
 		{"attrd_updater -n pingd -B 300 -d 10", 0, "", "transient///pingd=300 delay 10000000000ns new true for resource db"},

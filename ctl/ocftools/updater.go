@@ -17,6 +17,7 @@ type updaterCall struct {
 	command, value    string
 	name, node, delay string
 	pattern           string
+	spelled           string // the node, as the caller wrote it and expects it in the output
 	all, private      bool
 }
 
@@ -36,7 +37,7 @@ func attrdUpdater(c *call) error {
 	o.text(&u.name, "name", "n")
 	o.text(&u.pattern, "pattern", "P")
 	o.text(&u.delay, "delay", "d")
-	o.node(&u.node, "node", "N")
+	o.text(&u.spelled, "node", "N")
 	o.bool(&u.all, "all", "A")
 	o.bool(&u.private, "private", "p")
 	o.text(&ignored, "set", "s")     // a node has one set of transient attributes
@@ -47,7 +48,7 @@ func attrdUpdater(c *call) error {
 	if err := o.parse(c); err != nil {
 		return err
 	}
-	u.node = c.attributeNode(u.node)
+	u.node = c.attributeNode(c.nodeName(u.spelled))
 	switch {
 	case u.command == "refresh":
 		return nil // the daemon has committed all updates, or is about to
@@ -137,6 +138,9 @@ func (u *updaterCall) print(c *call) error {
 		return fail(exitNoSuch, "Could not query value of %s: attribute does not exist", u.name)
 	}
 	for _, a := range list {
+		if !u.all && strings.EqualFold(a.Node, u.spelled) {
+			a.Node = u.spelled
+		}
 		c.say(fmt.Sprintf("name=\"%s\" host=\"%s\" value=\"%s\"\n", a.Name, a.Node, a.Value),
 			element("attribute", "name", a.Name, "value", a.Value, "host", a.Node))
 	}

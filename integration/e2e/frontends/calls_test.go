@@ -81,6 +81,8 @@ var listedDifferences = []struct{ name, pattern string }{
 	{"an empty --promotion", `--promotion ''`},
 	{"a value attached to -r", `^[1-9]\d* 0 crm_resource .*-r(web|off)`},
 	{"--update-both without --delay", `^0 0 attrd_updater .*without required --delay`},
+	{"a pattern updates only the node's attributes", `^0 0 crm_attribute .*\^master.* => $`},
+	{"an empty --update= of crm_master", `crm_master .*--update?= `},
 	{"standby is unset", `^105 0 crm_standby |^0 0 crm_standby .*value=off`},
 	{"utilization is a permanent number", `^0 78 crm_attribute .*(z|--utilization)|crm_attribute .*(z|--utilization).*(-\w*[tl]|--type|--lifetime)`},
 }
@@ -91,6 +93,13 @@ func judge(call []string, theirs, ours outcome) string {
 		return "same success"
 	} else if theirs == ours {
 		return "same failure"
+	}
+	lacks := func(option string) bool { return !slices.ContainsFunc(call, regexp.MustCompile(option).MatchString) }
+	if call[0] == "crm_master" && lacks(`^-[qGD-]*l`) {
+		return "crm_master without --lifetime"
+	}
+	if call[0] == "attrd_updater" && ours.output != "" && theirs.effect == ours.effect && (theirs.status == "78" || lacks(`^-[QV]*[NA]|^--(node|all)`)) {
+		return "attrd_updater queries the local node"
 	}
 	for _, d := range listedDifferences {
 		if regexp.MustCompile(d.pattern).MatchString(theirs.status + " " + ours.status + shellLine(call) + " => " + theirs.output) {
