@@ -336,7 +336,7 @@ func (c *Core) tendMissing(now, since time.Time, id, name string, st *cib.NodeSt
 			return !settings.Online(st)
 		}
 		pendingAt := since.Add(c.cfg.Timing.JoinWait / 2)
-		if s := c.sessions[name]; s != nil && s.opening && s.why == "" {                       // among many it may not have had its turn
+		if s := c.sessions[name]; s != nil && s.opening && s.why == "" { // among many it may not have had its turn
 			_, patience := c.cfg.Timing.Pace(c.snap.CIB)
 			pendingAt = pendingAt.Add(patience)
 		}

@@ -29,6 +29,7 @@ var exempt = map[string]string{
 	"option startup-fencing":          unsafeByDesign,
 	"option stop-removed-resources":   unsafeByDesign,
 	"option fencing-watchdog-timeout": ofSimulation,
+	"option network-maintenance":      ofSimulation,
 	"option wait-for-all":             ofSimulation,
 	"option enable-acl":               noScheduling,
 	"option web-listen":               noScheduling,
