@@ -10,7 +10,7 @@ import (
 // Operator state is what commands such as standby, maintenance, stop, ban and patch store in the configuration. It describes the work in
 // progress, and not the design of the cluster.
 var (
-	clusterState  = []string{"maintenance-mode", "stop-all-resources"}
+	clusterState  = []string{"maintenance-mode", "network-maintenance", "stop-all-resources"}
 	nodeState     = []string{"standby", "maintenance", patchRecord}
 	resourceState = []string{"target-role", "is-managed", "maintenance"}
 )
