@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib/settings"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/testrun/suite"
@@ -281,17 +282,19 @@ func TestCoordinatorOfTwoLosesItsPower(t *testing.T) {
 	c := start(t, cluster.Options{Lab: storyLab(t, 2)})
 	c.Switch().SetDelay("", 400*time.Millisecond) // the wait grows with the device's time, and outlasts a question on a busy machine
 	must(t, c.Load(t.Context(), strings.ReplaceAll(shop, " node3", "")))
-	since := 0
 	for _, blind := range []bool{false, true} {
 		c.Switch().SetBlind("", blind)
 		victim := await(t, c, "a pair", func(s *api.Status) bool {
 			return cluster.Online(s, "node1", "node2") && s.Quorum.Total == 2 && open(s)
 		}).Coordinator
 		survivor := map[string]string{"node1": "node2", "node2": "node1"}[victim]
-		ctx, cancel := context.WithTimeout(t.Context(), storyMax)
-		_, err := c.Switch().Await(ctx, since, func(e lab.PowerEvent) bool { return e.Node == victim && e.What == "answered:status" })
-		cancel()
+		client, err := c.API(survivor)
 		must(t, err)
+		await(t, c, "the device to be trusted", func(*api.Status) bool {
+			state, err := client.CIB(t.Context())
+			return blind || err == nil && settings.Transient(state.CIB, state.CIB.NodeState(victim), "#power-seen") != ""
+		})
+		must(t, commit(t.Context(), c, "trusted-"+victim)) // the survivor now knows that the trust is committed
 		before, err := os.ReadFile(c.Node(survivor).Log("pacelined"))
 		must(t, err)
 		must(t, c.Node(victim).Kill())
@@ -303,7 +306,6 @@ func TestCoordinatorOfTwoLosesItsPower(t *testing.T) {
 		if said := string(log[len(before):]); strings.Contains(said, "fencing it without delay") == blind {
 			t.Errorf("the device is blind: %v; the survivor says:\n%s", blind, said)
 		}
-		since = len(c.Switch().Events())
 		must(t, c.Node(victim).Boot(t.Context()))
 	}
 	await(t, c, "the node to be back", func(s *api.Status) bool { return cluster.Online(s, "node1", "node2") && cluster.Quiet(s) })
