@@ -361,7 +361,7 @@ var tryFirst = map[string]uint64{
 	"the plan waits for no room before a start":          729,
 	"a coordinator gives orders of a superseded plan":    294,
 	"a wiped node is sent nothing of what was before":    79,
-	"results are sent, and not written down":             97,
+	"results are sent, and not written down":             611,
 	"an announced restart is waited for without end":     498,
 	"an announcement counts for the daemons that follow": 95,
 	"what runs is stopped with today's parameters":       121,
