@@ -32,6 +32,9 @@ func Identifying(d Device) Device {
 		params := map[string]string{IdentifyParameter: "true"}
 		maps.Copy(params, d.Params)
 		d.Params = params
+		if !Identifies(d) {
+			delete(params, IdentifyParameter) // earlier releases take any value for true
+		}
 	}
 	return d
 }

@@ -21,3 +21,10 @@ func TestRehearsalComparesIdentities(t *testing.T) {
 		}
 	}
 }
+
+func TestADisabledComparisonIsLeftOutOfTheOrder(t *testing.T) {
+	d := Device{Agent: IPMI, Params: map[string]string{IdentifyParameter: "false"}}
+	if got := Identifying(d).Params; len(got) != 0 || len(d.Params) != 1 {
+		t.Errorf("the order has %v, and the device %v", got, d.Params)
+	}
+}

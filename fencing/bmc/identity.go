@@ -73,7 +73,7 @@ func (id Identity) serials() []string {
 
 // compare returns nil if the BMC's system is the target. If the comparison is inconclusive, the error wraps fencing.ErrUnidentified.
 func compare(controlled, own Identity, target string) error {
-	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address"
+	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address, or set pcmk_identify=false if it is right"
 	theirUUID, ownUUID := uuidForms(controlled.UUID), uuidForms(own.UUID)
 	uuids := len(theirUUID) > 0 && len(ownUUID) > 0
 	theirs, ours := controlled.serials(), own.serials()
