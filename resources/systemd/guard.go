@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"paceline/resources"
 )
@@ -44,6 +45,11 @@ func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (str
 		}
 		units[u.name], claim[u.name] = u, max(c, claim[u.name])
 	}
+	needed := map[string]bool{}
+	for name, u := range units {
+		needed[name] = claim[name] != Allowed && !u.isDown() &&
+			r.reaches(ctx, u, func(u unit) []string { return u.starters }, func(s string) bool { return claim[s] == Allowed })
+	}
 	r.mu.Lock() // a start changes its claim first, and then waits here
 	defer r.mu.Unlock()
 	if !maps.Equal(asked, claims()) {
@@ -59,18 +65,21 @@ func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (str
 		switch {
 		case u.isDown():
 			r.stopped[name] = true
-		case slices.ContainsFunc(u.starters, func(s string) bool { return claim[s] == Allowed }):
+		case needed[name]:
 			// A stop could take down the unit that needs it.
-		case before[name] && u.active != "activating": // a canceled start would make a package's script fail
-			_, e := r.submit(ctx, u, "StopUnit", "replace")
-			r.stopped[name], strays[name], err = true, e == nil, errors.Join(err, e)
+		case before[name]:
+			r.stopped[name], r.strays[name], strays[name] = true, u.invocation, false
+			if u.active != "activating" { // a canceled start would make a package's script fail
+				_, e := r.submit(ctx, u, "StopUnit", "replace")
+				strays[name], err = e == nil, errors.Join(err, e)
+			}
 		default:
-			r.stopped[name], strays[name] = before[name], false
+			strays[name] = false
 		}
 	}
 	gates, _ := filepath.Glob(r.file("*", gateName)) // the pattern is valid
-	for name, guarded := range r.stopped {
-		if gate := r.file(name, gateName); guarded && claim[name] == Refused {
+	for name := range r.stopped {
+		if gate := r.file(name, gateName); claim[name] == Refused {
 			gates = slices.DeleteFunc(gates, func(g string) bool { return g == gate })
 			err = errors.Join(err, os.WriteFile(gate, nil, 0o644))
 		}
@@ -81,19 +90,44 @@ func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (str
 	return strays, err
 }
 
+// reaches reports whether a chain of dependencies leads from a unit to one that matches.
+func (r *Runner) reaches(ctx context.Context, u unit, next func(unit) []string, match func(name string) bool) bool {
+	seen := map[string]bool{u.name: true}
+	for queue := slices.Clone(next(u)); len(queue) > 0; queue = queue[1:] {
+		name := queue[0]
+		if seen[name] {
+			continue
+		}
+		if seen[name] = true; match(name) {
+			return true
+		}
+		if other, err := r.bus.look(ctx, name); err == nil {
+			queue = append(queue, next(other)...)
+		}
+	}
+	return false
+}
+
+// foreign reports whether a service is up although the cluster has started neither it nor a unit that its restart would interrupt.
+func (r *Runner) foreign(ctx context.Context, u unit) bool {
+	own, _ := r.started.Load(u.name)
+	return own != u.invocation && !u.isDown() && strings.HasSuffix(u.name, ".service") &&
+		!r.reaches(ctx, u, func(u unit) []string { return u.needers }, func(s string) bool { _, ok := r.started.Load(s); return ok })
+}
+
 // Changes signals when Guard may have work although the claims are the same.
 func (r *Runner) Changes(ctx context.Context) <-chan struct{} { return r.changed.Subscribe(ctx) }
 
-// admit ends the guarding of a unit that the cluster is about to start, and reports whether it was guarded.
-func (r *Runner) admit(u unit) (guarded bool, err error) {
+// admit ends the guarding of a unit that the cluster is about to start, and reports whether Guard has found this copy to be a stray.
+func (r *Runner) admit(u unit) (stray bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	guarded = r.stopped[u.name]
+	stray = u.invocation != "" && r.strays[u.name] == u.invocation
 	delete(r.stopped, u.name)
 	if err := os.Remove(r.file(u.name, gateName)); !errors.Is(err, fs.ErrNotExist) {
-		return guarded, err
+		return stray, err
 	}
-	return guarded, nil
+	return stray, nil
 }
 
 // file returns the path of a file in a unit's drop-in directory.

@@ -52,6 +52,7 @@ func TestGuard(t *testing.T) {
 		{"started in maintenance", name, claims{"nick": Allowed}, claims{"nick": Refused}, map[string]bool{name: false}, true},
 		{"run under another name", name, claims{"nick": Refused, "real": Allowed}, claims{"nick": Refused, "real": Allowed}, nil, true},
 		{"needed by a resource", "needs.service", claims{"nick": Stopped}, claims{"nick": Stopped, "needs": Allowed}, nil, true},
+		{"needed indirectly", "outer.service", claims{"nick": Stopped}, claims{"nick": Stopped, "outer": Allowed}, nil, true},
 	} {
 		guard(c.before)
 		byHand(t, r, "StartUnit", c.started)
@@ -65,6 +66,15 @@ func TestGuard(t *testing.T) {
 	run(t, r, req, "start", 0)
 	run(t, r, req, "stop", 0)
 
+	guard(claims{"nick": Stopped})
+	found := byHand(t, r, "StartUnit", name)
+	guard(claims{"nick": Stopped})
+	guard(claims{"nick": Allowed}) // a start changes the claim first
+	if stray, err := r.admit(found); !stray || err != nil {
+		t.Errorf("a start does not recognize the stray copy: %v", err)
+	}
+	run(t, r, req, "stop", 0)
+
 	for _, c := range []claims{nil, {"nick": Stopped}} {
 		guard(c)
 		stray := byHand(t, r, "StartUnit", name)
@@ -76,6 +86,18 @@ func TestGuard(t *testing.T) {
 		}
 		run(t, r, req, "stop", 0)
 	}
+}
+
+func TestStartKeepsWhatAResourceRequires(t *testing.T) {
+	r := boot(t)
+	run(t, r, request("outer"), "start", 0)
+	before := settled(t, r, "real.service")
+	run(t, r, request("real"), "start", 0)
+	if settled(t, r, "real.service").invocation != before.invocation {
+		t.Error("the unit was restarted, and with it the resource that requires it")
+	}
+	run(t, r, request("outer"), "stop", 0)
+	run(t, r, request("real"), "stop", 0)
 }
 
 func TestMonitorWaitsForRestart(t *testing.T) {

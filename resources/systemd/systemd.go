@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,7 +34,8 @@ type Runner struct {
 	started sync.Map // by unit: the invocation that the cluster has started, until it stops the unit
 
 	mu      sync.Mutex
-	stopped map[string]bool // the units that Guard has seen inactive, and keeps so
+	stopped map[string]bool   // the units that Guard has seen inactive, and keeps so
+	strays  map[string]string // by unit: the last invocation that appeared nevertheless
 }
 
 // New makes a Runner. It connects when it is first used.
@@ -43,7 +43,7 @@ func New(c Config) *Runner {
 	if c.Dial == nil {
 		c.Dial = dial
 	}
-	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger}
+	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger, strays: map[string]string{}}
 	r.reloads.wg = &r.bus.wg
 	r.bus.listen(func(e event) {
 		if e.lost || e.up {
@@ -169,16 +169,16 @@ func (r *Runner) start(ctx context.Context, u unit, req resources.Request) resou
 	if w := u.warning(); w != "" {
 		r.log.Warn("unit is enabled: systemd starts it at boot, outside the cluster", "res", req.Resource, "unit", u.name)
 	}
-	guarded, err := r.admit(u)
+	stray, err := r.admit(u)
 	if err != nil {
 		return failure(err)
 	}
 	method := "StartUnit"
-	if own, _ := r.started.Load(u.name); own != u.invocation && !u.isDown() && strings.HasSuffix(u.name, ".service") {
+	if r.foreign(ctx, u) {
 		// This process may be older than what it depends on, such as its file system.
 		r.log.Warn("the unit was started outside the cluster; restarting it", "unit", u.name)
 		method = "RestartUnit"
-		if guarded && !slices.ContainsFunc(u.starters, func(s string) bool { _, ok := r.started.Load(s); return ok }) {
+		if stray {
 			r.kill(ctx, u) // in a graceful stop, a stray copy could save its state over the real data
 		}
 	} else if u.active == "active" {

@@ -37,6 +37,7 @@ var units = map[string]string{
 	"tpl@.service":    "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\n",
 	"calls.socket":    "[Unit]\nDefaultDependencies=no\n[Socket]\nListenStream=/run/calls.sock\n",
 	"calls.service":   "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\n",
+	"outer.service":   "[Unit]\nDefaultDependencies=no\nRequires=needs.service\nAfter=needs.service\n[Service]\nExecStart=/bin/sleep 1000\n",
 	"needs.service":   "[Unit]\nDefaultDependencies=no\nRequires=real.service\nAfter=real.service\n[Service]\nExecStart=/bin/sleep 1000\n",
 	managerUnit:       "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'while [ -e /run/leaving ]; do sleep 0.05; done'\n",
 	"lingers.service": "[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'while [ -e /run/leaving ]; do sleep 0.05; done'\n",
