@@ -26,8 +26,20 @@ type UnitOwner struct {
 	Resource string `json:"resource"`
 	Unit     string `json:"unit"`
 	Refuse   bool   `json:"refuse,omitempty"` // cib.MetaClusterStartOnly
-	// Exempt is set if an operator may move it off a node in maintenance, or if a monitor of the role Stopped watches it.
+	// Exempt is set if an operator may move it off a node in maintenance. Without Refuse, it is also set if a monitor of the role Stopped
+	// watches it, or if some nodes may run the unit for their own purposes.
 	Exempt bool `json:"exempt,omitempty"`
+}
+
+// limitsDiscovery reports whether a constraint may tell the cluster to ignore a primitive on some nodes. Patterns, sets and tags are not resolved.
+func limitsDiscovery(c *cib.CIB, r *cib.Resource, ancestors []*cib.Resource) bool {
+	return slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+		if k.Location == nil || k.Location.Discovery == "" || k.Location.Discovery == "always" {
+			return false
+		}
+		named := c.Resource(k.Location.Resource)
+		return named == nil || named == r || slices.Contains(ancestors, named)
+	})
 }
 
 // SharedOf selects what the extensions share.
@@ -74,7 +86,7 @@ func SharedOf(config extension.Config) Shared {
 		refuse := of.MetaTrue(r, ancestors, cib.MetaClusterStartOnly, false)
 		monitored := slices.ContainsFunc(r.Operations.Ops, func(op *cib.Op) bool { return op.Role == "Stopped" })
 		s.Units = append(s.Units, a.Type)
-		s.Owners = append(s.Owners, UnitOwner{r.ID, a.Type, refuse, paused[r.ID] || monitored && !refuse})
+		s.Owners = append(s.Owners, UnitOwner{r.ID, a.Type, refuse, paused[r.ID] || !refuse && (monitored || limitsDiscovery(c, r, ancestors))})
 		if a.Class == "systemd" && of.MetaTrue(r, ancestors, cib.MetaDisableAtBoot, false) && of.Managed(r, ancestors) {
 			s.Disabled = append(s.Disabled, a.Type)
 		}

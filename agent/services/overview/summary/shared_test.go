@@ -70,3 +70,17 @@ func TestWhatIsConfigured(t *testing.T) {
 		t.Errorf("got %+v and %+v", s, members)
 	}
 }
+
+func TestAUnitWithoutDiscoveryIsNotWatched(t *testing.T) {
+	for discovery, exempt := range map[string]bool{"": false, "always": false, "never": true, "exclusive": true} {
+		c := &cib.CIB{}
+		for _, id := range []string{"a", "b"} {
+			c.Configuration.Resources = append(c.Configuration.Resources, &cib.Resource{ID: id, Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "systemd", Type: id}})
+		}
+		c.Configuration.Constraints = []*cib.Constraint{{Location: &cib.Location{ID: "l", Resource: "a", Node: "node1", Discovery: discovery}}}
+		want := []UnitOwner{{Resource: "a", Unit: "a", Exempt: exempt}, {Resource: "b", Unit: "b"}}
+		if got := SharedOf(extension.NewConfig(c, time.Now())).Owners; !slices.Equal(got, want) {
+			t.Errorf("resource-discovery=%s: %+v", discovery, got)
+		}
+	}
+}
