@@ -9,7 +9,7 @@ import (
 )
 
 // confirmUngrouping asks before a group is deleted while its members stay. A script only gets a note, unless the group is from
-// `service add` and has a file system: its unit would write to the wrong disk.
+// `service add` and has a file system that no colocation keeps with its unit, which would write to the wrong disk.
 func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []string, err error) {
 	loose, remain, ask := map[string]bool{}, next.ResourcesByID(), in.Terminal
 	for _, r := range next.Resources {
@@ -24,7 +24,8 @@ func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []
 		}
 		if len(freed) > 1 && remain[r.ID] == nil {
 			notes = append(notes, "without the group "+r.ID+", its members ("+strings.Join(freed, ", ")+") remain, and can run on different nodes")
-			ask = ask || slices.Contains(freed, r.ID+"-service") && slices.Contains(freed, r.ID+"-fs")
+			ask = ask || slices.Contains(freed, r.ID+"-service") && slices.Contains(freed, r.ID+"-fs") &&
+				(!isColocated(next, r.ID+"-fs") || !isColocated(next, r.ID+"-service"))
 		}
 	}
 	if notes == nil || !ask || in.c.Bool("dry-run") {
@@ -36,5 +37,14 @@ func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []
 		}
 		return api.Errorf(api.CodeConfirm, "ungroup", "%s", strings.Join(notes, "; ")).
 			WithHint("to remove the members too, use `paceline service remove`; to ungroup them, add --yes")
+	})
+}
+
+// isColocated reports whether a colocation names a resource.
+func isColocated(c *cib.Configuration, id string) bool {
+	return slices.ContainsFunc(c.Constraints, func(k *cib.Constraint) bool {
+		x := k.Colocation
+		return x != nil && (x.Resource == id || x.With == id ||
+			slices.ContainsFunc(x.Sets, func(s cib.ResourceSet) bool { return slices.Contains(s.Resources, id) }))
 	})
 }
