@@ -371,13 +371,13 @@ var crmWords = map[string]word{
 var pacelineWords = map[string]word{
 	"paceline status --watch":                  {typed: untilInterrupted("paceline status --watch", "Online: "), says: "Online: "},
 	"paceline resource start web --wait":       {before: "paceline resource stop web --yes --wait", says: "web"},
-	"paceline configure apply f.crm --dry-run": {before: "paceline configure property maintenance-mode=true", status: 2, says: "maintenance-mode"},
+	"paceline configure apply f.crm --dry-run": {before: "paceline configure property batch-limit=17", status: 2, says: "batch-limit"},
 	"paceline configure commit":                {typed: `printf 'configure\nprimitive extra Dummy\ncommit\n' | paceline`, says: `\+ primitive "extra"`},
 	"paceline cluster init":                    {on: "node4", after: "paceline cluster leave --yes", says: "paceline cluster join "},
 	"paceline cluster join -":                  {on: "node4", typed: "ssh node1 paceline cluster token | paceline cluster join -", after: "paceline cluster leave --yes", says: "is a .* of cluster demo"},
 	"paceline ticket grant t --auto":           {status: 3, says: "paceline site init"},
 	"paceline cluster leave node2":             {status: 3, says: "on node2: paceline cluster leave"},
-	"paceline configure plan f.crm":            {before: "paceline configure property maintenance-mode=true", status: 2, says: "maintenance-mode"},
+	"paceline configure plan f.crm":            {before: "paceline configure property batch-limit=17", status: 2, says: "batch-limit"},
 	"paceline node fence node2":                {typed: "paceline node fence node2 --yes", boots: "node2", settle: true},
 	"paceline configure undo":                  {before: "paceline configure property maintenance-mode=true", says: "maintenance-mode"},
 }
@@ -413,7 +413,7 @@ var operationsWords = map[string]word{
 const (
 	withPassphrase = "echo a long enough passphrase | "
 	// restorable makes a backup, and something that it does not have.
-	restorable = "rm -f shop.backup; " + withPassphrase + "paceline cluster backup shop.backup; paceline configure property maintenance-mode=true"
+	restorable = "rm -f shop.backup; " + withPassphrase + "paceline cluster backup shop.backup; paceline configure property batch-limit=17"
 	setSecret  = "echo hunter22 | paceline secret set ipmi"
 )
 
@@ -428,7 +428,7 @@ var maintenanceWords = map[string]word{
 	},
 
 	"paceline cluster backup shop.backup":                        {typed: withPassphrase + "paceline cluster backup shop.backup", says: "shop.backup"},
-	"paceline cluster restore shop.backup --dry-run":             {before: restorable, typed: withPassphrase + "paceline cluster restore shop.backup --dry-run", says: "maintenance-mode"},
+	"paceline cluster restore shop.backup --dry-run":             {before: restorable, typed: withPassphrase + "paceline cluster restore shop.backup --dry-run", says: "batch-limit"},
 	"paceline cluster restore shop.backup":                       {before: restorable, typed: withPassphrase + "paceline cluster restore shop.backup --yes", says: "restored|committed"},
 	"paceline cluster token | ssh node4 paceline cluster join -": {after: "ssh node4 paceline cluster leave --yes", says: "is a .* of cluster demo"},
 	"paceline cluster leave":                                     {before: "paceline resource move web node1 --stay", status: 3, says: asks, settle: true},
