@@ -165,8 +165,13 @@ var pgFaults = []pgFault{
 	}},
 	{name: "tablespace", weight: 2, do: func(r *pgRound) {
 		if r.sql(r.primary, "select count(*) from pg_tablespace where spcname = 'space'") == "0" {
-			r.shell(r.replica, "rm -r "+pgTablespace) // the agent creates it
+			r.shell(r.replica, "chown postgres /var/lib/postgresql; rm -r "+pgTablespace) // the agent creates it as that user
 			r.sql(r.primary, "create tablespace space location '"+pgTablespace+"'; alter table numbers set tablespace space")
+			r.until("the tablespace on the replica", func() bool {
+				_, err := r.c.Node(r.replica).Exec(r.ctx, "sh", "-c", "ls -d "+pgTablespace+"/PG_*")
+				return err == nil
+			})
+			r.shell(r.replica, "chown root /var/lib/postgresql")
 		} else {
 			r.sql(r.primary, "alter table numbers set tablespace pg_default; drop tablespace space")
 		}
