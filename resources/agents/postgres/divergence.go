@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -287,11 +288,13 @@ func (c *controller) repair(ctx context.Context, state cluster.State, p *primary
 	return wait, true, err
 }
 
-// dropStaleFloor removes a floor that a primary of an earlier release has left behind, after an operator accepted a loss there.
+// dropStaleFloor removes a floor that a primary of an earlier release has left behind, after an operator accepted a loss there. It also
+// restores the log's lineage, which such a release drops whenever it writes the marks.
 func (c *controller) dropStaleFloor(ctx context.Context, p *primary) error {
 	return c.r.updateMarks(ctx, c.s, c.record.System, func(m *marks) error {
 		if !c.record.isStandby() {
 			m.raise(p.trail, point{})
+			m.log = cmp.Or(m.log, c.r.c.Host.LogLineage())
 		}
 		return nil
 	})

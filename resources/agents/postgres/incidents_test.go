@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -128,4 +129,31 @@ func TestMistakesStayLocal(t *testing.T) {
 	if res := a.run(resources.Monitor); res.Code != resources.FailedPromoted {
 		t.Errorf("with a missing data file: %v: %s", res.Code, res.Reason)
 	}
+}
+
+// A replica that keeps running through an upgrade gets the same protection as one that was started by this release.
+func TestReplicaOfAnEarlierRelease(t *testing.T) {
+	site := newTestSite(t, "")
+	a, b := site.up()
+	b.runner.stopController(b.s)
+	text, err := os.ReadFile(b.runner.generated(b.s))
+	noError(t, err)
+	earlier, _, _ := strings.Cut(string(text), "include_if_exists")
+	noError(t, b.s.writeNamed(b.runner.generated(b.s), []byte(earlier)))
+	b.shell("cat " + b.runner.upstreamFile(b.s) + " >>data/postgresql.auto.conf")
+	d, err := b.s.connectLocal(t.Context(), forSQL)
+	noError(t, err)
+	defer d.close()
+	noError(t, b.runner.follow(t.Context(), b.s, d, b.runner.conninfo(b.s, a.address, b.name), slot(b.name)))
+	b.shell("if grep 'application_name=' data/*.conf; then false; fi")
+
+	a.runner.stopController(a.s)
+	record, err := b.runner.readRecord(t.Context(), b.s)
+	noError(t, err)
+	noError(t, b.runner.updateMarks(t.Context(), b.s, record.System, func(m *marks) error { m.log = ""; return nil }))
+	b.runner.startController(b.request(resources.Monitor), b.s)
+	b.until("the log's lineage in the marks", func() bool {
+		m, err := b.runner.marks(t.Context(), b.s, record.System)
+		return err == nil && m.log != ""
+	})
 }

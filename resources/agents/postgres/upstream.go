@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"os"
+	"strings"
 )
 
 // A replica's name, slot and password file are configured outside its data directory. A backup or snapshot that is started elsewhere
@@ -12,6 +14,13 @@ func (r *Runner) upstreamFile(s settings) string { return r.generated(s) + ".ups
 
 // writeUpstream writes s.upstream and s.slot, also if they are empty: another cluster manager may have left its own in postgresql.conf.
 func (r *Runner) writeUpstream(s settings) error {
+	// The server may still be running with the generated file of an earlier release.
+	include := assignment{"include_if_exists", r.upstreamFile(s)}.line()
+	if conf, err := os.ReadFile(r.generated(s)); err == nil && !strings.Contains(string(conf), include) {
+		if err := s.writeNamed(r.generated(s), append(conf, include...)); err != nil {
+			return err
+		}
+	}
 	text := assignment{"primary_conninfo", s.upstream}.line() + assignment{"primary_slot_name", s.slot}.line()
 	return s.writeNamed(r.upstreamFile(s), []byte(text))
 }
@@ -28,7 +37,7 @@ func (r *Runner) follow(ctx context.Context, s settings, d *db, conninfo, slot s
 	if err != nil {
 		return err
 	}
-	if row[0] != "t" { // it was started by hand, or by an earlier release
+	if row[0] != "t" { // it was started with another configuration file
 		return d.set(ctx, pairs...)
 	}
 	for i := 0; i < len(pairs) && row[1] == "t"; i += 2 {
