@@ -103,6 +103,22 @@ func TestRestoreAcrossAGapNeedsConsent(t *testing.T) {
 	a.has("1")
 }
 
+// The history of a recovery names the whole of every timeline before its target, also if the recovery ended earlier.
+func TestRestoreThatEndsBeforeALaterTimeline(t *testing.T) {
+	a := newTestSite(t, archiveConf).a
+	a.backUp()
+	lost := a.sql("insert into t values (2)", "select pg_walfile_name(pg_switch_wal())")
+	a.archived("insert into t values (3)")
+	a.shell("rm ../" + lost + "; echo '1 0/F000000 promoted' >../00000002.history")
+	a.restore("")
+	a.until("the recovery", func() bool {
+		return !a.s.restoring() || strings.Contains(a.attribute(cluster.CopyOf+"pg"), "the archive lacks WAL")
+	})
+	if !a.s.restoring() {
+		t.Error("a recovery that ended at the gap has replaced the database")
+	}
+}
+
 // Mistakes in the parameters are reported, and neither stop a server nor the selection of its replicas.
 func TestMistakesStayLocal(t *testing.T) {
 	site := newTestSite(t, "max_replication_slots=0")

@@ -268,6 +268,9 @@ func (r *Runner) checkRecovered(ctx context.Context, s settings, floor point) er
 		floor.at -= offset
 	}
 	own, err := s.trailTo(l.Checkpoint)
+	for i, end := range own.past { // PostgreSQL copies the history of the target timeline, also if the recovery ended before it
+		own.past[i].at = min(end.at, own.past[len(own.past)-1].at)
+	}
 	if err != nil || (trail{past: own.past}).contains(floor) { // the number of its own timeline may have been used before
 		return err
 	}
