@@ -119,6 +119,15 @@ func TestRestoreThatEndsBeforeALaterTimeline(t *testing.T) {
 	}
 }
 
+func TestDiscardedRecoveryIsRecloned(t *testing.T) {
+	_, b := newTestSite(t, "").up()
+	b.do(resources.Stop)
+	b.shell("touch data/" + restoreMarker + " data/base/discarded")
+	b.do(resources.Start)
+	b.until("a new copy", func() bool { return !exists(b.s.datadir + "/base/discarded") })
+	b.follows("1")
+}
+
 // Mistakes in the parameters are reported, and neither stop a server nor the selection of its replicas.
 func TestMistakesStayLocal(t *testing.T) {
 	site := newTestSite(t, "max_replication_slots=0")

@@ -85,6 +85,12 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 			"stop the resource, empty %s there, and restore again", l.System, c.record.System, strings.Join(f.holders, " and "), c.s.datadir))
 		return true, c.reportRestore(ctx, "stopped", cluster.RestoreWaits)
 	case restoreAsReplica:
+		// A recovery that was completed but not adopted has begun a timeline whose number the primary may use too.
+		if f.promoted && !exists(filepath.Join(c.s.datadir, "recovery.signal")) {
+			if err := c.r.c.Host.SetTransient(ctx, c.self, cluster.RecloneOf+c.s.resource, string(cluster.RecloneBeside)); err != nil {
+				return true, err
+			}
+		}
 		return false, c.s.removeAll(marker)
 	case restoreUndecided:
 		why := fmt.Sprintf("%s holds a restored backup. To recover it to its recovery target and discard all later writes on %s, run: paceline node attribute %[1]s set %[3]s %[4]s --until-reboot",
