@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -102,6 +103,31 @@ func TestRestoreAcrossAGapNeedsConsent(t *testing.T) {
 	a.has("1")
 }
 
+// The history of a recovery names the whole of every timeline before its target, also if the recovery ended earlier.
+func TestRestoreThatEndsBeforeALaterTimeline(t *testing.T) {
+	a := newTestSite(t, archiveConf).a
+	a.backUp()
+	lost := a.sql("insert into t values (2)", "select pg_walfile_name(pg_switch_wal())")
+	a.archived("insert into t values (3)")
+	a.shell("rm ../" + lost + "; echo '1 0/F000000 promoted' >../00000002.history")
+	a.restore("")
+	a.until("the recovery", func() bool {
+		return !a.s.restoring() || strings.Contains(a.attribute(cluster.CopyOf+"pg"), "the archive lacks WAL")
+	})
+	if !a.s.restoring() {
+		t.Error("a recovery that ended at the gap has replaced the database")
+	}
+}
+
+func TestDiscardedRecoveryIsRecloned(t *testing.T) {
+	_, b := newTestSite(t, "").up()
+	b.do(resources.Stop)
+	b.shell("touch data/" + restoreMarker + " data/base/discarded")
+	b.do(resources.Start)
+	b.until("a new copy", func() bool { return !exists(b.s.datadir + "/base/discarded") })
+	b.follows("1")
+}
+
 // Mistakes in the parameters are reported, and neither stop a server nor the selection of its replicas.
 func TestMistakesStayLocal(t *testing.T) {
 	site := newTestSite(t, "max_replication_slots=0")
@@ -128,4 +154,31 @@ func TestMistakesStayLocal(t *testing.T) {
 	if res := a.run(resources.Monitor); res.Code != resources.FailedPromoted {
 		t.Errorf("with a missing data file: %v: %s", res.Code, res.Reason)
 	}
+}
+
+// A replica that keeps running through an upgrade gets the same protection as one that was started by this release.
+func TestReplicaOfAnEarlierRelease(t *testing.T) {
+	site := newTestSite(t, "")
+	a, b := site.up()
+	b.runner.stopController(b.s)
+	text, err := os.ReadFile(b.runner.generated(b.s))
+	noError(t, err)
+	earlier, _, _ := strings.Cut(string(text), "include_if_exists")
+	noError(t, b.s.writeNamed(b.runner.generated(b.s), []byte(earlier)))
+	b.shell("cat " + b.runner.upstreamFile(b.s) + " >>data/postgresql.auto.conf")
+	d, err := b.s.connectLocal(t.Context(), forSQL)
+	noError(t, err)
+	defer d.close()
+	noError(t, b.runner.follow(t.Context(), b.s, d, b.runner.conninfo(b.s, a.address, b.name), slot(b.name)))
+	b.shell("if grep 'application_name=' data/*.conf; then false; fi")
+
+	a.runner.stopController(a.s)
+	record, err := b.runner.readRecord(t.Context(), b.s)
+	noError(t, err)
+	noError(t, b.runner.updateMarks(t.Context(), b.s, record.System, func(m *marks) error { m.log = ""; return nil }))
+	b.runner.startController(b.request(resources.Monitor), b.s)
+	b.until("the log's lineage in the marks", func() bool {
+		m, err := b.runner.marks(t.Context(), b.s, record.System)
+		return err == nil && m.log != ""
+	})
 }
