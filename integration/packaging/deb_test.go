@@ -10,7 +10,7 @@ import (
 	"paceline/agent/pacelined/install"
 )
 
-// life runs in a copy of this machine's root, with a package of the real scripts and nothing in it but the unit.
+// life runs in a copy of this machine's root, with a package of the real scripts and little else.
 const life = `set -e
 wants=/etc/systemd/system/multi-user.target.wants/pacelined.service
 is() { if [ -e "$1" ] || [ -L "$1" ]; then echo "$2: yes"; else echo "$2: no"; fi; }
@@ -46,7 +46,30 @@ for dir in run tmp; do mount -t tmpfs tmpfs "$1/root/$dir"; done
 cp "$2" "$1/root/tmp/paceline.deb"
 exec chroot "$1/root" sh -c "$3"`
 
-func TestLifeOfThePackage(t *testing.T) {
+// diversions runs with a stand-in for Pacemaker, and with an earlier release, whose link-tools cannot restore anything.
+const diversions = `set -e
+cd /tmp
+dpkg-deb -R paceline.deb old; echo 'exit 0' >old/usr/lib/paceline/link-tools; dpkg-deb -b old
+rm -f /usr/sbin/crm_attribute; echo Pacemaker >/usr/sbin/crm_attribute
+restored() {
+	if grep -qs Pacemaker /usr/sbin/crm_attribute && [ -z "$(dpkg-divert --list paceline)" ]; then echo "$1: yes"; else echo "$1: no"; fi
+}
+dpkg -i paceline.deb; /usr/lib/paceline/link-tools divert
+dpkg -i paceline.deb; restored upgrade
+/usr/lib/paceline/link-tools restore; restored give-back
+/usr/lib/paceline/link-tools divert; dpkg -r paceline; restored removal
+dpkg -i paceline.deb; /usr/lib/paceline/link-tools divert
+dpkg -i old.deb; restored downgrade
+`
+
+func TestLifeOfThePackage(t *testing.T) { withPackage(t, life, lifeWant) }
+
+func TestDivertedToolsAreRestored(t *testing.T) {
+	withPackage(t, diversions, "upgrade: no\ngive-back: yes\nremoval: yes\ndowngrade: yes\n")
+}
+
+// withPackage runs commands beside /tmp/paceline.deb, and compares the lines that end in yes or no.
+func withPackage(t *testing.T, commands, want string) {
 	for _, tool := range []string{"dpkg-deb", "deb-systemd-helper", "systemctl", "unshare"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("needs %s, as Debian has it", tool)
@@ -78,6 +101,12 @@ func TestLifeOfThePackage(t *testing.T) {
 		}
 		write("DEBIAN/"+script, string(text), 0o755)
 	}
+	linkTools, err := os.ReadFile("link-tools")
+	if err != nil {
+		t.Fatal(err)
+	}
+	write("usr/lib/paceline/link-tools", string(linkTools), 0o755)
+	write("usr/lib/paceline/tools/crm_attribute", "", 0o755)
 	for _, dir := range []string{"etc/paceline", "var/lib/paceline"} {
 		if err := os.MkdirAll(filepath.Join(tree, dir), 0o700); err != nil {
 			t.Fatal(err)
@@ -87,7 +116,7 @@ func TestLifeOfThePackage(t *testing.T) {
 	if out, err := exec.Command("dpkg-deb", "--root-owner-group", "--build", tree, deb).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	cmd := exec.Command("unshare", "--mount", "sh", "-c", overlay, "sh", t.TempDir(), deb, life)
+	cmd := exec.Command("unshare", "--mount", "sh", "-c", overlay, "sh", t.TempDir(), deb, commands)
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C"}
 	out, err := cmd.CombinedOutput()
 	if strings.Contains(string(out), "mount: ") {
@@ -102,7 +131,7 @@ func TestLifeOfThePackage(t *testing.T) {
 			got.WriteString(line)
 		}
 	}
-	if got.String() != lifeWant {
-		t.Errorf("got\n%swant\n%s%s", got.String(), lifeWant, out)
+	if got.String() != want {
+		t.Errorf("got\n%swant\n%s%s", got.String(), want, out)
 	}
 }
