@@ -24,8 +24,8 @@ func TestRejectedCallIsAProblem(t *testing.T) {
 	t.Setenv("OCF_RESKEY_key", "hunter2")
 	f := &fake{}
 	outputOf(t, f, "crm_attribute -n missing -G")
-	outputOf(t, f, "crm_attribute -v hunter2 --bogus")
-	if len(f.told) != 1 || !strings.HasPrefix(f.told[0], "transient///rejected-call-db=crm_attribute -v '$OCF_RESKEY_key' --bogus: unknown") {
+	outputOf(t, f, "crm_attribute -n hunter2 --bogus")
+	if len(f.told) != 1 || !strings.HasPrefix(f.told[0], "transient///rejected-call-db=crm_attribute -n '$OCF_RESKEY_key' --bogus: unknown") {
 		t.Fatalf("recorded %q", f.told)
 	}
 	f.have = []api.Attribute{{Scope: api.ScopeTransient, Node: "alpha", Name: "rejected-call-db"}}
@@ -40,6 +40,22 @@ func TestRejectedCallIsAProblem(t *testing.T) {
 		}
 	}
 	t.Error("the status does not show the call")
+}
+
+func TestRejectedCallHidesSecrets(t *testing.T) {
+	t.Setenv("OCF_RESOURCE_INSTANCE", "db")
+	t.Setenv("OCF_RESKEY_CRM_meta_on_node", "alpha")
+	t.Setenv("OCF_RESKEY_key", `hunter"1`)
+	t.Setenv("PGPASSWORD", "hunter2")
+	for _, line := range []string{
+		`crm_resource hunter"1`, "crm_resource hunter2", "attrd_updater --bogus -p -n key -U hunter3", "crm_standby -qvhunter3",
+		"crm_resource --bogus --option=password=hunter3", "cibadmin --bogus -X <hunter3/>",
+	} {
+		f := &fake{}
+		if outputOf(t, f, line); len(f.told) != 1 || strings.Contains(f.told[0], "hunter") {
+			t.Errorf("%s: recorded %q", line, f.told)
+		}
+	}
 }
 
 func TestWhatOtherProgramsSearchFor(t *testing.T) {

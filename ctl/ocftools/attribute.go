@@ -36,7 +36,7 @@ func crmAttribute(c *call) error {
 	o.text(&a.name, "name", "n", "attr-name")
 	o.text(&a.id, "id", "i", "attr-id")
 	o.text(&a.set, "set-name", "s")
-	o.node(&a.node, "node", "N", "node-uname", "U", "uname")
+	o.text(&a.node, "node", "N", "node-uname", "U", "uname")
 	o.maybe(&a.promotion, "promotion", "p")
 	o.text(&pattern, "pattern", "P")
 	o.bool(&a.utilization, "utilization", "z")
@@ -85,7 +85,7 @@ func crmMaster(c *call) error {
 	o.common(c)
 	a.commands(o)
 	o.text(&rsc, "resource", "r")
-	o.node(&a.node, "node", "N", "node-uname", "U", "uname")
+	o.text(&a.node, "node", "N", "node-uname", "U", "uname")
 	o.bool(&a.quiet, "quiet", "q", "Q")
 	if err := o.parse(c); err != nil {
 		return err
@@ -111,14 +111,16 @@ func (a *attributeCall) promote(c *call, rsc string) error {
 
 // section adds --type and --lifetime, which are one option: a lifetime is another name for a section of the CIB.
 func (o *options) section(to *string) {
-	o.add(needsValue, func(s string) {
+	set := func(s string) {
 		s = strings.ToLower(s)
 		*to = cmp.Or(map[string]string{"reboot": "status", "forever": "nodes"}[s], s, *to)
-	}, "lifetime", "l", "type", "t")
+	}
+	o.add(needsValue, set, "lifetime", "l")
+	o.add(needsValue, set, "type", "t")
 }
 
 // scope says which attributes are meant: by the section, else by whether a node is named.
-func (a *attributeCall) scope() (string, error) {
+func (a *attributeCall) scope(o *options) (string, error) {
 	switch {
 	case a.kind == "status":
 		return api.ScopeTransient, nil
@@ -126,15 +128,15 @@ func (a *attributeCall) scope() (string, error) {
 		return api.ScopePermanent, nil
 	case a.kind == "crm_config" || a.kind == "":
 		return api.ScopeOption, nil
-	case a.kind == "tickets":
-		return "", fail(exitUnsupported, "unsupported --type tickets: use crm_ticket")
+	case o.has("type"):
+		return "", fail(exitUnsupported, "unsupported --type %s: expected crm_config, nodes, status, rsc_defaults or op_defaults", a.kind)
 	}
-	return "", fail(exitUsage, "invalid --type or --lifetime %s: expected reboot, forever, crm_config, nodes, status, rsc_defaults or op_defaults", a.kind)
+	return "", fail(exitUsage, "invalid --lifetime %s: expected reboot or forever", a.kind)
 }
 
 func (a *attributeCall) run(c *call, o *options) error {
-	if o.has("node") {
-		a.kind = cmp.Or(a.kind, "nodes")
+	if a.node != "" {
+		a.kind, a.node = cmp.Or(a.kind, "nodes"), c.nodeName(a.node)
 	}
 	if a.kind == "status" || a.kind == "nodes" {
 		a.node = c.attributeNode(a.node)
@@ -150,7 +152,7 @@ func (a *attributeCall) run(c *call, o *options) error {
 	if a.utilization || a.kind == "rsc_defaults" || a.kind == "op_defaults" {
 		return a.configured(c, o)
 	}
-	scope, err := a.scope()
+	scope, err := a.scope(o)
 	if err != nil {
 		return err
 	}

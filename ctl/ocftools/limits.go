@@ -34,7 +34,7 @@ const (
 	askMax    = 10 * time.Second
 )
 
-// rejectionMax bounds a rejected call, and its cause, in the status. Parameters shorter than secretMin are not hidden there.
+// rejectionMax bounds a rejected call, and its cause, in the status. Values shorter than secretMin are not hidden there.
 const (
 	rejectionMax = 300
 	secretMin    = 3

@@ -3,7 +3,9 @@ package ocftools
 import (
 	"context"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"paceline/agent/api"
@@ -23,7 +25,7 @@ func (c *call) reportRejection(cause error) {
 	if r, err := c.daemon.Attributes(ctx, api.Attribute{Scope: api.ScopeTransient, Name: name}); err == nil && len(r.Attributes) > 0 {
 		return
 	}
-	hide := parameterNames()
+	hide := secretsOf(c.args)
 	text := c.name
 	for _, arg := range c.args {
 		text += " " + cib.ShellWord(hide.Replace(arg))
@@ -33,16 +35,34 @@ func (c *call) reportRejection(cause error) {
 	_ = c.daemon.SetAttributes(ctx, api.AttributesRequest{Changes: []api.AttributeChange{{Scope: api.ScopeTransient, Name: name, Value: &text}}, Origin: c.origin()})
 }
 
-// parameterNames replaces the values of the agent's parameters by their names, because any of them may be a secret.
-func parameterNames() *strings.Replacer {
+var (
+	// publicVariable matches the variables that describe the operation.
+	publicVariable = regexp.MustCompile(`^(OCF_RESKEY_(CRM|crm)_|OCF_RESOURCE_|HA_|_$)`)
+	// dataOption matches an option that carries data, and captures the value if it is attached.
+	dataOption = regexp.MustCompile(`(?s)^(?:-[qQVpmz]*[vUBX]|--(?:up[a-z-]*|(?:attr|parameter)-value|option|xml-t[a-z]*)(?:=|$))(.*)`)
+)
+
+// secretsOf hides what may be a secret: the values of the agent's parameters and other variables, and the data that the call would store.
+func secretsOf(args []string) *strings.Replacer {
 	var pairs [][]string
-	for _, v := range os.Environ() {
-		name, value, _ := strings.Cut(v, "=")
-		if strings.HasPrefix(name, "OCF_RESKEY_") && !strings.HasPrefix(name, "OCF_RESKEY_CRM_") && len(value) >= secretMin {
-			pairs = append(pairs, []string{value, "$" + name})
+	hide := func(value, shown string) {
+		if quoted := strconv.Quote(value); len(value) >= secretMin {
+			pairs = append(pairs, []string{value, shown}, []string{quoted[1 : len(quoted)-1], shown})
 		}
 	}
-	slices.SortFunc(pairs, func(a, b []string) int { return len(b[0]) - len(a[0]) }) // one value may begin with another
+	for _, v := range os.Environ() {
+		if name, value, _ := strings.Cut(v, "="); !publicVariable.MatchString(name) {
+			hide(value, "$"+name)
+		}
+	}
+	for i, arg := range args {
+		if m := dataOption.FindStringSubmatch(arg); m != nil && m[1] != "" {
+			hide(m[1], "...")
+		} else if m != nil && i+1 < len(args) {
+			hide(args[i+1], "...")
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b []string) int { return len(b[0]) - len(a[0]) }) // one value may begin with another
 	return strings.NewReplacer(slices.Concat(pairs...)...)
 }
 
