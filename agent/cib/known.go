@@ -77,6 +77,7 @@ var clusterOptions = []Known{
 	{Name: "load-threshold", Type: TypePercent, Default: "80%", Text: "no effect: batch-limit and node-action-limit limit concurrent actions"},
 	{Name: "maintenance-mode", Type: TypeBool, Default: "false", Text: "whether the cluster stops managing and monitoring all resources"},
 	{Name: "migration-limit", Type: TypeInteger, Default: "-1", Min: "-1", Text: "maximum number of concurrent live migrations per node, as source or target; -1 or 0 means no limit"},
+	{Name: "network-maintenance", Type: TypeBool, Default: "false", Text: "whether maintenance-mode also suspends self-fencing after a loss of quorum; set by `maintenance on --network`"},
 	{Name: "no-quorum-policy", Type: TypeEnum, Default: "stop", Allowed: []string{"stop", "freeze", "ignore", "demote", "fence", "suicide"}, Text: "what a partition without quorum does with its resources"},
 	{Name: "node-action-limit", Type: TypeInteger, Default: "0", Text: "maximum number of concurrent actions per node; 0 means 32"},
 	{Name: "node-health-base", Type: TypeScore, Default: "0", Text: "base score added to every node when node-health-strategy is progressive"},
@@ -101,7 +102,6 @@ var clusterOptions = []Known{
 	{Name: "stop-removed-resources", Type: TypeBool, Default: "true", Text: "whether to stop resources that were removed from the configuration"},
 	{Name: "symmetric-cluster", Type: TypeBool, Default: "true", Text: "whether resources can run on any node by default"},
 	{Name: "transition-delay", Type: TypeTime, Default: "0s", Text: "how long the coordinator waits for more events before it schedules; this delays every recovery"},
-	{Name: "network-maintenance", Type: TypeBool, Default: "false", Text: "whether maintenance-mode also suspends self-fencing after a loss of quorum; set by `maintenance on --network`"},
 	{Name: "wait-for-all", Type: TypeBool, Default: "false", Text: "whether a starting cluster waits for all nodes that were members; always true with two nodes"},
 	{Name: "web-listen", Type: TypeText, Text: "listen address of the web UI; set it with `paceline cluster web`"},
 }
@@ -118,10 +118,10 @@ var metaAttributes = []Known{
 	{Name: "clone-max", Type: TypeInteger, Min: "0", Max: strconv.Itoa(InstancesMax), Text: "number of clone instances; by default one per node"},
 	{Name: "clone-min", Type: TypeInteger, Default: "0", Min: "0", Text: "number of instances that must be running before resources ordered after the clone can start"},
 	{Name: "clone-node-max", Type: TypeInteger, Default: "1", Min: "0", Text: "maximum number of clone instances per node"},
+	{Name: MetaClusterStartOnly, Type: TypeBool, Default: "false", Text: "whether systemd skips every start of the resource's unit on nodes where the cluster has it stopped"},
 	{Name: "container", Type: TypeText, Text: "resource that this resource runs inside"},
 	{Name: "container-attribute-target", Type: TypeEnum, Allowed: []string{"host"}, Text: "where the node attributes of a container are stored"},
 	{Name: "critical", Type: TypeBool, Default: "true", Text: "whether the resources it depends on move with it when it has to move"},
-	{Name: MetaClusterStartOnly, Type: TypeBool, Default: "false", Text: "whether systemd skips every start of the resource's unit on nodes where the cluster has it stopped"},
 	{Name: MetaDisableAtBoot, Type: TypeBool, Default: "false", Text: "whether every node keeps the resource's systemd unit disabled, as by `systemctl disable`"},
 	{Name: "failure-backoff", Type: TypeTime, Default: "0", Text: "delay before retrying after a failure on a node, doubled after each further failure; 0 means no delay"},
 	{Name: "failure-backoff-max", Type: TypeTime, Default: "1min", Text: "maximum delay of failure-backoff"},
@@ -169,7 +169,7 @@ var operationAttributes = []Known{
 }
 
 var deviceParameters = byName(append([]Known{
-	{Name: "pcmk_identify", Type: TypeBool, Default: "true", Text: "whether stonith:ipmi and stonith:redfish compare the UUID and serial number of the BMC's system with the target's"},
+	{Name: "pcmk_identify", Type: TypeBool, Default: "true", Text: "whether stonith:ipmi and stonith:redfish compare the BMC's system UUID and serial number with the target's"},
 	{Name: "pcmk_action_limit", Type: TypeInteger, Default: "1", Min: "-1", Text: "maximum number of concurrent actions on the device; -1 means no limit"},
 	{Name: "pcmk_delay_base", Type: TypeText, Default: "0s", Text: "fixed delay before fencing, for all nodes or as a map NODE:TIME;..."},
 	{Name: "pcmk_delay_max", Type: TypeTime, Default: "0s", Text: "maximum random delay before fencing"},
