@@ -228,7 +228,7 @@ func (r *Runner) recoverBackup(ctx context.Context, s settings, system string, f
 	return s.write(filepath.Join(s.datadir, "postgresql.auto.conf"), []byte(kept), 0o600)
 }
 
-// isolated are the settings of a server that recovers a backup. It admits nobody, and neither runs subscriptions nor archives its new
+// isolated are the settings of a server that recovers a backup. It rejects clients, and neither runs subscriptions nor archives its new
 // timeline, because the result may be discarded.
 const isolated = `hot_standby=off recovery_target_action=promote listen_addresses= unix_socket_directories=. unix_socket_permissions=0 ssl=off
 	max_worker_processes=0 autovacuum=off archive_command= synchronous_standby_names= logging_collector=off log_destination=stderr lc_messages=C`
