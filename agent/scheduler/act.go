@@ -133,7 +133,7 @@ func (w *world) actLeave(r *rsc, cur, to *node, restart, multi bool) {
 	case multi && r.recovery == multiStopOnly:
 		w.needOp(stop, "it is active on multiple nodes")
 	}
-	if r.role == rolePromoted && (!r.removed || !r.wasDemotedOn(cur)) {
+	if r.role == rolePromoted && !r.wasDemotedOn(cur) {
 		demote := w.action(r, taskDemote, cur, 0)
 		switch {
 		case stop.need:

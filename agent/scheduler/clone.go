@@ -135,12 +135,8 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 	}
 }
 
-// standIns counts the replicas of a bundle that could take a better host in the place of one that runs: those that run nowhere. A replica with an
-// address of its own has none: clients tell it from the others, and it follows its scores and its stickiness as a primitive does.
+// standIns counts the replicas of a bundle that could take a better host in the place of one that runs: those that run nowhere.
 func (r *rsc) standIns() int {
-	if r.bundle.replicas[0].ip != nil {
-		return 0
-	}
 	count := 0
 	for _, k := range r.kids {
 		if currentOf(k) == nil {

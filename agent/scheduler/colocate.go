@@ -286,7 +286,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	for _, k := range src.dependentList() {
-		if !k.influences() || k.dep == target {
+		if !k.influences() || k.dep == target || k.score < 0 && k.dep.mustFollow(target) {
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are
@@ -411,4 +411,9 @@ func scale(score int, factor float64) int {
 		return 1
 	}
 	return -1
+}
+
+// mustFollow reports whether r goes wherever another resource does, so that where it is now says nothing about that.
+func (r *rsc) mustFollow(other *rsc) bool {
+	return slices.ContainsFunc(r.withList(), func(c *colocation) bool { return c.score >= infinity && c.pri.uber() == other.uber() })
 }

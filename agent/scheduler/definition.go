@@ -37,7 +37,7 @@ func (r *rsc) runsWith(n *node) transition.Definition {
 	return transition.DefinitionOf(op)
 }
 
-// wasDemotedOn reports whether the last operation on a node was a successful demotion. The copies of a removed clone share one role.
+// wasDemotedOn reports whether the last operation on a node was a successful demotion. The copies of a former clone share one role.
 func (r *rsc) wasDemotedOn(n *node) bool {
 	list := r.hist.on(n)
 	last := len(list) - 1

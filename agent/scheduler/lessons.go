@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"cmp"
 	"slices"
 
 	"paceline/agent/cib"
@@ -16,7 +15,7 @@ type lessons struct {
 	starved  map[string]bool      // top-level resources that may have taken the capacity of what they are ordered after
 	crowding map[[2]string]bool   // primitives, and the nodes on which their start would stop another
 	chased   map[[2]string]bool   // colocations, by ID and dependent, that must not influence their primary
-	unready  map[[2]string]string // stopped primitives, the nodes on which their blocked start would keep another from running, and why it is blocked
+	unready  map[[2]string]string // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
 }
 
 func newLessons() lessons {
@@ -36,6 +35,8 @@ func (w *world) learnFromBlocks() {
 	})
 	for _, a := range w.actions {
 		switch r := a.rsc; {
+		case a.alone && a.task == taskStart && r.parent.clone != nil && r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax && !r.active(false):
+			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
 		case w.opts.placement != "default" && a.onlyBalances() && len(forcedStops(r)) > 0: // their stop changes the order of placement
 			w.pinned[r.id] = "a move would restart its dependents"
@@ -50,10 +51,10 @@ func (w *world) learnFromBlocks() {
 	}
 }
 
-// onlyBalances reports whether an action stops a healthy resource for a move to a node with the same score.
+// onlyBalances reports whether an action stops a healthy resource for a move to a node that it does not prefer.
 func (a *action) onlyBalances() bool {
 	r := a.rsc
-	return a.task == taskStop && a.done() && !r.failed && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node)
+	return a.task == taskStop && a.done() && !r.failed && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) <= r.at(a.node)
 }
 
 // learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them.
@@ -73,7 +74,7 @@ func (w *world) learnFromRepulsions() {
 	}
 }
 
-// avoidUnready bans a stopped primitive from the nodes that learnFromRepulsions has found.
+// avoidUnready bans a stopped primitive from the nodes where its start would be blocked.
 func (w *world) avoidUnready(r *rsc) {
 	for key, why := range w.unready {
 		if n := w.byName[key[1]]; key[0] == r.base && !r.isRunningOn(n) {
@@ -83,21 +84,40 @@ func (w *world) avoidUnready(r *rsc) {
 	}
 }
 
-// learnFromEvictions finds the starting or moving resources that take the capacity of a running one, which then has no node, although their priority is not higher.
+// learnFromEvictions finds the starting or moving resources that take the capacity of a running one, although their priority is not higher.
 // That happens to parts of a group or clone, which are placed with its rank.
 func (w *world) learnFromEvictions() {
-	evicted := map[*node]*rsc{}
-	for _, r := range w.all {
-		if n := r.current(); r.assigned == nil && n.usable() && r.at(n) >= 0 && !fitsOn(n, r.util) && w.opts.placement != "default" {
-			evicted[n] = cmp.Or(evicted[n], r)
-		}
+	if w.opts.placement == "default" {
+		return
+	}
+	claims := map[*node]int{}
+	for _, n := range w.nodes {
+		claims[n] = n.evictedPriority()
 	}
 	for _, r := range slices.Backward(w.all) {
-		if old := evicted[r.assigned]; old != nil && r.primitive() && !r.isRunningOn(r.assigned) && len(r.util) > 0 && r.uber().priority <= old.uber().priority {
-			w.crowding[[2]string{r.base, r.assigned.name}] = true
-			delete(evicted, r.assigned) // one may be enough
+		if n := r.assigned; n != nil && r.primitive() && !r.isRunningOn(n) && len(r.util) > 0 && r.uber().priority <= claims[n] {
+			w.crowding[[2]string{r.base, n.name}] = true
+			claims[n] = absent // one may be enough
 		}
 	}
+}
+
+// evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no room for them or for
+// what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
+func (n *node) evictedPriority() int {
+	displaced := func(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
+	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, displaced)
+	for _, r := range n.running {
+		for name := range r.util {
+			if r.keptForHandover && n.capacity[name] < 0 {
+				return infinity
+			}
+		}
+		if crowded && r.assigned == nil && r.target != roleStopped && (displaced(r) || len(r.withList()) > 0) {
+			priority = max(priority, r.uber().priority)
+		}
+	}
+	return priority
 }
 
 // learnFromChases finds the colocations whose primary moves, or is promoted elsewhere, in vain. The dependent leaves the node that they were to share,

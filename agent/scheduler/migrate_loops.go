@@ -36,11 +36,11 @@ func (a *action) isOfMigratingGroup() bool {
 	return a.rsc != nil && a.rsc.kind == cib.KindGroup && movesAlong(a)
 }
 
-// giveUpMigrations records the migrations that are part of a loop, so that they are planned again as a stop and a start. It reports whether
-// there were any.
+// giveUpMigrations records the migrations that are part of a loop, so that they are planned again as a stop and a start. One that has
+// begun is completed without the weakest ordering. It reports whether there were any.
 func (w *world) giveUpMigrations(loop []*edge) (found bool) {
 	for _, e := range loop {
-		if e.first.task == taskMigrateTo && e.flags&halves != 0 {
+		if e.flags&halves != 0 {
 			w.circular[e.first.rsc.id], found = true, true
 		}
 	}

@@ -175,7 +175,7 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 	case r.reschedule[n][ms] && op.Name == taskMonitor:
 		a.require("its parameters changed")
 	}
-	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n) {
+	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n || !everActive(r.hist.on(n))) {
 		a.need = false
 	}
 	w.order(start, a, needsFirst|forcesThen)
@@ -273,7 +273,7 @@ func (w *world) cancelGone(r *rsc) {
 				continue
 			}
 			op := r.anyOp(k.task, k.interval)
-			if op != nil && opEnabled(op) && r.reschedule[n][k.interval] {
+			if op != nil && opEnabled(op) && r.reschedule[n][k.interval] && r.next != rolePromoted {
 				continue // with the definition that it has now it was never asked for
 			}
 			if op != nil && opEnabled(op) && parseRole(op.Role) == rolePromoted && r.role == rolePromoted &&

@@ -177,8 +177,8 @@ func (w *world) connectionPlaced(r *rsc) {
 	if n == nil || n.conn != r {
 		return
 	}
-	if r.assigned != nil && !n.online && len(n.running) == 0 && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
-		n.shutdown = true // nothing waits for a connection that may keep failing
+	if r.assigned != nil && (!n.online || r.startPending) && len(n.running) == 0 && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
+		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing
 		return
 	}
 	if r.assigned != nil && r.next != roleStopped {
@@ -394,6 +394,9 @@ func (w *world) orderBehindConnection(a *action) {
 			for _, s := range conn.acting(taskStop) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
+				if a.rsc.blocked && conn.assigned == nil && !w.opts.fencing { // without the connection, it would count as stopped
+					w.order(a, s, needsFirst)
+				}
 			}
 		case connectionRecovered:
 			for _, s := range conn.acting(taskStart) {

@@ -129,7 +129,7 @@ func (w *world) sortForPlacement(list []*rsc) {
 	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
 	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {
-		scores, hold := w.combinedScores(r), banned
+		scores, hold := w.combinedScores(r), 0 // without stickiness, its rank does not change when it stops for a move
 		r.leaves(func(l *rsc) {
 			if n := l.current(); n != nil {
 				hold = max(hold, scores[n.idx]) // the best of its nodes, so that it never gains rank by losing an instance

@@ -26,6 +26,7 @@ type layout struct {
 	ticketFences    bool // a ticket has loss-policy=fence
 	notifies        bool
 	limited         bool // by utilization
+	rebalances      bool // there is no stickiness, so any plan may move a resource to an equal node
 	freezes         bool // a ticket has loss-policy=freeze
 	pathDependent   bool // what can run may depend on what ran before
 }
@@ -81,7 +82,8 @@ func (w *world) layout(c *cib.CIB) *layout {
 		}
 	}
 	strategy, _ := l.Option("placement-strategy")
-	l.limited, l.pathDependent = strategy != "", strategy != ""
+	l.limited, l.pathDependent = strategy != "", l.pathDependent || strategy != ""
+	l.rebalances = l.Values(c.Configuration.RscDefaults)["resource-stickiness"] == ""
 	seen := map[ordering]bool{}
 	for _, k := range c.Configuration.Constraints {
 		switch {

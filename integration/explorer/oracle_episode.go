@@ -33,7 +33,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
-	if w.lastChange = time.Now(); w.neutral && s.name != bystander {
+	if w.lastChange = time.Now(); w.neutral && s.name != bystander && (!c.old.limited || !c.old.rebalances) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
 	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
@@ -64,7 +64,7 @@ func (w *world) checkEpisode(step Step) {
 		// Without stickiness, or if services compete, one may follow each phase of a step that takes something away and brings it back.
 		returns := slices.Contains([]string{"restart", "reboot", "reset"}, step.Verb) &&
 			(l.pathDependent || l.number(x.Resource, "resource-stickiness", 0) == 0)
-		if !x.service.disturbed && !named && !returns && x.bundle == nil {
+		if !x.service.disturbed && !named && !returns && x.bundle == nil && !w.followsOthers(l, x) {
 			w.checkBounce(l, x, step)
 			w.checkMoves(l, x, step)
 		}
@@ -103,4 +103,15 @@ func (w *world) checkMoves(l *layout, x *leaf, step Step) {
 			}
 		}
 	}
+}
+
+// followsOthers reports whether the best node of a primitive may have changed between the plans of one step, because another service has
+// moved: one whose load it balances, or a dependent whose stickiness counts for it. See "Stickiness" in docs/how-to/constraints.md.
+func (w *world) followsOthers(l *layout, x *leaf) bool {
+	return slices.ContainsFunc(w.episode, func(up change) bool {
+		moved := up.operation == resources.Start && slices.ContainsFunc(w.episode, func(down change) bool {
+			return down.service == up.service && down.operation == resources.Stop && down.on != up.on
+		})
+		return up.service != x.service && (l.rebalances && x.single() || moved && !x.single() && slices.Contains(l.needs[up.service], x))
+	})
 }

@@ -77,7 +77,8 @@ func (c *check) checkStopOrder(o ordering) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			excused = excused || y.on.host != nil && y.on.fenceable // the stop of a guest's container is its fencing
-			excused = excused || c.recoversGroup() && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
+			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
+			excused = excused || (heldElsewhere || c.recoversGroup()) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}

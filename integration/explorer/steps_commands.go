@@ -34,6 +34,9 @@ func nodeCommand(action string) verb {
 
 // cleanup also serves refresh. The resource * stands for all.
 func (w *world) cleanup(s Step) error {
+	if id := s.arg(0); s.Verb == "refresh" && w.state().Configuration.Resource(id) == nil && len(w.running(w.service(serviceOf(id)))) > 0 {
+		return errNotNow // it would confirm that a deleted resource has stopped: docs/how-to/by-hand.md
+	}
 	return post(w, "/v1/"+s.Verb, api.CleanupRequest{Resource: strings.Trim(s.arg(0), "*"), Node: w.node(s.arg(1))})
 }
 

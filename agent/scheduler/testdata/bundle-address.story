@@ -32,7 +32,7 @@ start web:1 on pod-1: it is the only eligible node
 # pod-podman-1 starts on b: it is the only eligible node
 # pod-1 starts on b: the node has the highest score, 10000
 
-# One with an address of its own goes there itself.
+# So does one with an address of its own.
 anew
 node a b
 option fencing-enabled false
@@ -45,72 +45,33 @@ locate pod b 100
 plan
 ----
 monitor pod-1 on a: its state there is unknown
-    after start pod-podman-1 on a
+    after start pod-podman-1 on b
 monitor pod-1 on b: its state there is unknown
-    after start pod-podman-1 on a
-stop pod-ip-192.0.2.1 on a: it moves to b
-    after stop pod-podman-0 on a
-start pod-ip-192.0.2.1 on b: it is the only eligible node
-    after stop pod-ip-192.0.2.1 on a
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-monitor pod-ip-192.0.2.1 every 60000ms on b: it is not monitored yet
-    after start pod-ip-192.0.2.1 on b
-    after stop pod-ip-192.0.2.1 on a
-stop pod-podman-0 on a: it moves to b
-    after stop pod-0 on a
-start pod-podman-0 on b: the node has the highest score, 100
-    after start pod-ip-192.0.2.1 on b
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-monitor pod-podman-0 every 60000ms on b: it is not monitored yet
-    after start pod-podman-0 on b
-    after stop pod-podman-0 on a
-stop pod-0 on a: it moves to b
-    after stop web:0 on pod-0
-start pod-0 on b: the node has the highest score, 10000
-    after start pod-podman-0 on b
-    after stop pod-0 on a
-monitor pod-0 every 30000ms on b: it is not monitored yet
-    after start pod-0 on b
-    after stop pod-0 on a
-start pod-ip-192.0.2.2 on a: it is the only eligible node
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-monitor pod-ip-192.0.2.2 every 60000ms on a: it is not monitored yet
-    after start pod-ip-192.0.2.2 on a
-start pod-podman-1 on a: it is the only eligible node
-    after start pod-ip-192.0.2.2 on a
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-monitor pod-podman-1 every 60000ms on a: it is not monitored yet
-    after start pod-podman-1 on a
-start pod-1 on a: the node has the highest score, 10000
+    after start pod-podman-1 on b
+start pod-ip-192.0.2.2 on b: it is the only eligible node
+monitor pod-ip-192.0.2.2 every 60000ms on b: it is not monitored yet
+    after start pod-ip-192.0.2.2 on b
+start pod-podman-1 on b: it is the only eligible node
+    after start pod-ip-192.0.2.2 on b
+monitor pod-podman-1 every 60000ms on b: it is not monitored yet
+    after start pod-podman-1 on b
+start pod-1 on b: the node has the highest score, 10000
     after monitor pod-1 on a
     after monitor pod-1 on b
-    after start pod-podman-1 on a
-monitor pod-1 every 30000ms on a: it is not monitored yet
-    after start pod-1 on a
-stop web:0 on pod-0: pod-0 stops
-start web:0 on pod-0: pod-podman-0 starts
-    after start pod-0 on b
-    after start pod-podman-0 on b
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
+    after start pod-podman-1 on b
+monitor pod-1 every 30000ms on b: it is not monitored yet
+    after start pod-1 on b
 start web:1 on pod-1: it is the only eligible node
-    after start pod-1 on a
-    after start pod-podman-1 on a
-    after start web:0 on pod-0
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-# web:0 restarts on pod-0: pod-0 stops
+    after start pod-1 on b
+    after start pod-podman-1 on b
+# web:0 stays on pod-0: it is the only eligible node
 # web:1 starts on pod-1: it is the only eligible node
-# pod-ip-192.0.2.1 moves from a to b: constraints give a a score of -INFINITY
-# pod-podman-0 moves from a to b: b scores 100, a scores 0
-# pod-0 moves from a to b: b scores 10000, a scores 0
-# pod-ip-192.0.2.2 starts on a: it is the only eligible node
-# pod-podman-1 starts on a: it is the only eligible node
-# pod-1 starts on a: the node has the highest score, 10000
+# pod-ip-192.0.2.1 stays on a: it is the only eligible node
+# pod-podman-0 stays on a: it is the only eligible node
+# pod-0 stays on a: the node has the highest score, 10000
+# pod-ip-192.0.2.2 starts on b: it is the only eligible node
+# pod-podman-1 starts on b: it is the only eligible node
+# pod-1 starts on b: the node has the highest score, 10000
 
 # Its stickiness holds it.
 anew
