@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
 	"paceline/resources"
 )
 
@@ -113,11 +114,17 @@ func (c *Core) sessionDue(node string) time.Time {
 	return maxOf(c.tied[node], c.started).Add(c.cfg.Timing.JoinWait)
 }
 
-// unreachable returns an operation for each member that is online without a session.
+// isUnreachable reports whether a member takes no orders for now, and will either return or be fenced. What depends on its resources keeps running.
+func (c *Core) isUnreachable(st *cib.NodeState) bool {
+	return c.lacksSession(st) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
+		settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0
+}
+
+// unreachable returns an operation for each such member.
 func (c *Core) unreachable() []scheduler.Operation {
 	var out []scheduler.Operation
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if c.lacksSession(st) {
+		if c.isUnreachable(st) {
 			out = append(out, scheduler.Operation{Node: st.Uname})
 		}
 	}

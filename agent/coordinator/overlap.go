@@ -110,7 +110,7 @@ func (c *Core) flightResult(f flight) (ended, succeeded bool) {
 		return f.machine.Ended(f.action)
 	}
 	if f.Resource == "" {
-		return !c.lacksSession(c.stateByName(f.Node)), false
+		return !c.isUnreachable(c.stateByName(f.Node)), false
 	}
 	return !c.isUp(f.Node) || c.sessions[f.Node].inFlight[f.Resource] == 0, false
 }

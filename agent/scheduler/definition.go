@@ -46,15 +46,17 @@ func (r *rsc) wasDemotedOn(n *node) bool {
 
 // configured returns the definition that an instance would start with.
 func (w *world) configured(r *rsc) transition.Definition {
-	timeout := func(task string) int64 {
-		if ms := w.timeoutOf(w.opMeta(r, task, 0)); ms != defaultTimeoutMS {
+	timeout := func(meta map[string]string) int64 {
+		if ms := w.timeoutOf(meta); ms != defaultTimeoutMS {
 			return ms
 		}
 		return 0
 	}
-	d := transition.Definition{StopTimeoutMS: timeout(taskStop), Dependencies: r.dependencies, UsesCapacity: len(r.util) > 0}
+	stop := w.opMeta(r, taskStop, 0)
+	d := transition.Definition{StopTimeoutMS: timeout(stop), Dependencies: r.dependencies, UsesCapacity: len(r.util) > 0}
+	d.SparesNode = stop["on-fail"] == "block" || stop["on-fail"] == "ignore"
 	if r.promotable() || r.role == rolePromoted {
-		d.DemoteTimeoutMS = timeout(taskDemote)
+		d.DemoteTimeoutMS = timeout(w.opMeta(r, taskDemote, 0))
 	}
 	return d
 }

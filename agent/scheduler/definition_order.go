@@ -94,7 +94,7 @@ func (w *world) orderRenamed() {
 	}
 	removed := map[service][]*rsc{}
 	for _, r := range w.all {
-		for i := 0; r.removed && r.managed && i < len(r.running); i++ {
+		for i := 0; r.removed && i < len(r.running); i++ {
 			s := serviceOf(r, r.running[i])
 			removed[s] = append(removed[s], r)
 		}

@@ -357,6 +357,7 @@ type cloneSpec struct {
 	ordered            bool
 	notify             bool
 	template           *cib.Resource
+	reserved           nodeSet // in maintenance, and promoted when that began
 }
 
 // recoveryType is what to do with a resource active on several nodes.

@@ -139,8 +139,8 @@ func (w *world) answerTo(k *record) onFail {
 			fail = its
 		}
 	}
-	retired := k.rsc.removed && k.rc == rcNotInstalled                        // no recovery waits for a fencing
-	if w.hopeless(k) || fail == failFence && (retired || w.neverStarted(k)) { // then the agent is at fault: the node has done nothing
+	retired := k.rsc.removed && (k.rc == rcNotInstalled || k.rsc.runsWith(k.node).SparesNode) // no recovery waits for a fencing
+	if w.hopeless(k) || fail == failFence && (retired || w.neverStarted(k)) {                 // then the agent is at fault: the node has done nothing
 		return failBlock
 	}
 	return k.sparingNode(fail)

@@ -172,6 +172,9 @@ func outOfReach(r *rsc) int {
 func (w *world) unknown(r *rsc) int {
 	count := 0
 	for _, n := range w.nodes {
+		if r.clone.reserved.has(n) {
+			count++
+		}
 		if !n.online || !n.pending || n.unclean || n.stat == nil || len(n.stat.Resources) == 0 {
 			continue
 		}

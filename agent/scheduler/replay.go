@@ -34,6 +34,11 @@ func (w *world) replay(r *rsc, n *node, records []*record) {
 		s.role, s.dangling = roleStopped, true // it is stopped here, which is no reason to restart it elsewhere
 	}
 	s.finish()
+	for _, k := range records {
+		if n.maintenance && !n.unclean {
+			r.holdFor(n, instance.Held(k.op))
+		}
+	}
 }
 
 // silent tells whether the history of a node means nothing: the node is gone, and where nodes are not fenced nothing will ever settle

@@ -101,3 +101,13 @@ func (r *Result) Unwatched() Unwatched {
 	}
 	return out
 }
+
+// holdFor keeps other nodes from taking over what an operator has stopped or demoted on a node in maintenance.
+func (r *rsc) holdFor(n *node, held instance.State) {
+	if held == instance.Promoted && r.promotable() && (r.role != rolePromoted || !r.isRunningOn(n)) {
+		r.inClone().clone.reserved.add(n)
+	}
+	if held != instance.Unknown && !r.exchangeable() {
+		r.managed = false
+	}
+}

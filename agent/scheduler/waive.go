@@ -80,7 +80,7 @@ func (o *overlap) waiveLoad() {
 			if !held[e.first.id] || e.first.rsc == nil {
 				continue
 			}
-			late = append(late, e)
+			late, fits = append(late, e), fits && !e.first.rsc.removed // its utilization is no longer known
 			for name, amount := range e.first.rsc.util {
 				used[name] += max(amount, 0)
 				fits = fits && used[name] <= n.capacity[name]

@@ -14,6 +14,8 @@ import (
 type Definition struct {
 	StopTimeoutMS, DemoteTimeoutMS int64 // 0 is the default
 	Dependencies                   []Dependency
+	// SparesNode is set if a failed stop must not fence the node.
+	SparesNode bool
 	// UsesCapacity is set if the instance has utilization.
 	UsesCapacity bool
 	// Disks are the digests of the disks that a VM booted with.
@@ -54,6 +56,7 @@ const (
 	dependenciesAttribute = "paceline-dependencies"
 	capacityAttribute     = "paceline-uses-capacity"
 	disksAttribute        = "paceline-disks"
+	sparesAttribute       = "paceline-spares-node"
 	originAttribute       = "paceline-origin"
 )
 
@@ -74,6 +77,8 @@ func DefinitionOf(op *cib.OpRecord) (d Definition) {
 			}
 		case capacityAttribute:
 			d.UsesCapacity = true
+		case sparesAttribute:
+			d.SparesNode = true
 		case disksAttribute:
 			d.Disks = strings.Fields(a.Value)
 		case originAttribute:
@@ -94,7 +99,7 @@ func (d Definition) Store(op *cib.OpRecord) {
 // Equal reports whether two definitions are the same.
 func (d Definition) Equal(o Definition) bool {
 	return d.StopTimeoutMS == o.StopTimeoutMS && d.DemoteTimeoutMS == o.DemoteTimeoutMS && d.UsesCapacity == o.UsesCapacity && d.Origin == o.Origin &&
-		slices.Equal(d.Dependencies, o.Dependencies) && slices.Equal(d.Disks, o.Disks)
+		d.SparesNode == o.SparesNode && slices.Equal(d.Dependencies, o.Dependencies) && slices.Equal(d.Disks, o.Disks)
 }
 
 func (d Definition) attributes() []cib.Attr {
@@ -114,6 +119,9 @@ func (d Definition) attributes() []cib.Attr {
 	add(originAttribute, string(d.Origin))
 	if d.UsesCapacity {
 		add(capacityAttribute, "true")
+	}
+	if d.SparesNode {
+		add(sparesAttribute, "true")
 	}
 	return op.Extra
 }

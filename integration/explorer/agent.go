@@ -191,7 +191,7 @@ func (op *operation) end(interrupted bool) {
 }
 
 func (op *operation) fail(x *instance) resources.ExitCode {
-	op.m.excuseFailure(op.Operation == resources.Stop)
+	op.m.excuseFailure(op.Operation == resources.Stop && !op.m.w.blocksOnStop(x))
 	if x != nil && op.failure != outcomeStays {
 		x.tainted = true
 		x.sick = x.sick || op.changes() && op.Operation != resources.Stop && op.failure != outcomeArrives

@@ -67,8 +67,13 @@ func (s subject) workByHand() {
 	switch {
 	case s.top.kind == promotableTop && !s.oneIn(4):
 		s.switchRoles()
+	case s.oneIn(4): // the cluster looks while it is stopped
+		s.do(byHand("stop", holder), s.of("reload same", "refresh"), "settle")
 	case s.oneIn(2):
 		s.do(byHand("start", other), byHand("stop", holder))
+		if s.oneIn(3) {
+			s.do(s.of(words("param", s.ids[s.service], "place v1"), "edit delete "+s.id), "settle")
+		}
 	default:
 		s.do(s.of(byHand("start", other), byHand("stop", holder)))
 	}

@@ -73,6 +73,7 @@ func (m *machine) powerOff(why string) {
 		end.severed = true
 	}
 	m.powered = false
+	w.release(m.name)
 	m.stopDaemon(0, membership.Failed)
 	for _, x := range m.instances {
 		w.ghosts = append(w.ghosts, ghost{x, time.Now()})

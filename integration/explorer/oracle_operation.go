@@ -108,6 +108,8 @@ func (w *world) checkOperation(op *operation, x *instance) {
 
 func (c *check) checkCount() {
 	switch {
+	case c.starts() && c.service.pausedOn != nil && c.leaf.single():
+		c.violate(RuleHandsOff, "an operator works on it on %s", c.service.pausedOn.name)
 	case c.starts():
 		for _, y := range c.others() {
 			if c.leaf.single() || y.number == c.number && (c.number != "" || y.on == c.m) {
@@ -200,4 +202,12 @@ func (w *world) checkFailure(e coordinator.Happened) {
 	if !w.faulted || s != nil && !s.disturbed && !spreads {
 		w.violate(RuleFalseFailure, w.lastInput, "%s", e.Text)
 	}
+}
+
+// blocksOnStop reports whether the stop of an instance, which may be nil, has had on-fail=block in every configuration since its start.
+func (w *world) blocksOnStop(x *instance) bool {
+	return x != nil && x.configured && x.on.member && !x.byHand && !slices.ContainsFunc(w.states[x.ordered:], func(c *cib.CIB) bool {
+		l := w.layout(c).leafOf(x.service)
+		return l != nil && !slices.ContainsFunc(l.Operations.Ops, func(op *cib.Op) bool { return op.Name == resources.Stop && op.OnFail == "block" })
+	})
 }

@@ -28,6 +28,9 @@ func resourceCommand(action, usage string) verb {
 
 func nodeCommand(action string) verb {
 	return verb{"NODE", "/v1/nodes/{node}/" + action, func(w *world, s Step) error {
+		if action == "ready" {
+			w.release(w.node(s.arg(0)))
+		}
 		return post(w, "/v1/nodes/"+w.node(s.arg(0))+"/"+action, api.NodeRequest{Yes: true})
 	}}
 }
@@ -36,6 +39,9 @@ func nodeCommand(action string) verb {
 func (w *world) cleanup(s Step) error {
 	if id := s.arg(0); s.Verb == "refresh" && w.state().Configuration.Resource(id) == nil && len(w.running(w.service(serviceOf(id)))) > 0 {
 		return errNotNow // it would confirm that a deleted resource has stopped: docs/how-to/by-hand.md
+	}
+	if s.Verb == "refresh" {
+		w.release(w.node(s.arg(1)))
 	}
 	return post(w, "/v1/"+s.Verb, api.CleanupRequest{Resource: strings.Trim(s.arg(0), "*"), Node: w.node(s.arg(1))})
 }
@@ -116,5 +122,8 @@ func (w *world) configure(next *cib.Configuration) error {
 		return err
 	}
 	w.configurations = append(w.configurations, before.Configuration)
+	for _, m := range w.machines { // a renamed or cloned resource is a new one
+		w.release(m.name)
+	}
 	return nil
 }

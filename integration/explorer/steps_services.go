@@ -50,7 +50,7 @@ func (w *world) setDevice(s Step) error {
 func (w *world) isUnwatched(l *leaf, m *machine) bool {
 	c := w.state()
 	s := w.layout(c)
-	return s.Maintenance() || s.NodeTrue(c.NodeByName(m.name), c.NodeState(m.name), "maintenance") || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
+	return s.Maintenance() || w.inMaintenance(c, m) || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
 }
 
 // changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, on a remote node whose
@@ -82,6 +82,9 @@ func (w *world) changeByHand(s Step) error {
 		m.add(x)
 	case action == "stop" && x != nil:
 		x.crashed = true
+		if x.healthy() && x.started && w.inMaintenance(c, m) {
+			service.pausedOn = m
+		}
 	case action == "demote" && x != nil && x.promoted:
 		x.promoted, x.promoting = false, false
 	case action == "promote" && x != nil && l.Agent.Type == promotableAgent && !slices.ContainsFunc(w.running(service), func(y *instance) bool { return y.promoting }):
@@ -95,4 +98,17 @@ func (w *world) changeByHand(s Step) error {
 	service.byHand = true
 	w.noteCause()
 	return nil
+}
+
+func (w *world) inMaintenance(c *cib.CIB, m *machine) bool {
+	return w.layout(c).NodeTrue(c.NodeByName(m.name), c.NodeState(m.name), "maintenance")
+}
+
+// release ends the claims of a node in maintenance on what was stopped there by hand.
+func (w *world) release(node string) {
+	for _, s := range w.services {
+		if s.pausedOn != nil && s.pausedOn.name == node {
+			s.pausedOn = nil
+		}
+	}
 }

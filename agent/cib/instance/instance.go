@@ -211,3 +211,36 @@ func (f Facts) Carry(next *cib.OpRecord) {
 		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: recoveredAttribute, Value: f.Failure.CallID})
 	}
 }
+
+// heldAttribute is on the record of a probe during the maintenance of its node. It has the higher state from which an operator has taken the instance.
+const heldAttribute = "paceline-held"
+
+// Held returns the state that a record, which may be nil, reserves for its node while that is in maintenance; Unknown if there is none.
+func Held(op *cib.OpRecord) State {
+	for _, s := range []State{Started, Promoted} {
+		if op != nil && slices.Contains(op.Extra, heldNote(s)) {
+			return s
+		}
+	}
+	return Unknown
+}
+
+func heldNote(s State) cib.Attr {
+	if s == Promoted {
+		return cib.Attr{Name: heldAttribute, Value: "promoted"}
+	}
+	return cib.Attr{Name: heldAttribute, Value: "started"}
+}
+
+// Hold notes on the record of a probe during node maintenance what the instance has been, because the operator may restore that unobserved.
+func (f Facts) Hold(next *cib.OpRecord) {
+	held := Held(f.Last)
+	if MayBePromoted(f.Last) {
+		held = Promoted
+	} else if f.MayBeActive() && !f.WasStopped() {
+		held = max(held, Started)
+	}
+	if held != Unknown && held != StateAfter(next) {
+		next.Extra = append(slices.Clip(next.Extra), heldNote(held))
+	}
+}

@@ -61,12 +61,12 @@ func Release(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 	return Cleanup(c, st, h)
 }
 
-// ReleaseOn is Release for an operator who names the node too. That also ends a shutdown lock, and confirms that an instance is not active where
+// ReleaseOn is Release for an operator who names the node too. That also ends a shutdown lock or the hold of maintenance, and confirms that an instance is not active where
 // its agent cannot run it.
 func ReleaseOn(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
 	f := instance.Of(h)
 	unusable := f.Last != nil && (f.Last.RC == "2" || f.Last.RC == "5" || f.Last.OpStatus == strconv.Itoa(cib.OpErrorHard))
-	if st.InCCM == "false" && st.Expected == "down" && !f.MayBeActive() || st.InCCM != "false" && unusable {
+	if st.InCCM == "false" && st.Expected == "down" && !f.MayBeActive() || st.InCCM != "false" && (unusable || instance.Held(f.Last) != instance.Unknown) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
 	return Release(c, st, h)
@@ -94,6 +94,6 @@ func isConfigured(c *cib.CIB, h *cib.ResourceHistory) bool {
 // stopsRemoved reports whether the cluster stops removed resources on the node.
 func stopsRemoved(c *cib.CIB, st *cib.NodeState) bool {
 	s := settings.Of(&c.Configuration)
-	return s.OptionTrue("stop-removed-resources", true) && !s.Maintenance() && !s.NodeTrue(c.NodeByID(st.ID), st, "maintenance") &&
+	return s.OptionTrue("stop-removed-resources", true) && !s.Maintenance() && !nodeInMaintenance(c, st) &&
 		s.Managed(&cib.Resource{Kind: cib.KindPrimitive}, nil)
 }

@@ -30,6 +30,12 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		return nil
 	}
 	f, h, failed := instance.On(st, rsc), &cib.ResourceHistory{ID: rsc, Agent: r.Agent}, IsFailure(r)
+	if failed && isUnwatched(c, st, f, r) {
+		if r.Unasked {
+			return nil
+		}
+		return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
+	}
 	var drop []string
 	if Probe(r) && !r.Unasked {
 		if f.Stale {
@@ -89,6 +95,9 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	if r.IntervalMS == 0 {
 		rec.ID = rsc + instance.LastID
 		f.Carry(&rec)
+		if r.Operation == resources.Monitor && nodeInMaintenance(c, st) {
+			f.Hold(&rec)
+		}
 		if out = append(out, put(st, h, rec, drop...)); r.Operation != resources.MigrateTo {
 			out = append(out, reprobeTarget(c, st, rsc)...)
 		}

@@ -1,0 +1,29 @@
+package outcome
+
+import (
+	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
+	"paceline/agent/transition"
+	"paceline/resources"
+)
+
+func nodeInMaintenance(c *cib.CIB, st *cib.NodeState) bool {
+	return settings.Of(&c.Configuration).NodeTrue(c.NodeByID(st.ID), st, "maintenance")
+}
+
+// isUnwatched reports whether a result is of a check during maintenance that neither an operator nor a decision waits for: one after an event,
+// or when the daemon starts or leaves. Its failure may be the operator's work, so it is not recorded. The end of the maintenance probes again.
+func isUnwatched(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.Result) bool {
+	s := settings.Of(&c.Configuration)
+	shutdown, _ := s.Value(st.Attributes, "shutdown")
+	leaves := f.Resumed && shutdown != "" && shutdown != "0"
+	if r.Operation != resources.Monitor || r.IntervalMS > 0 || f.Last == nil || r.Agent == settings.RemoteAgent || !r.Unasked && !leaves {
+		return false
+	}
+	maintained := s.Maintenance() || nodeInMaintenance(c, st)
+	s.Primitives(func(p *cib.Resource, ancestors []*cib.Resource) {
+		maintained = maintained || p.ID == cib.BaseID(r.Resource) && s.MetaTrue(p, ancestors, "maintenance", false)
+	})
+	return maintained
+}
