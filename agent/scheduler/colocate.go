@@ -290,6 +290,10 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are
+		if k.attr == "#uname" && c.attr != k.attr {                    // it is no closer to target than src is
+			k = new(*k)
+			k.attr = c.attr
+		}
 		work = w.merge(work, k.dep, target, k, next, positive)
 	}
 	return work

@@ -136,6 +136,8 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 		if w.mayKeep(target) && !stoppedAfter(after) {
 			s.also = target
 		}
+	case r.isRemote && (target == nil || !target.online): // the remote node has not failed, and is connected to again
+		s.role, s.dangling = roleStopped, true
 	default:
 		if target == nil || !target.online {
 			s.fail, s.failure = max(s.fail, failRestart), k

@@ -195,8 +195,11 @@ func instanceRole(k *rsc) role {
 	return ro
 }
 
-// setNext gives an instance and what is in it a role.
+// setNext gives an instance and what is in it a role. What is unmanaged stays promoted.
 func setNext(k *rsc, ro role) {
+	if k.primitive() && !k.managed && k.role == rolePromoted {
+		return
+	}
 	k.next = ro
 	for _, x := range k.kids {
 		if x.assigned != nil && x.next != roleStopped {

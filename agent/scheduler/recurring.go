@@ -175,7 +175,7 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 	case r.reschedule[n][ms] && op.Name == taskMonitor:
 		a.require("its parameters changed")
 	}
-	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n || !everActive(r.hist.on(n))) {
+	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n || !everActive(r.hist.on(n)) || r.activeTwice() && r.role == rolePromoted) {
 		a.need = false
 	}
 	w.order(start, a, needsFirst|forcesThen)
@@ -189,6 +189,9 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 	}
 	for _, stop := range r.acting(taskStop) {
 		w.order(stop, a, 0)
+		if old != nil && r.recovery == multiStopUnexpected { // it is renewed once, not in every plan while the stop is blocked
+			w.order(stop, a, needsFirst)
+		}
 	}
 	w.order(w.existing(r, taskReload, n), a, forcesThen)
 }

@@ -1,0 +1,31 @@
+package outcome
+
+import (
+	"testing"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
+	"paceline/agent/transition"
+)
+
+func TestFailedChecksInMaintenance(t *testing.T) {
+	for _, k := range []struct {
+		name, maintenance, event, shutdown string
+		want                               instance.State
+	}{
+		{"an event", "true", "unmounted", "0", instance.Started},
+		{"an event outside maintenance", "false", "unmounted", "0", instance.Failed},
+		{"the probe of a leaving node", "true", "", "1700000000", instance.Started},
+		{"another probe", "true", "", "0", instance.Failed},
+	} {
+		c := withWeb(t, "maintenance-mode="+k.maintenance, webPrimitive, started)
+		c = after(t, c, append(Resumed(c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: &k.shutdown}}))
+		st := c.Status.Nodes[0]
+		c = after(t, c, Changes(c, st, transition.Result{
+			Node: "a", Resource: "web", Agent: st.Resources[0].Agent, Operation: "monitor", CallID: 8, RC: 1, Event: k.event, Unasked: k.event != "",
+		}, at))
+		if f := instance.On(c.Status.Nodes[0], "web"); f.State != k.want || f.Stale != (k.event != "") {
+			t.Errorf("%s: state %d, stale %v; want state %d", k.name, f.State, f.Stale, k.want)
+		}
+	}
+}
