@@ -102,7 +102,7 @@ func (w *world) learnFromEvictions() {
 	}
 }
 
-// evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no room for them or for
+// evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
 func (n *node) evictedPriority() int {
 	displaced := func(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
