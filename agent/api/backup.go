@@ -19,9 +19,10 @@ type Backup struct {
 
 // NodeFile is a file in a node's configuration directory.
 type NodeFile struct {
-	Path string `json:"path"` // relative to that directory
-	Mode uint32 `json:"mode"` // permission bits
-	Data []byte `json:"data"`
+	Path  string `json:"path"` // relative to that directory
+	Mode  uint32 `json:"mode"` // permission bits
+	Data  []byte `json:"data"`
+	Owner string `json:"owner,omitempty"` // user:group, by name; empty for the daemon's own
 }
 
 // BackupRequest asks for a backup.
@@ -47,7 +48,8 @@ type FilesRequest struct {
 type FilesReply struct {
 	Schema  int      `json:"schema"`
 	Written []string `json:"written"`
-	Kept    []string `json:"kept"` // those that exist with other content
+	Kept    []string `json:"kept"`            // those that exist with other content
+	Notes   []string `json:"notes,omitempty"` // on owners that could not be restored
 }
 
 // Backup returns the configuration, the secrets and the nodes' files, encrypted with a passphrase.

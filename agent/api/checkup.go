@@ -39,6 +39,8 @@ type Inspection struct {
 	MissingPaths []string `json:"missing_paths,omitempty"`
 	// MissingSubnets lists the requested addresses that are in no subnet of the node.
 	MissingSubnets []string `json:"missing_subnets,omitempty"`
+	// UsedAddresses lists the requested addresses for which another host responds.
+	UsedAddresses []string `json:"used_addresses,omitempty"`
 	// Problems lists the problems of the requested agents, such as a unit that also starts at boot.
 	Problems []Problem `json:"problems,omitempty"`
 	// Machine lists the mistakes in the machine's own setup, if they were requested.

@@ -110,7 +110,7 @@ var ProblemKinds = []ProblemKind{
 	{ProblemRival, "A resource is also started at boot, outside the cluster's control.", false},
 	{"storage-order", "A node may disconnect its shared storage at shutdown while resources still use it.", true},
 	{"store", "A node cannot store the Raft log: its disk is full or faulty, or the log is corrupt or from a newer release.", false},
-	{"stray-unit", "A systemd unit was started outside the cluster, on a node where it should be stopped.", false},
+	{"stray-unit", "Something outside the cluster started a systemd unit, or tried to, on a node where it should be stopped.", false},
 	{"ticket-nowhere", "No site holds a ticket that resources in this cluster depend on.", false},
 	{"ticket-stays", "If the site that holds a ticket fails, the ticket does not fail over automatically.", false},
 	{ProblemTicketStop, "The resources of a ticket may take longer to stop than the quiet time allows: a watchdog would reset their node.", false},
