@@ -203,7 +203,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		return err
 	}
 	n.units = units.New(f.Node, n.overview.Units, n.registry, n.log)
-	n.units.Disabled = n.overview.DisabledUnits
+	n.units.Disabled, n.units.Owners, n.units.Holdings = n.overview.DisabledUnits, n.overview.UnitOwners, n.exec.Holdings
 	n.parameters = parameters.New(n.registry, n, n.asked)
 	n.parameters.Secrets = n.secrets.Lookup
 	n.files = nodefiles.New(d.opt.ConfigDir, []string{d.opt.keyPath(), d.opt.filePath()}, n, n.asked)
@@ -269,7 +269,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.wg.Go(func() { n.sites.Run(n.ctx) })
 	n.wg.Go(func() { n.bulletins.Run(n.ctx) })
 	n.wg.Go(func() { n.units.Run(n.ctx) })
-	n.wg.Go(func() { n.units.Guard(n.ctx, n.overview.UnitOwners, n.exec.Holdings) })
+	n.wg.Go(func() { n.units.Guard(n.ctx) })
 	n.wg.Go(func() { n.software.Run(n.ctx) })
 	n.wg.Go(func() { n.overview.Run(n.ctx) })
 	n.wg.Go(func() { n.alerts.Run(n.ctx) })

@@ -18,7 +18,9 @@ import (
 	"paceline/agent/network/remote"
 	"paceline/agent/server"
 	"paceline/agent/services/diagnostics"
+	"paceline/agent/services/overview"
 	"paceline/agent/services/secrets"
+	"paceline/agent/services/units"
 	"paceline/resources"
 	"paceline/resources/builtin"
 	"paceline/resources/host/cgroup"
@@ -61,6 +63,8 @@ type remoteNode struct {
 	exec   *executor.Executor
 	known  *secrets.Cache
 	logs   *diagnostics.Logs
+	units  *units.Units
+	rejoin chan string // receives a new token
 	parts  stack
 	vitals atomic.Pointer[settings.Vitals]
 	// cluster reaches the connected member. It is set after the executor has started.
@@ -72,6 +76,16 @@ type remoteNode struct {
 // closed (the cluster then moves them away first). It returns when everything that it started has ended.
 func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, restart <-chan struct{}) error {
 	opt.complete()
+	for {
+		if err := runRemote(ctx, opt, &cfg, leave, restart); !errors.Is(err, errNewToken) {
+			return err
+		}
+	}
+}
+
+var errNewToken = errors.New("the remote node has a new token")
+
+func runRemote(ctx context.Context, opt Options, cfg *RemoteOptions, leave, restart <-chan struct{}) (err error) {
 	if _, err := os.Stat(opt.filePath()); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("this machine is a cluster node: %s exists (hint: run `paceline cluster leave` to remove it from the cluster)", opt.filePath())
 	}
@@ -82,9 +96,9 @@ func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, resta
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	n := &remoteNode{opt: opt}
+	n := &remoteNode{opt: opt, rejoin: make(chan string, 1)}
 	defer func() { n.parts.stop(opt.Logger) }()
-	if err := n.start(ctx, cfg); err != nil {
+	if err := n.start(ctx, *cfg); err != nil {
 		return err
 	}
 	opt.Ready()
@@ -94,10 +108,13 @@ func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, resta
 	case <-ctx.Done():
 	case <-leave:
 		n.leave(ctx)
+		n.units.Release(false)
 	case <-restart:
+	case cfg.Token = <-n.rejoin:
+		err = errNewToken
 	}
 	cancel()
-	return nil
+	return err
 }
 
 func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
@@ -156,6 +173,11 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 			n.opt.Logger.Error("the listener for cluster connections has stopped", "err", err)
 		}
 	})
+	var configured overview.Remote
+	n.units = units.New(name, func() ([]string, bool) { return configured.Units(ctx, *n.cluster.Load(), n.exec.Status().Epoch) }, registry, n.opt.Logger)
+	n.units.Owners, n.units.Holdings = configured.UnitOwners, n.exec.Holdings
+	n.wg.Go(func() { n.units.Run(ctx) })
+	n.wg.Go(func() { n.units.Guard(ctx) })
 	if n.opt.network == nil { // a simulated node has no local clients
 		if err := n.serveSocket(ctx); err != nil {
 			return err

@@ -53,7 +53,9 @@ func (n *node) startRemotes() {
 		NodeTimeout: func() time.Duration { return n.exec.Policy().NodeTimeout }, // the executor is started later
 		Peer:        n.peer, Dial: n.dialRemoteAddress, Around: n.relayRoutes, Redeem: n.redeemRemote, Known: n.knowsRemote,
 		Leaving: n.remoteLeaves, Logger: n.log,
-		Answer: func(node string) http.Handler { return n.secrets.ServeRemote(node, n.d.server.RemoteNodeHandler(node)) },
+		Answer: func(node string) http.Handler {
+			return n.secrets.ServeRemote(node, n.overview.ServeRemote(n.d.server.RemoteNodeHandler(node)))
+		},
 	})
 	n.parts.onStop("connections to remote nodes", n.remotes.Close)
 }

@@ -68,12 +68,13 @@ func dial(ctx context.Context) (*godbus.Conn, error) {
 
 // event reports a finished job, a unit's state change, or a lost connection.
 type event struct {
-	unit   string            // primary name of the finished job's unit
-	job    godbus.ObjectPath // the finished job
-	result string            // of that job
-	path   godbus.ObjectPath // of the unit whose state changed
-	up     bool              // that unit is active or activating
-	lost   bool              // the connection ended, so events may have been missed
+	unit    string            // primary name of the finished job's unit
+	job     godbus.ObjectPath // the finished job
+	result  string            // of that job
+	path    godbus.ObjectPath // of the unit whose state changed
+	up      bool              // that unit is active or activating
+	skipped uint64            // when an unmet condition last kept that unit from starting, in Unix microseconds
+	lost    bool              // the connection ended, so events may have been missed
 }
 
 // bus is a Runner's one connection to systemd, for calls and signals. It connects on demand, and again after a loss. Each caller waits only
@@ -187,7 +188,11 @@ func (b *bus) handleSignal(s *godbus.Signal) {
 		if len(s.Body) > 1 {
 			if values, ok := s.Body[1].(map[string]godbus.Variant); ok && values["ActiveState"].Value() != nil {
 				state := values["ActiveState"].Value()
-				b.dispatch(event{path: s.Path, up: state == "active" || state == "activating"})
+				e := event{path: s.Path, up: state == "active" || state == "activating"}
+				if values["ConditionResult"].Value() == false {
+					e.skipped, _ = values["ConditionTimestamp"].Value().(uint64)
+				}
+				b.dispatch(e)
 			}
 		}
 	}

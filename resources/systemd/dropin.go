@@ -52,6 +52,9 @@ func (r *Runner) manage(ctx context.Context, u unit) error {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return fmt.Errorf("create drop-in for %s: %w", u.name, err)
 		}
+		if have == nil && exists(bootGuard(u.name)) { // the gate takes over without a gap
+			_ = os.WriteFile(r.file(u.name, gateName), nil, 0o644) // Guard retries, and reports a failure
+		}
 		if err := os.WriteFile(path, want, 0o644); err != nil {
 			return fmt.Errorf("write drop-in for %s: %w", u.name, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"paceline/resources"
 )
@@ -59,7 +60,7 @@ func (r *Runner) Guard(ctx context.Context, claims func() map[string]Claim) (str
 	before := r.stopped
 	r.stopped, strays = map[string]bool{}, map[string]bool{}
 	for name, u := range units {
-		if _, e := os.Stat(r.file(name, dropInName)); e != nil || claim[name] == Allowed {
+		if !exists(r.file(name, dropInName)) || claim[name] == Allowed {
 			continue // without a drop-in, the cluster has never looked for it here
 		}
 		switch {
@@ -113,6 +114,15 @@ func (r *Runner) foreign(ctx context.Context, u unit) bool {
 	own, _ := r.started.Load(u.name)
 	return own != u.invocation && !u.isDown() && strings.HasSuffix(u.name, ".service") &&
 		!r.reaches(ctx, u, func(u unit) []string { return u.needers }, func(s string) bool { _, ok := r.started.Load(s); return ok })
+}
+
+// Skipped returns when systemd last skipped the start of an agent type's unit at its gate; the zero time if it has not.
+func (r *Runner) Skipped(kind string) (at time.Time) {
+	name, _ := unitOf(resources.Agent{Type: kind}) // an invalid name has no entry
+	if usec, ok := r.skipped.Load(pathOf(name)); ok && exists(r.file(name, gateName)) {
+		at = time.UnixMicro(int64(usec.(uint64)))
+	}
+	return at
 }
 
 // Changes signals when Guard may have work although the claims are the same.

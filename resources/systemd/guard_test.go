@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"errors"
 	"maps"
 	"testing"
 	"time"
@@ -86,6 +87,29 @@ func TestGuard(t *testing.T) {
 		}
 		run(t, r, req, "stop", 0)
 	}
+}
+
+func TestGuardBoot(t *testing.T) {
+	const name = "real.service"
+	r, req := boot(t), request("nick")
+	starts := func(when string, want bool, err error) {
+		t.Helper()
+		if got := byHand(t, r, "StartUnit", name).runs(); got != want || err != nil {
+			t.Fatalf("%s: started %v, %v", when, got, err)
+		}
+		byHand(t, r, "StopUnit", name)
+	}
+	run(t, r, req, "monitor", 7)
+	starts("before a boot", true, r.GuardBoot(t.Context(), []string{"nick"}))
+	starts("after a boot", false, r.Keep(t.Context(), nil)) // which empties /run, as a boot does
+	run(t, r, req, "monitor", 7)
+	starts("after the probe", false, nil)
+	if time.Since(r.Skipped("real")) > time.Hour {
+		t.Error("the skipped start was not recorded")
+	}
+	run(t, r, req, "start", 0)
+	run(t, r, req, "stop", 0)
+	starts("released", true, errors.Join(r.GuardBoot(t.Context(), nil), r.Keep(t.Context(), nil)))
 }
 
 func TestStartKeepsWhatAResourceRequires(t *testing.T) {

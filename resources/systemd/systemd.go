@@ -31,6 +31,7 @@ type Runner struct {
 	log     *slog.Logger
 	reloads reloads
 	changed watch.Signal
+	skipped sync.Map // by unit path: the last event.skipped
 	started sync.Map // by unit: the invocation that the cluster has started, until it stops the unit
 
 	mu      sync.Mutex
@@ -46,6 +47,9 @@ func New(c Config) *Runner {
 	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger, strays: map[string]string{}}
 	r.reloads.wg = &r.bus.wg
 	r.bus.listen(func(e event) {
+		if e.skipped > 0 {
+			r.skipped.Store(e.path, e.skipped)
+		}
 		if e.lost || e.up {
 			r.changed.Notify()
 		}

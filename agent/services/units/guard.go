@@ -54,18 +54,18 @@ func (u *Units) runner() *systemd.Runner {
 
 // Guard keeps the cluster's units stopped unless this node's executor runs them, until ctx ends. It needs no coordinator, and never
 // involves the copy on another node.
-func (u *Units) Guard(ctx context.Context, owners func() []summary.UnitOwner, holdings func() ([]cib.Agent, []string, <-chan struct{})) {
+func (u *Units) Guard(ctx context.Context) {
 	r := u.runner()
 	if r == nil {
 		return
 	}
 	var moved <-chan struct{}
 	claims := func() map[string]systemd.Claim {
-		list := owners()
+		list := u.Owners()
 		if moved = nil; len(list) == 0 || u.released.Load() {
 			return nil
 		}
-		active, unmanaged, changed := holdings()
+		active, unmanaged, changed := u.Holdings()
 		moved = changed
 		return claimsOf(list, active, unmanaged)
 	}
@@ -92,6 +92,44 @@ func (u *Units) Guard(ctx context.Context, owners func() []summary.UnitOwner, ho
 	}
 }
 
+// refused lists the units that only the cluster may start here, whether or not it runs them now.
+func (u *Units) refused() []string {
+	if u.runner() == nil {
+		return nil
+	}
+	_, unmanaged, _ := u.Holdings()
+	claims := claimsOf(u.Owners(), nil, unmanaged)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(claims)), func(name string) bool { return claims[name] != systemd.Refused })
+}
+
+func (u *Units) guardBoot(ctx context.Context, names []string) {
+	u.bootMu.Lock()
+	defer u.bootMu.Unlock()
+	if r := u.runner(); r != nil && (names == nil || !u.released.Load()) {
+		if err := r.GuardBoot(ctx, names); err != nil {
+			u.log.Warn("cannot update which units are kept from starting after a boot", "err", err)
+		}
+	}
+}
+
+// skippedStarts explains recent refusals, because systemctl reports them as successes.
+func (u *Units) skippedStarts() (out []api.Problem) {
+	r := u.runner()
+	if r == nil {
+		return nil
+	}
+	for _, o := range u.Owners() {
+		if name, at := o.Unit, r.Skipped(o.Unit); time.Since(at) < strayShown {
+			out = append(out, api.Problem{
+				Name: "stray-unit", Severity: api.SeverityWarning, Object: name, Since: at,
+				What: "a start of " + name + " on " + u.name + " was skipped, because only the cluster may start it (cluster-start-only)",
+				Hint: "nothing needs fixing; to work on a service by hand, put it in maintenance",
+			})
+		}
+	}
+	return out
+}
+
 // Release lets anyone start the units from now on. If the node has left its cluster, their drop-ins are removed too.
 func (u *Units) Release(left bool) {
 	r := u.runner()
@@ -101,6 +139,7 @@ func (u *Units) Release(left bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	u.released.Store(true)
+	u.guardBoot(ctx, nil)
 	_, err := r.Guard(ctx, func() map[string]systemd.Claim { return nil })
 	if err == nil && left {
 		err = r.Keep(ctx, nil)

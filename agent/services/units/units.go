@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/services/overview/summary"
 	"paceline/agent/sys/beat"
 	"paceline/resources"
 )
@@ -29,6 +31,9 @@ const (
 type Units struct {
 	// Disabled, if set before Run, lists the configured units that must not start at boot.
 	Disabled func() []string
+	// Owners returns the resources of the configured units, and Holdings is that of the node's executor. Set both before Run.
+	Owners   func() []summary.UnitOwner
+	Holdings func() ([]cib.Agent, []string, <-chan struct{})
 
 	name       string
 	configured func() (names []string, ok bool)
@@ -36,6 +41,7 @@ type Units struct {
 	log        *slog.Logger
 
 	released atomic.Bool
+	bootMu   sync.Mutex // orders the changes of the boot guards
 
 	mu     sync.Mutex
 	strays map[string]stray
@@ -55,6 +61,7 @@ func (u *Units) Run(ctx context.Context) {
 	}
 	var before, done []resources.Agent
 	var last time.Time
+	var guarded []string
 	for {
 		select {
 		case <-ctx.Done():
@@ -71,10 +78,12 @@ func (u *Units) Run(ctx context.Context) {
 		}
 		settled := before != nil && slices.Equal(now, before)
 		before = now
-		if !settled || slices.Equal(now, done) && time.Since(last) < recheckInterval {
+		refused := u.refused()
+		if !settled || slices.Equal(now, done) && slices.Equal(refused, guarded) && time.Since(last) < recheckInterval {
 			continue
 		}
 		check, cancel := context.WithTimeout(ctx, checkTimeout)
+		u.guardBoot(check, refused)
 		if k, ok := r.(resources.Keeper); ok {
 			if err := k.Keep(check, now); err != nil && ctx.Err() == nil {
 				u.log.Warn("cannot notify systemd of the units that the cluster manages", "err", err)
@@ -83,7 +92,7 @@ func (u *Units) Run(ctx context.Context) {
 		u.disable(check, r)
 		u.checkRivals(check, now)
 		cancel()
-		done, last = now, time.Now()
+		done, guarded, last = now, refused, time.Now()
 	}
 }
 
@@ -127,9 +136,10 @@ func (u *Units) checkRivals(ctx context.Context, agents []resources.Agent) {
 
 // Problems lists what else starts the cluster's resources on this node.
 func (u *Units) Problems() []api.Problem {
+	skipped := u.skippedStarts()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return append(u.strayProblems(), u.rivals...)
+	return slices.Concat(skipped, u.strayProblems(), u.rivals)
 }
 
 // Rival reports what else on this node starts an agent's resources; nil if nothing does, or that is unknown.
