@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/invariants"
+	"paceline/agent/network/peer"
 	"paceline/agent/server"
 	"paceline/agent/server/status"
 	"paceline/agent/services/diagnostics"
@@ -51,8 +52,22 @@ func (b remoteBackend) Init(context.Context, api.InitRequest) (api.InitReply, er
 	return api.InitReply{}, b.refuse("cluster init")
 }
 
-func (b remoteBackend) Join(context.Context, api.JoinRequest) (api.JoinReply, error) {
-	return api.JoinReply{}, b.refuse("cluster join")
+// Join accepts a new token while the node is disconnected and idle, as after a restore of its cluster.
+func (b remoteBackend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
+	t, err := peer.ParseRemoteToken(req.Token)
+	if err != nil || b.n.exec.Status().Connected {
+		return api.JoinReply{}, b.refuse("cluster join")
+	}
+	if len(b.n.exec.Inventory()) > 0 {
+		return api.JoinReply{}, api.Errorf(api.CodeRefused, "cluster join", "this remote node still runs resources").
+			WithHint("`systemctl restart pacelined` stops them, unless they are unmanaged; so does a reboot")
+	}
+	select {
+	case b.n.rejoin <- req.Token:
+		return api.JoinReply{Node: t.Node, Address: ":" + t.Port, Role: api.RoleRemote}, nil
+	case <-ctx.Done():
+		return api.JoinReply{}, ctx.Err()
+	}
 }
 
 func (b remoteBackend) Disks(context.Context, api.DisksRequest) (api.DisksReply, error) {

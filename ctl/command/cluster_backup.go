@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/sys/passphrase"
 	"paceline/ctl/crm/draft"
 )
@@ -127,7 +129,7 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	if len(current.Configuration.Resources) > 0 && !in.c.Bool("yes") && !dryRun {
-		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and its configuration would be replaced, including their stops, maintenance and bans").
+		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and its configuration would be replaced").
 			WithHint("add --yes to confirm; --dry-run shows the full effect")
 	}
 	if err := in.restoreSecrets(b, dryRun); err != nil {
@@ -135,6 +137,11 @@ func runClusterRestore(in *invocation) error {
 	}
 	if err := in.restoreFiles(b, dryRun); err != nil {
 		return err
+	}
+	for _, r := range settings.RemoteNodes(&cib.CIB{Configuration: *b.Configuration}) {
+		if r.Guest == nil {
+			in.printNotes([]string{"in a new cluster, remote node " + r.Name + " must join again, with a token from `paceline node token`"})
+		}
 	}
 	in.pendingSecrets = slices.Collect(maps.Keys(b.Secrets))
 	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration), true)
@@ -183,6 +190,7 @@ func (in *invocation) restoreFiles(b *api.Backup, dryRun bool) error {
 		for _, path := range r.Written {
 			in.printf("restored %s on %s\n", path, node)
 		}
+		in.printNotes(r.Notes)
 		for _, path := range r.Kept {
 			in.printNotes([]string{path + " on " + node + " differs from the backup, and was kept"})
 		}

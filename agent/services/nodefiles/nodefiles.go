@@ -1,7 +1,7 @@
 // Package nodefiles backs up and restores what operators keep in the members' configuration directories: certificates and password files.
 //
 // Guarantees: the cluster key and the node's own configuration are neither read nor written; nothing outside the directory is; an existing
-// file is never replaced; a restored file has its permission bits, and belongs to the daemon's user.
+// file is never replaced; a restored file has its permission bits, and its owner if that exists.
 //
 // Tested with files.
 package nodefiles
@@ -109,7 +109,7 @@ func (f *Files) collect() (out collected, err error) {
 				return err
 			}
 			room -= int64(len(data))
-			out.Files = append(out.Files, api.NodeFile{Path: name, Mode: uint32(info.Mode().Perm()), Data: data})
+			out.Files = append(out.Files, api.NodeFile{Path: name, Mode: uint32(info.Mode().Perm()), Data: data, Owner: ownerOf(info)})
 		}
 		return nil
 	})
@@ -133,6 +133,9 @@ func (f *Files) restore(files []api.NodeFile) (api.FilesReply, error) {
 		switch err := create(root, file); {
 		case err == nil:
 			out.Written = append(out.Written, full)
+			if err := chown(root, file.Path, file.Owner); err != nil {
+				out.Notes = append(out.Notes, fmt.Sprintf("cannot give %s to its owner %s: %v; use chown when the account exists", full, file.Owner, err))
+			}
 		case !errors.Is(err, errExists):
 			return out, fmt.Errorf("restore %s: %w", full, err)
 		case !hasContent(root, file):

@@ -66,3 +66,23 @@ func TestRestoreStaysInItsDirectory(t *testing.T) {
 		t.Errorf("written outside: %v, %v", left, err)
 	}
 }
+
+func TestOwnersAreRestoredOrListed(t *testing.T) {
+	from, to := newFiles(t, file("known", 0o640, "x"), file("unknown", 0o640, "x")), newFiles(t)
+	if err := os.Chown(filepath.Join(from.dir, "known"), 1, 1); err != nil {
+		t.Skip("needs root: ", err)
+	}
+	must(t, os.Chown(filepath.Join(from.dir, "unknown"), 54321, 1))
+	saved, err := from.collect()
+	must(t, err)
+	if saved.Files[0].Owner == "1:1" {
+		t.Skip("needs an account with the ID 1")
+	}
+	reply, err := to.restore(saved.Files)
+	must(t, err)
+	got, err := to.collect()
+	must(t, err)
+	if owner := got.Files[0].Owner; owner == "" || owner != saved.Files[0].Owner || got.Files[1].Owner != "" || len(reply.Notes) != 1 {
+		t.Errorf("saved %+v, restored %+v, notes %q", saved.Files, got.Files, reply.Notes)
+	}
+}
