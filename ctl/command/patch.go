@@ -41,7 +41,7 @@ var clusterPatchCommand = command{
 		"Witnesses and remote nodes are left out.\n\n" +
 		"The run stops at the first failure, fencing or timeout. Its progress is stored in the cluster, so --resume continues it\n" +
 		"from any node. Only one run can exist at a time. The command is not stored, and runs with your own rights. With\n" +
-		"--reboot, its exit status 255 (ssh lost the connection) is not a failure, provided that the node reboots.",
+		"--reboot, its exit status 255 (ssh lost the connection) is not a failure, if the node goes down within a minute.",
 	args: []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}},
 	flags: append([]flag{
 		{name: "resume", usage: "continue the unfinished run; pass the same --exec again"},

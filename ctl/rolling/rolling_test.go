@@ -298,9 +298,35 @@ func TestStops(t *testing.T) {
 		fails(t, r.Do(t.Context()), api.CodeUsage, "has yet to run")
 		f.finished(f.resumed("c").Do(t.Context()))
 	})
+	scenario(t, "SSH cannot log in", func(t *testing.T, f *fake) {
+		r, began := f.run("a"), time.Now()
+		r.Exec = func(context.Context, string) error { return ErrInterrupted }
+		fails(t, r.Do(t.Context()), api.CodeFailed, "node3 has not rebooted")
+		if took := time.Since(began); took > 2*time.Minute {
+			t.Errorf("the run stopped after %v", took)
+		}
+		f.finished(f.resumed("b").Do(t.Context()))
+	})
+	scenario(t, "another node crashes during the command", func(t *testing.T, f *fake) {
+		var patched []string
+		patch := func(r *Run) error {
+			r.Reboot, r.Exec = false, func(_ context.Context, node string) error {
+				if patched = append(patched, node); len(patched) == 1 {
+					f.alter = func(st *api.Status) { st.Nodes[0].State = api.NodeUnclean }
+				}
+				return nil
+			}
+			return r.Do(t.Context())
+		}
+		fails(t, patch(f.run("a")), api.CodeFailed, "node1 has failed")
+		f.alter = nil
+		if err := patch(f.resumed("b")); err != nil || !slices.Equal(patched, []string{"node3", "node2", "node1"}) {
+			t.Errorf("patched %v: %v", patched, err)
+		}
+	})
 	scenario(t, "the node does not reboot", func(t *testing.T, f *fake) {
 		r := f.run("a")
-		r.Exec = func(context.Context, string) error { return ErrInterrupted }
+		r.Exec = func(context.Context, string) error { return nil }
 		fails(t, r.Do(t.Context()), api.CodeTimeout, "node3 has not rebooted")
 		f.finished(f.resumed("b").Do(t.Context()))
 	})

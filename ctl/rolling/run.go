@@ -19,6 +19,9 @@ const (
 	poll = 500 * time.Millisecond
 	// steady is how long a step's result must hold: agents report late, and a shutdown takes a moment to reach the daemon.
 	steady = 3 * time.Second
+	// shutdownMax is how long a drained node may stay in the cluster after its command was interrupted. ssh has the same exit status for a
+	// reboot and for a failed login.
+	shutdownMax = time.Minute
 )
 
 // Cluster is the part of api.Client that a run uses.
@@ -226,8 +229,8 @@ func (r *Run) step(ctx context.Context, v view, x record) (waiting string, err e
 			waiting = x.node + " has not rejoined the cluster"
 		} else if x.reboot && !v.rebooted(x) {
 			waiting = x.node + " has not rebooted"
-			if r.executed == x.node && r.outcome != nil {
-				waiting += "; if SSH could not log in, interrupt this run and resume it"
+			if r.executed == x.node && r.outcome != nil && time.Since(r.entered) > shutdownMax {
+				return "", stopped(api.CodeFailed, fmt.Sprintf("%v, but %s", r.outcome, waiting), "check that SSH can log in to it, and that it is not shutting down")
 			}
 		}
 		if waiting = r.hold(waiting); waiting != "" {
