@@ -1,7 +1,10 @@
 package command
 
 import (
+	"bytes"
+	"regexp"
 	"slices"
+	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/ctl/crm/draft"
@@ -40,17 +43,22 @@ func namesPair(sets []cib.NVSet, name string) bool {
 
 var flagReplaceState = flag{name: "replace-state", usage: "also replace the operator state: standby, maintenance, stops, moves and bans"}
 
+// stateComment marks operator state that `configure save` has found, as opposed to a setting that the file's author wants.
+func stateComment(state string) string { return "# operator state when saved: " + strconv.Quote(state) }
+
+var stateComments = regexp.MustCompile(`(?m)^# operator state when saved: .*`)
+
 // wanted returns what `configure apply` makes of a file.
 func (in *invocation) wanted(base *cib.Configuration, name string, text []byte) (*cib.Configuration, []string, error) {
 	next, notes, err := applyWanted(base, name, text)
 	if err != nil || in.c.Bool(flagReplaceState.name) {
 		return next, notes, err
 	}
-	next, kept := draft.KeepOperatorState(base, next, true)
+	next, kept := draft.KeepOperatorState(base, next, func(state string) bool { return !bytes.Contains(text, []byte(stateComment(state))) })
 	return next, append(notes, kept...), nil
 }
 
-// bringBack commits an earlier configuration. A backup replaces the resources whole, as the user has confirmed.
+// bringBack commits an earlier configuration.
 func (in *invocation) bringBack(message string, earlier *cib.Configuration, backup bool) error {
 	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 		next, notes, err := revert(base, earlier)
@@ -58,9 +66,9 @@ func (in *invocation) bringBack(message string, earlier *cib.Configuration, back
 			return next, notes, err
 		}
 		if backup {
-			base = &cib.Configuration{Options: base.Options, Nodes: base.Nodes}
+			base, _ = draft.ForFile(base) // values without effect are not carried over
 		}
-		next, kept := draft.KeepOperatorState(base, next, false)
+		next, kept := draft.KeepOperatorState(base, next, func(string) bool { return false })
 		return next, append(notes, kept...), nil
 	})
 }

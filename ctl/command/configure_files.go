@@ -38,11 +38,9 @@ func runSave(in *invocation) error {
 	if xml {
 		words = words[1:]
 	}
+	var state []string
 	if len(words) == 0 && !xml {
-		var state []string
-		if conf, state = draft.ForFile(conf); len(state) > 0 {
-			in.printNotes([]string{"the file contains operator state, which applying it would bring back: " + strings.Join(state, ", ")})
-		}
+		conf, state = draft.ForFile(conf)
 	}
 	chosen, err := choose(conf, base, words)
 	if err != nil {
@@ -62,6 +60,9 @@ func runSave(in *invocation) error {
 		text = b.String()
 	} else {
 		text, err = chosen.text(conf)
+		for _, s := range slices.Backward(state) {
+			text = stateComment(s) + "\n" + text
+		}
 	}
 	if err != nil {
 		return err

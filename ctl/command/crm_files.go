@@ -21,6 +21,7 @@ import (
 // applyFile makes the configuration that loading a text leads to. The text is XML, JSON or the crm language, whichever it is. The
 // notes say what of it is left out or otherwise worth knowing.
 func applyFile(base *cib.Configuration, name string, text []byte, replace bool) (*cib.Configuration, []string, error) {
+	text = stateComments.ReplaceAll(text, nil) // other comments are stored
 	switch {
 	case isXML(text) || isJSON(text):
 		conf, notes, err := readConfiguration(name, text)

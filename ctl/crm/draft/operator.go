@@ -24,7 +24,7 @@ func isMove(k *cib.Constraint) bool {
 // restricts reports whether a pair of operator state differs from normal operation.
 func restricts(p cib.NVPair) bool {
 	if p.Name == "target-role" {
-		return !strings.EqualFold(p.Value, "Started")
+		return !slices.Contains([]string{"started", "promoted", "master"}, strings.ToLower(p.Value))
 	}
 	on, err := cib.ParseBool(p.Value)
 	return p.Name != "" && (err != nil || on != (p.Name == "is-managed"))
@@ -118,9 +118,9 @@ func WithPair(sets []cib.NVSet, id string, p cib.NVPair) []cib.NVSet {
 	return sets
 }
 
-// KeepOperatorState returns next with the operator state of the objects that exist in current, and notes on the differences. If next is
-// declared, what it sets explicitly applies. Otherwise it is a copy from the past, whose state is obsolete.
-func KeepOperatorState(current, next *cib.Configuration, declared bool) (_ *cib.Configuration, notes []string) {
+// KeepOperatorState returns next with the operator state of the objects that exist in current, and notes on the differences. A setting
+// of next applies only if declared accepts its description. Otherwise it is a copy from the past, and obsolete.
+func KeepOperatorState(current, next *cib.Configuration, declared func(string) bool) (_ *cib.Configuration, notes []string) {
 	const kept, omitted = " is kept; --replace-state would end it", " is left out; --replace-state would apply it"
 	_, list := holders(current)
 	before := map[string]holder{}
@@ -133,7 +133,7 @@ func KeepOperatorState(current, next *cib.Configuration, declared bool) (_ *cib.
 		for _, name := range old.names {
 			now, set := old.get(name)
 			wanted, _ := h.get(name)
-			if now.Value == wanted.Value || declared && wanted.Name != "" && name != patchRecord {
+			if now.Value == wanted.Value || declared(h.describe(wanted)) && wanted.Name != "" && name != patchRecord {
 				continue
 			}
 			if h.drop(name); now.Name != "" {
@@ -151,7 +151,7 @@ func KeepOperatorState(current, next *cib.Configuration, declared bool) (_ *cib.
 		return slices.IndexFunc(c.Constraints, func(x *cib.Constraint) bool { return x.ID() == k.ID() })
 	}
 	out.Constraints = slices.DeleteFunc(slices.Clone(out.Constraints), func(k *cib.Constraint) bool {
-		obsolete := !declared && isMove(k) && current.Resource(k.Location.Resource) != nil && find(current, k) < 0
+		obsolete := isMove(k) && !declared("constraint "+k.ID()) && current.Resource(k.Location.Resource) != nil && find(current, k) < 0
 		if obsolete {
 			notes = append(notes, "constraint "+k.ID()+omitted)
 		}
@@ -163,7 +163,7 @@ func KeepOperatorState(current, next *cib.Configuration, declared bool) (_ *cib.
 		}
 		if at := find(out, k); at < 0 {
 			out.Constraints, notes = append(out.Constraints, k), append(notes, "constraint "+k.ID()+kept)
-		} else if !declared {
+		} else if !declared("constraint " + k.ID()) {
 			out.Constraints[at] = k
 		}
 	}
@@ -175,11 +175,13 @@ func ForFile(c *cib.Configuration) (_ *cib.Configuration, state []string) {
 	out, list := holders(c)
 	for _, h := range list {
 		for _, name := range h.names {
-			if p, _ := h.get(name); restricts(p) {
-				state = append(state, h.describe(p))
-			} else if p.Name != "" && !slices.ContainsFunc(slices.Concat(h.inherited, *h.sets), func(s cib.NVSet) bool {
+			if p, _ := h.get(name); p.Name == "" {
+				continue
+			} else if slices.ContainsFunc(slices.Concat(h.inherited, *h.sets), func(s cib.NVSet) bool {
 				return s.IDRef != "" || slices.ContainsFunc(s.Pairs, func(p cib.NVPair) bool { return p.Name == name && restricts(p) })
 			}) {
+				state = append(state, h.describe(p))
+			} else {
 				h.drop(name)
 			}
 		}

@@ -20,16 +20,16 @@ func replaced(t *testing.T, base *cib.Configuration, text string) *cib.Configura
 	return c
 }
 
-// operated returns one design after random commands. Unless restricted, all of them were ended again.
-func operated(t *testing.T, r *rand.Rand, restricted bool) *cib.Configuration {
+// operated returns one design after random commands.
+func operated(t *testing.T, r *rand.Rand) *cib.Configuration {
 	value := func(normal, other string) *string {
-		if restricted && r.IntN(2) == 0 {
+		if r.IntN(2) == 0 {
 			return &other
 		}
 		return []*string{nil, &normal}[r.IntN(2)]
 	}
 	text := "node 1: a\nprimitive db systemd:db meta priority=1\ngroup shop db\n"
-	if restricted && r.IntN(2) == 0 {
+	if r.IntN(2) == 0 {
 		text += "location cli-ban-shop-on-a shop -inf: a\n"
 	}
 	c, err := cib.Apply(&cib.CIB{Configuration: *replaced(t, &cib.Configuration{}, text)}, cib.Change{Batch: []cib.Change{
@@ -49,13 +49,13 @@ func TestTheSameDesignChangesNoOperatorState(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for i := range 200 {
 		declared := i%2 == 0
-		now, next := operated(t, r, true), operated(t, r, !declared)
+		now, next := operated(t, r), operated(t, r)
+		saved, state := ForFile(next)
 		if declared {
-			saved, _ := ForFile(next)
 			next = replaced(t, now, crm.Print(saved))
 		}
 		inputs := crm.Print(now) + crm.Print(next)
-		got, _ := KeepOperatorState(now, next, declared)
+		got, _ := KeepOperatorState(now, next, func(s string) bool { return declared && !slices.Contains(state, s) })
 		if d := cibxml.Diff(now, got); len(d) > 0 || inputs != crm.Print(now)+crm.Print(next) {
 			t.Fatalf("declared %v: %v\n%s", declared, d, inputs)
 		}
@@ -64,7 +64,7 @@ func TestTheSameDesignChangesNoOperatorState(t *testing.T) {
 
 func TestAFileCanEndOperatorState(t *testing.T) {
 	now := replaced(t, &cib.Configuration{}, "primitive db systemd:db meta target-role=Stopped maintenance=true")
-	got, notes := KeepOperatorState(now, replaced(t, now, "primitive db systemd:db meta target-role=Started"), true)
+	got, notes := KeepOperatorState(now, replaced(t, now, "primitive db systemd:db meta target-role=Started"), func(string) bool { return true })
 	if _, state := ForFile(got); !slices.Equal(state, []string{"maintenance=true of resource db"}) || len(notes) != 1 {
 		t.Errorf("state %q, notes %q", state, notes)
 	}
