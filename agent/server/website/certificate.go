@@ -106,9 +106,7 @@ func (c *certificates) issue(host string, now time.Time) (*tls.Certificate, erro
 func (c *certificates) failure() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.own != nil {
-		c.load() // it may have been renewed
-	}
+	c.load() // no browser may have connected since it changed
 	if c.broken == "" && c.own != nil && time.Now().After(c.own.Leaf.NotAfter) {
 		return c.files + ".crt expired on " + c.own.Leaf.NotAfter.Format(time.DateOnly)
 	}

@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -52,6 +53,7 @@ type Config struct {
 type Site struct {
 	Config
 	certificates certificates
+	enabled      atomic.Bool
 
 	mu       sync.Mutex
 	failures map[string]string // why an address is not served
@@ -86,6 +88,7 @@ func (s *Site) Run(ctx context.Context, options <-chan string) {
 		if err != nil {
 			s.setFailure(value, err.Error())
 		}
+		s.enabled.Store(len(addresses) > 0)
 		one, cancel := context.WithCancel(ctx)
 		stop = cancel
 		for _, a := range addresses {
@@ -177,7 +180,7 @@ func (s *Site) Problems() []api.Problem {
 	for _, why := range s.failures {
 		add(why)
 	}
-	if why := s.certificates.failure(); why != "" {
+	if why := s.certificates.failure(); why != "" && s.enabled.Load() {
 		add(why)
 		out[len(out)-1].Hint = "replace the certificate and its key, or remove both to use the cluster's own"
 	}

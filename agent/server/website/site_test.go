@@ -163,3 +163,35 @@ func TestTakenPort(t *testing.T) {
 		<-o.changed
 	}
 }
+
+func TestExpiredCertificate(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := open(t)
+	ca, err := o.key.Browsers()
+	must(err)
+	address := freePort(t)
+	for _, c := range []struct {
+		listen string
+		age    time.Duration
+		warns  bool
+	}{{"", 48 * time.Hour, false}, {address, 47 * time.Hour, true}, {address, 0, false}} {
+		issued := time.Now().Add(-c.age)
+		cert, err := ca.Issue("127.0.0.1", issued, time.Hour)
+		must(err)
+		key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
+		must(err)
+		must(os.WriteFile(o.files+".key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600))
+		must(os.WriteFile(o.files+".crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}), 0o600))
+		must(os.Chtimes(o.files+".crt", issued, issued))
+		o.options <- c.listen
+		o.options <- c.listen // received when the first has taken effect
+		if p := o.site.Problems(); (len(p) > 0) != c.warns || c.warns && !strings.Contains(p[0].What, "web.crt expired on") {
+			t.Errorf("%+v: %v", c, p)
+		}
+	}
+}
