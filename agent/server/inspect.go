@@ -76,8 +76,12 @@ func (s *handler) inspect(ctx context.Context, q *request, what sought) (*api.In
 			}
 		}
 		for _, text := range what.addresses {
-			if ip, err := netip.ParseAddr(text); err == nil && l.Parameters != nil && !l.Parameters.CanHold(ip) {
+			if ip, err := netip.ParseAddr(text); err != nil || l.Parameters == nil {
+				continue
+			} else if !l.Parameters.CanHold(ip) {
 				out.MissingSubnets = append(out.MissingSubnets, text)
+			} else if l.Parameters.InUse(ctx, text) {
+				out.UsedAddresses = append(out.UsedAddresses, text)
 			}
 		}
 	}

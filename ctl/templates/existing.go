@@ -119,12 +119,16 @@ func (b *builder) readdress(ids []string, check string) error {
 	return nil
 }
 
-// CheckAddress refuses a virtual IP that no node can hold.
+// CheckAddress refuses a virtual IP that is in use or that no node can hold.
 func CheckAddress(ctx context.Context, cluster Cluster, vip string) error {
 	address, _, _ := strings.Cut(strings.TrimSpace(vip), "/")
-	found, err := cluster.Inspect(ctx, nil, nil, []string{address})
-	if err == nil && !slices.ContainsFunc(found.Nodes, func(n api.Inspection) bool { return len(n.MissingSubnets) == 0 }) {
-		return invalid("vip", "%s is not a host address in any node's subnet", address)
+	r := Result{needs: needs{addresses: []string{address}}}
+	found, err := cluster.Inspect(ctx, nil, nil, r.needs.addresses)
+	if err != nil {
+		return err
 	}
-	return err
+	if r.checkSubnets(found.Nodes); r.Refusal() != nil {
+		return invalid("vip", "%s", r.Problems[len(r.Problems)-1].What)
+	}
+	return nil
 }

@@ -99,7 +99,7 @@ func (t *Template) Prepare(ctx context.Context, cluster Cluster, v Values) (*Res
 	return r, r.checkSecrets(ctx, cluster)
 }
 
-// checkSubnets refuses a virtual IP that no node can hold, and warns if only some can.
+// checkSubnets refuses a virtual IP that is in use or that no node can hold, and warns if only some can.
 func (r *Result) checkSubnets(nodes []api.Inspection) {
 	for _, address := range r.needs.addresses {
 		lacking := slices.DeleteFunc(slices.Clone(nodes), func(n api.Inspection) bool { return !slices.Contains(n.MissingSubnets, address) })
@@ -109,6 +109,13 @@ func (r *Result) checkSubnets(nodes []api.Inspection) {
 		}
 		for _, n := range lacking {
 			r.report(n.Node, codeUnmet, severity, "no interface has a subnet that contains "+address+" as a host address", hint)
+		}
+		// A node that has the address itself finds no other owner. The cluster then takes the address over.
+		seeing := slices.DeleteFunc(slices.Clone(nodes), func(n api.Inspection) bool { return !slices.Contains(n.UsedAddresses, address) })
+		if len(seeing)+len(lacking) == len(nodes) {
+			for _, n := range seeing {
+				r.report(n.Node, codeUnmet, api.SeverityError, address+" is already in use by another host", "choose an unused address, or remove it from that host")
+			}
 		}
 	}
 }

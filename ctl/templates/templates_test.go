@@ -214,6 +214,24 @@ func TestAVirtualIPNeedsASubnet(t *testing.T) {
 	}
 }
 
+func TestAVirtualIPMustBeFree(t *testing.T) {
+	for seeing, refused := range map[string]bool{"": false, "node1 node2": false, "node1 node2 node3": true} {
+		cluster := fakeCluster{state: &cib.CIB{Configuration: *configuration(t, "")}, inspect: func(node string, _, _ []string) *api.Inspection {
+			if strings.Contains(seeing, node) {
+				return &api.Inspection{UsedAddresses: []string{"192.0.2.9"}}
+			}
+			return &api.Inspection{}
+		}}
+		r, err := service.Prepare(t.Context(), cluster, with("service", Values{"vip": "192.0.2.9/24"}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := CheckAddress(t.Context(), cluster, "192.0.2.9/24"); (r.Refusal() != nil) != refused || (err != nil) != refused {
+			t.Errorf("another host responds to %q: %v, %v", seeing, r.Problems, err)
+		}
+	}
+}
+
 func TestAUnitThatStartsAtBootIsNotDone(t *testing.T) {
 	r, err := farm.Render(examples["farm"], configuration(t, ""))
 	if err != nil {

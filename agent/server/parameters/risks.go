@@ -101,6 +101,14 @@ func (r *Review) CanHold(ip netip.Addr) bool {
 	return !slices.ContainsFunc(builtin.Runners[extension.AddressChecker](r.registry), func(c extension.AddressChecker) bool { return c.CheckAddress(ip) != nil })
 }
 
+// InUse implements status.ParameterReview.
+func (r *Review) InUse(ctx context.Context, ip string) bool {
+	return slices.ContainsFunc(builtin.Runners[cluster.Segment](r.registry), func(s cluster.Segment) bool {
+		owner, _ := s.ProbeAddress(ctx, map[string]string{"ip": ip}, nil) // if that is unknown, the start checks again
+		return owner != ""
+	})
+}
+
 // nodesKeeping lists the nodes on which a primitive is active and stays after the change.
 func nodesKeeping(p status.Preview, id string) []string {
 	var out []string

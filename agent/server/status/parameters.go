@@ -23,6 +23,8 @@ type ParameterReview interface {
 	Risks(ctx context.Context, p Preview) []string
 	// CanHold reports whether this node has an interface for a virtual IP.
 	CanHold(netip.Addr) bool
+	// InUse reports whether another host on this node's segment responds for an address.
+	InUse(ctx context.Context, ip string) bool
 }
 
 // Displaced describes the primitives that a change moves or stops, other than the given ones: "db moves from node2 to node1".
