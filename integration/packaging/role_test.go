@@ -54,7 +54,7 @@ func (c controller) inventory(nodes int, pkg string) {
 		text += fmt.Sprintf("%s ansible_ssh_executable=%s/ssh-%[1]s paceline_address=%[3]s\n", n.Name, c.dir, n.Addr)
 	}
 	c.write("hosts", text+"[paceline:vars]\nansible_become=false\n")
-	c.write("vars.yml", "paceline_package: "+pkg+"\nvault_bmc_password: sesame\n")
+	c.write("vars.yml", "paceline_package: "+pkg+"\nvault_bmc_password: sesame\npaceline_secrets: {bmc-password: sesame}\n")
 }
 
 var recap = regexp.MustCompile(`(?m)^(node\d) +: ok=\d+ +changed=(\d+)`)
@@ -106,6 +106,7 @@ func TestRole(t *testing.T) {
 	c.expect("node1", untouched, "")
 	c.changes("first run", "node1 node2")
 	c.expect("node2", "stat -c %a /etc/paceline/bmc-password; cat /etc/paceline/bmc-password", "600\nsesame")
+	c.expect("node2", "paceline secret list | grep -c ^ipmi", "1")
 	holder := c.awaitShop("node1", "node1", "node2")
 	before := c.on(holder, servicePID)
 	c.changes("second run", "")

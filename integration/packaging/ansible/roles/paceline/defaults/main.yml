@@ -13,7 +13,10 @@ paceline_node_options: []
 paceline_init_options: []
 paceline_join_options: []
 
-# Password files for /etc/paceline, as name: content.
+# Secrets for secret:cluster:NAME, as name: value. An existing one keeps its value; change it with "paceline secret set".
+paceline_cluster_secrets: {}
+
+# Files in /etc/paceline for secret:file: references, as name: content.
 paceline_secrets: {}
 
 # The complete configuration, in the crm language. If empty, the configuration is not managed.

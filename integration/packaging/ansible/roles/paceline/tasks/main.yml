@@ -26,6 +26,10 @@
     - name: Create or grow the cluster
       ansible.builtin.import_tasks: membership.yml
 
+    - name: Store the secrets
+      ansible.builtin.import_tasks: secrets.yml
+      when: paceline_cluster_secrets | length > 0 and inventory_hostname == paceline_contact and (paceline_is_member or not paceline_check_mode)
+
     - name: Apply the configuration
       ansible.builtin.import_tasks: configure.yml
       when: paceline_configuration | length > 0 and inventory_hostname == paceline_contact
