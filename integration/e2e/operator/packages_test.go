@@ -16,6 +16,13 @@ import (
 	"paceline/integration/testrun/suite"
 )
 
+// Scripts that wait until a node refuses starts of its one managed unit, or allows them.
+const (
+	gate        = " /run/systemd/system/*.d/only-paceline*"
+	awaitGate   = "until ls" + gate + "; do sleep 0.1; done"
+	awaitNoGate = "while ls" + gate + "; do sleep 0.1; done"
+)
+
 // shell runs a script on a node, and fails the test if it fails or hangs.
 func shell(t *testing.T, c *cluster.Cluster, node, script string) string {
 	t.Helper()
@@ -46,7 +53,6 @@ func installPackage(t *testing.T, c *cluster.Cluster, node, name, dir string) {
 	shell(t, c, node, "name="+name+" dir="+dir+`
 		if [ -e /usr/sbin/policy-rc.d ]; then mount --bind /bin/true /usr/sbin/policy-rc.d; fi # a container's forbids all starts
 		mkdir -p /var/{lib,log}/$dir /var/lib/dpkg
-		if id $dir; then chown -R $dir: /var/{lib,log}/$dir /etc/$dir; fi
 		update-rc.d $name defaults; systemctl enable --now $name`)
 }
 
@@ -55,6 +61,18 @@ func upgradePackage(t *testing.T, c *cluster.Cluster, node, name string) {
 	t.Helper()
 	shell(t, c, node, "DPKG_MAINTSCRIPT_PACKAGE="+name+" DPKG_MAINTSCRIPT_NAME=postinst /root/"+name+".postinst configure 99:1")
 }
+
+// repack makes an archive of a package that the host has installed, so that no download is needed.
+const repack = `cd "$1"; mkdir -m 755 DEBIAN
+	dpkg -L "$0" | while read -r f; do if [ -f "$f" ]; then echo "$f"; fi; done | tar -c -T - | tar -x
+	for f in /var/lib/dpkg/info/"$0".{p*,conffiles}; do cp -p "$f" "DEBIAN/${f##*.}"; done
+	dpkg-query -W -f 'Package: ${Package}\nVersion: ${Version}\nArchitecture: ${Architecture}\nMaintainer: ${Maintainer}\nDescription: ${binary:Summary}\n' "$0" >DEBIAN/control
+	dpkg-deb -Znone --build . "$2"`
+
+// dpkgInstall installs that archive on a node. The node has its own /etc and /var, and an overlay takes the writes to the host's /usr.
+const dpkgInstall = `mkdir -p /run/usr/{upper,work} /var/lib/dpkg/{info,updates}; unshare -m sh -ec '
+	mount -t overlay -o lowerdir=/usr,upperdir=/run/usr/upper,workdir=/run/usr/work overlay /usr
+	rm -f /usr/sbin/policy-rc.d; dpkg --force-confold -i /lab/shared/package.deb'`
 
 // Debian's Redis on a shared disk runs once and keeps every acknowledged write, through all that an administrator does around it.
 func TestRedisThroughDailyOperations(t *testing.T) {
@@ -77,8 +95,11 @@ func TestRedisThroughDailyOperations(t *testing.T) {
 	cleanUp(t, c)
 	on := func(node, script string) string { t.Helper(); return shell(t, c, node, script) }
 	nodes := []string{"node1", "node2", "node3", "node4"}
+	if out, err := exec.Command("bash", "-ec", repack, unit, t.TempDir(), filepath.Join(c.Dir(), "shared/package.deb")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	for _, node := range nodes {
-		installPackage(t, c, node, unit, "redis")
+		on(node, "install -d -o redis -g redis /var/{lib,log}/redis; "+dpkgInstall+"; systemctl is-active redis-server")
 		on(node, "mknod "+device+" b 7 "+strings.TrimPrefix(device, "/dev/loop")+`
 			printf 'bind 0.0.0.0\nprotected-mode no\nappendonly yes\nappendfsync always\n' >>/etc/redis/redis.conf`)
 	}
@@ -108,13 +129,16 @@ func TestRedisThroughDailyOperations(t *testing.T) {
 	expect("service add", active)
 
 	for _, node := range nodes[:3] {
-		upgradePackage(t, c, node, unit)
+		if out := on(node, dpkgInstall); !strings.Contains(out, ") over (") || strings.Contains(out, "Could not execute") {
+			t.Fatalf("the reinstallation on %s:\n%s", node, out)
+		}
 	}
 	on(passive, "systemctl start redis-server; systemctl status redis-server | grep only-paceline; [ ! -L /etc/rc2.d/S01redis-server ]")
+	on(passive, "until paceline status | grep 'on "+passive+" was skipped'; do sleep 0.5; done")
 	expect("package upgrades", active)
 
-	const awaitStop, gate = "until [ $(systemctl show -P ActiveState redis-server) = inactive ]; do sleep 0.1; done", " /run/systemd/system/*.d/only-paceline*"
-	const awaitGate, awaitNoGate = "until ls" + gate + "; do sleep 0.1; done", "while ls" + gate + "; do sleep 0.1; done"
+	const awaitStop = "until [ $(systemctl show -P ActiveState redis-server) = inactive ]; do sleep 0.1; done"
+	on("node1", "paceline service set db --dry-run --vip "+vip+"; paceline service set db --dry-run --vip "+c.Node("node4").Addr.String()+" 2>&1 | grep 'already in use'")
 	must(t, c.Join(t.Context(), "node4"))
 	on("node4", awaitStop+";"+awaitGate+"; systemctl start redis-server")
 	expect("a fourth node")
@@ -128,6 +152,11 @@ func TestRedisThroughDailyOperations(t *testing.T) {
 	}
 	on("node4", "systemctl start redis-server; systemctl stop redis-server; paceline resource maintenance db off --wait;"+awaitGate)
 	expect("maintenance", "node4")
+
+	on("node1", `paceline node online node4 --wait; paceline node patch node4 --exec false 2>&1 | grep 'node4 failed'
+		paceline status | grep 'patch --resume'; paceline doctor | grep 'patch --resume'`)
+	on("node2", "paceline cluster patch --resume --exec true | grep 'finished node4'; if paceline status | grep 'patch --resume'; then exit 1; fi")
+	expect("a resumed patch")
 
 	on("node4", "systemctl stop pacelined;"+awaitNoGate+"; systemctl start pacelined;"+awaitGate)
 	on(passive, "paceline resource meta db-service delete cluster-start-only; paceline doctor | grep cluster-start-only;"+awaitNoGate+

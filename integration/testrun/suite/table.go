@@ -57,8 +57,8 @@ var All = []Suite{
 		Tests: e2e + "frontends -run '^TestGeneratedCalls$'"},
 
 	// On real daemons in the lab.
-	{Name: "daily", About: "take Debian's Redis through package upgrades, a new node, Ansible and its removal", Nightly: true,
-		Tests: e2e + "operator -run '^TestRedisThroughDailyOperations$'"},
+	{Name: "daily", About: "take Debian's Redis through package upgrades, a new node, Ansible and its removal; guard a remote node's unit", Nightly: true,
+		Tests: e2e + "operator -run '^Test(Redis|RemoteUnit)ThroughDailyOperations$'"},
 	{Name: "cuts", About: "power off the active node N times", Nightly: true, Count: 50, Tests: e2e + "cluster -run '^TestPowerCuts$'"},
 	{Name: "splits", About: "partition a two-node cluster N times", Nightly: true, Count: 50, Tests: e2e + "fencing -run '^TestSplits$'"},
 	{Name: "faults", About: "run the fault tests at full length: long pauses, long partitions, flapping links", Nightly: true,
