@@ -16,7 +16,7 @@ var (
 	sharedParameters = []parameter{
 		{"ip", "ipaddr", "string", "", "IP address or host name of the BMC; if unset, pcmk_host_map supplies the address for each node"},
 		{"username", "login", "string", "", "User name on the BMC"},
-		{"password", "passwd", "string", "", "Password of that user; secret:file:/PATH or secret:credential:NAME keeps it out of the configuration"},
+		{"password", "passwd", "string", "", "Password of that user; secret:cluster:NAME keeps it out of the configuration"},
 		{"power_timeout", "", "string", "20", "Seconds within which the BMC must report the requested power state"},
 		{"power_wait", "", "string", "0", "Settle time: seconds for which the BMC must report the power as off before fencing is confirmed"},
 		{"delay", "", "string", "0", "Seconds to wait before the power is cut; prefer pcmk_delay_base"},

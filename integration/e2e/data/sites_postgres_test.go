@@ -150,10 +150,11 @@ func newDatabaseStory(t *testing.T, watchdog int, params string) *databaseStory 
 		n := s.Nodes()[i]
 		words = append(words, address, n.Addr.String())
 		must(t, os.MkdirAll(n.Disk("/var/log/postgresql"), 0o755))
-		must(t, os.WriteFile(n.Disk("/etc/paceline/pg"), []byte(`open: se\same`+"\n"), 0o600))
 	}
 	for site := range s.nodes {
-		_, err := s.RunInput(t.Context(), s.pick(site), "primitive pg"+strings.NewReplacer(words...).Replace(blockOf(t, page(), "```\nprimitive pg")), "configure", "load", "update", "-")
+		_, err := s.RunInput(t.Context(), s.pick(site), `open: se\same`, "secret", "set", "pg")
+		must(t, err)
+		_, err = s.RunInput(t.Context(), s.pick(site), "primitive pg"+strings.NewReplacer(words...).Replace(blockOf(t, page(), "```\nprimitive pg")), "configure", "load", "update", "-")
 		must(t, err)
 	}
 	s.types("node1", "paceline ticket grant shop", nil)

@@ -69,10 +69,8 @@ func startZones(t *testing.T, c *cluster.Cluster) (servers []zoneServer) {
 	must(t, err)
 	_, secret, _ := strings.Cut(key, `secret "`)
 	secret, _, _ = strings.Cut(secret, `"`)
-	for _, n := range c.Nodes() {
-		must(t, os.MkdirAll(n.Disk("/etc/paceline"), 0o755))
-		must(t, os.WriteFile(n.Disk("/etc/paceline/tsig.key"), []byte(key+"\n"), 0o600))
-	}
+	_, err = c.RunInput(t.Context(), "node1", key, "secret", "set", "tsig")
+	must(t, err)
 	node := c.Node("node1")
 	for _, dir := range []string{"/srv", "/etc/bind", "/var/lib/bind"} {
 		must(t, os.MkdirAll(node.Disk(dir), 0o755))
@@ -200,7 +198,7 @@ clone names-everywhere names
 	write := func(s zoneServer, line string) {
 		t.Helper()
 		script := fmt.Sprintf("server %s %s\nzone example.com\nupdate delete %s A\n%ssend\n", c.Node("node1").LinkAddr(0), s.port, www, line)
-		said, err := c.Node("node1").ExecInput(t.Context(), strings.NewReader(script), "nsupdate", "-k", "/etc/paceline/tsig.key")
+		said, err := c.Node("node1").ExecInput(t.Context(), strings.NewReader(script), "nsupdate", "-k", "/etc/bind/paceline.key")
 		if err != nil {
 			t.Fatalf("nsupdate: %v\n%s", err, said)
 		}

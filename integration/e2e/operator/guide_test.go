@@ -167,6 +167,7 @@ func TestReadmeConfiguration(t *testing.T) {
 	o.Units = map[string]string{"shop.service": "[Service]\nExecStart=sleep 1000000\n"}
 	c := start(t, cluster.Options{Lab: o})
 	simulateBMCs(t, c, "ha", "node1", "node2", "node3")
+	shell(t, c, "node1", "paceline secret set ipmi <"+cluster.BMCPasswordFile)
 	must(t, c.Load(t.Context(), strings.NewReplacer("10.0.9.", bmcPrefix, "10.0.0.100", vip).Replace(string(block[1]))))
 	await(t, c, "the shop to run, and to be protected", func(s *api.Status) bool {
 		return cluster.Quiet(s) && s.Protected.Yes && cluster.Where(s, "shop") != ""

@@ -435,6 +435,10 @@ var maintenanceWords = map[string]word{
 	"paceline cluster leave node3":                               {status: 3, says: "on node3: paceline cluster leave"},
 	"paceline cluster force-quorum":                              {status: 3, says: "the cluster has quorum"},
 	"paceline cluster rotate-key":                                {settle: true},
+	"paceline configure primitive fence-node4 stonith:ipmi ip=10.0.9.4 username=ha password=secret:cluster:fence-node1 pcmk_host_list=node4 op monitor interval=60s": {
+		before: "echo hunter22 | paceline secret set fence-node1",
+		after:  "paceline configure delete fence-node4 --yes --wait; paceline secret remove fence-node1",
+	},
 	"paceline fence test node4": {
 		before: "paceline cluster token | ssh node4 paceline cluster join - | ssh node1 paceline resource param power set pcmk_host_list node1,node2,node3,node4 --wait",
 		after:  "ssh node4 " + leaves, says: "node4: test confirmed", settle: true,

@@ -47,9 +47,9 @@ var meta = resources.MetaData{
 	Parameters: append([]resources.Parameter{
 		{Name: "server", Required: true, ShortDesc: "Address or host name of the zone's primary server; append :PORT if the port is not 53"},
 		{Name: "key", ShortDesc: "Name of the TSIG key that signs the updates"},
-		{Name: "secret", ShortDesc: "Secret of the TSIG key in base64, or a key file from tsig-keygen: secret:file:/etc/paceline/tsig.key",
+		{Name: "secret", ShortDesc: "Secret of the TSIG key in base64, or a key file from tsig-keygen: secret:cluster:tsig",
 			LongDesc: "A key file from tsig-keygen also supplies the key's name and algorithm. Keep the secret out of the configuration: " +
-				"secret:file:/etc/paceline/tsig.key refers to a file that must exist on every node."},
+				"Store it with `paceline secret set tsig`."},
 		{Name: "algorithm", Type: "select", Values: algorithms, Default: algorithms[0], ShortDesc: "Algorithm of the TSIG key"},
 		{Name: "keytab", ShortDesc: "Kerberos keytab that signs the updates instead of a TSIG key, using nsupdate -g; for Windows DNS zones"},
 	}, parameters()...),
