@@ -53,7 +53,7 @@ func (b remoteBackend) Init(context.Context, api.InitRequest) (api.InitReply, er
 }
 
 // Join accepts a new token while the node is disconnected and idle, as after a restore of its cluster.
-func (b remoteBackend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
+func (b remoteBackend) Join(_ context.Context, req api.JoinRequest) (api.JoinReply, error) {
 	t, err := peer.ParseRemoteToken(req.Token)
 	if err != nil || b.n.exec.Status().Connected {
 		return api.JoinReply{}, b.refuse("cluster join")
@@ -62,12 +62,8 @@ func (b remoteBackend) Join(ctx context.Context, req api.JoinRequest) (api.JoinR
 		return api.JoinReply{}, api.Errorf(api.CodeRefused, "cluster join", "this remote node still runs resources").
 			WithHint("`systemctl restart pacelined` stops them, unless they are unmanaged; so does a reboot")
 	}
-	select {
-	case b.n.rejoin <- req.Token:
-		return api.JoinReply{Node: t.Node, Address: ":" + t.Port, Role: api.RoleRemote}, nil
-	case <-ctx.Done():
-		return api.JoinReply{}, ctx.Err()
-	}
+	b.n.rejoin <- req.Token
+	return api.JoinReply{Node: t.Node, Address: ":" + t.Port, Role: api.RoleRemote}, nil
 }
 
 func (b remoteBackend) Disks(context.Context, api.DisksRequest) (api.DisksReply, error) {

@@ -74,18 +74,8 @@ type remoteNode struct {
 
 // RunRemote runs the daemon of a remote node until ctx ends or restart is closed (its resources then keep running), or until leave is
 // closed (the cluster then moves them away first). It returns when everything that it started has ended.
-func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, restart <-chan struct{}) error {
+func RunRemote(parent context.Context, opt Options, cfg RemoteOptions, leave, restart <-chan struct{}) error {
 	opt.complete()
-	for {
-		if err := runRemote(ctx, opt, &cfg, leave, restart); !errors.Is(err, errNewToken) {
-			return err
-		}
-	}
-}
-
-var errNewToken = errors.New("the remote node has a new token")
-
-func runRemote(ctx context.Context, opt Options, cfg *RemoteOptions, leave, restart <-chan struct{}) (err error) {
 	if _, err := os.Stat(opt.filePath()); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("this machine is a cluster node: %s exists (hint: run `paceline cluster leave` to remove it from the cluster)", opt.filePath())
 	}
@@ -94,27 +84,29 @@ func runRemote(ctx context.Context, opt Options, cfg *RemoteOptions, leave, rest
 			return fmt.Errorf("create the daemon's directories: %w", err)
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	n := &remoteNode{opt: opt, rejoin: make(chan string, 1)}
 	defer func() { n.parts.stop(opt.Logger) }()
-	if err := n.start(ctx, *cfg); err != nil {
+	if err := n.start(ctx, cfg); err != nil {
 		return err
 	}
 	opt.Ready()
 	gate := reloadGate{opt: &opt, executor: func() *executor.Executor { return n.exec }, admit: n.known.CheckSuccessor}
-	leave, restart = gate.watch(ctx, leave, restart)
+	leaving, restarting := gate.watch(ctx, leave, restart)
 	select {
 	case <-ctx.Done():
-	case <-leave:
+	case <-leaving:
 		n.leave(ctx)
 		n.units.Release(false)
-	case <-restart:
+	case <-restarting:
 	case cfg.Token = <-n.rejoin:
-		err = errNewToken
+		cancel()
+		n.parts.stop(opt.Logger)
+		return RunRemote(parent, opt, cfg, leave, restart)
 	}
 	cancel()
-	return err
+	return nil
 }
 
 func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {

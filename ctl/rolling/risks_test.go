@@ -74,7 +74,7 @@ func TestReplicasOfOtherAgents(t *testing.T) {
 		fails(t, f.resumed("b").Do(t.Context()), api.CodeTimeout, "promotion score")
 		r := f.resumed("c")
 		r.Yes, r.Exec = true, func(context.Context, string) error { return ErrInterrupted }
-		fails(t, r.Do(t.Context()), api.CodeTimeout, "node2 has not rebooted")
+		fails(t, r.Do(t.Context()), api.CodeFailed, "node2 has not rebooted")
 	})
 }
 

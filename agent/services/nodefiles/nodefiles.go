@@ -14,10 +14,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"paceline/agent/api"
 	"paceline/agent/network/nodeapi"
@@ -109,11 +111,20 @@ func (f *Files) collect() (out collected, err error) {
 				return err
 			}
 			room -= int64(len(data))
-			out.Files = append(out.Files, api.NodeFile{Path: name, Mode: uint32(info.Mode().Perm()), Data: data, Owner: ownerOf(info)})
+			out.Files = append(out.Files, api.NodeFile{Path: name, Mode: uint32(info.Mode().Perm()), Data: data, Owner: ownerOf(full, info)})
 		}
 		return nil
 	})
 	return out, err
+}
+
+// ownerOf returns names, because a new machine assigns other IDs. Unlike package user in a static binary, stat and chown know LDAP accounts.
+func ownerOf(path string, info fs.FileInfo) string {
+	if st := info.Sys().(*syscall.Stat_t); int(st.Uid) == os.Getuid() && int(st.Gid) == os.Getgid() {
+		return ""
+	}
+	out, _ := exec.Command("stat", "--printf=%U:%G", path).Output() // on failure, the file is saved without an owner
+	return string(out)
 }
 
 func (f *Files) restore(files []api.NodeFile) (api.FilesReply, error) {
@@ -133,8 +144,8 @@ func (f *Files) restore(files []api.NodeFile) (api.FilesReply, error) {
 		switch err := create(root, file); {
 		case err == nil:
 			out.Written = append(out.Written, full)
-			if err := chown(root, file.Path, file.Owner); err != nil {
-				out.Notes = append(out.Notes, fmt.Sprintf("cannot give %s to its owner %s: %v; use chown when the account exists", full, file.Owner, err))
+			if file.Owner != "" && exec.Command("chown", "-h", "--", file.Owner, full).Run() != nil {
+				out.Notes = append(out.Notes, fmt.Sprintf("cannot give %s to its owner %s; run chown when that account exists", full, file.Owner))
 			}
 		case !errors.Is(err, errExists):
 			return out, fmt.Errorf("restore %s: %w", full, err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -69,13 +70,16 @@ func TestRestoreStaysInItsDirectory(t *testing.T) {
 
 func TestOwnersAreRestoredOrListed(t *testing.T) {
 	from, to := newFiles(t, file("known", 0o640, "x"), file("unknown", 0o640, "x")), newFiles(t)
+	if _, err := exec.LookPath("chown"); err != nil {
+		t.Skip(err)
+	}
 	if err := os.Chown(filepath.Join(from.dir, "known"), 1, 1); err != nil {
 		t.Skip("needs root: ", err)
 	}
 	must(t, os.Chown(filepath.Join(from.dir, "unknown"), 54321, 1))
 	saved, err := from.collect()
 	must(t, err)
-	if saved.Files[0].Owner == "1:1" {
+	if saved.Files[0].Owner == "UNKNOWN:UNKNOWN" {
 		t.Skip("needs an account with the ID 1")
 	}
 	reply, err := to.restore(saved.Files)

@@ -45,18 +45,10 @@ func claimsOf(owners []summary.UnitOwner, active []cib.Agent, unmanaged []string
 	return claims
 }
 
-// runner returns nil for the registry of a test.
-func (u *Units) runner() *systemd.Runner {
-	found, _ := u.registry.Find(resources.Agent{Class: "systemd"})
-	r, _ := found.(*systemd.Runner)
-	return r
-}
-
 // Guard keeps the cluster's units stopped unless this node's executor runs them, until ctx ends. It needs no coordinator, and never
 // involves the copy on another node.
 func (u *Units) Guard(ctx context.Context) {
-	r := u.runner()
-	if r == nil {
+	if u.runner == nil {
 		return
 	}
 	var moved <-chan struct{}
@@ -71,9 +63,9 @@ func (u *Units) Guard(ctx context.Context) {
 	}
 	var done map[string]systemd.Claim
 	// The gates of the previous daemon stay closed until the configuration is known.
-	for events, due := r.Changes(ctx), time.Now().Add(recheckInterval); ; {
+	for events, due := u.runner.Changes(ctx), time.Now().Add(recheckInterval); ; {
 		if now := claims(); !maps.Equal(now, done) || !time.Now().Before(due) {
-			found, err := r.Guard(ctx, claims)
+			found, err := u.runner.Guard(ctx, claims)
 			if err != nil && ctx.Err() == nil {
 				u.log.Warn("cannot keep the cluster's units from starting", "err", err)
 			}
@@ -94,7 +86,7 @@ func (u *Units) Guard(ctx context.Context) {
 
 // refused lists the units that only the cluster may start here, whether or not it runs them now.
 func (u *Units) refused() []string {
-	if u.runner() == nil {
+	if u.runner == nil {
 		return nil
 	}
 	_, unmanaged, _ := u.Holdings()
@@ -105,8 +97,8 @@ func (u *Units) refused() []string {
 func (u *Units) guardBoot(ctx context.Context, names []string) {
 	u.bootMu.Lock()
 	defer u.bootMu.Unlock()
-	if r := u.runner(); r != nil && (names == nil || !u.released.Load()) {
-		if err := r.GuardBoot(ctx, names); err != nil {
+	if u.runner != nil && (names == nil || !u.released.Load()) {
+		if err := u.runner.GuardBoot(ctx, names); err != nil {
 			u.log.Warn("cannot update which units are kept from starting after a boot", "err", err)
 		}
 	}
@@ -114,12 +106,11 @@ func (u *Units) guardBoot(ctx context.Context, names []string) {
 
 // skippedStarts explains recent refusals, because systemctl reports them as successes.
 func (u *Units) skippedStarts() (out []api.Problem) {
-	r := u.runner()
-	if r == nil {
+	if u.runner == nil {
 		return nil
 	}
 	for _, o := range u.Owners() {
-		if name, at := o.Unit, r.Skipped(o.Unit); time.Since(at) < strayShown {
+		if name, at := o.Unit, u.runner.Skipped(o.Unit); time.Since(at) < strayShown {
 			out = append(out, api.Problem{
 				Name: "stray-unit", Severity: api.SeverityWarning, Object: name, Since: at,
 				What: "a start of " + name + " on " + u.name + " was skipped, because only the cluster may start it (cluster-start-only)",
@@ -132,17 +123,16 @@ func (u *Units) skippedStarts() (out []api.Problem) {
 
 // Release lets anyone start the units from now on. If the node has left its cluster, their drop-ins are removed too.
 func (u *Units) Release(left bool) {
-	r := u.runner()
-	if r == nil {
+	if u.runner == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	u.released.Store(true)
 	u.guardBoot(ctx, nil)
-	_, err := r.Guard(ctx, func() map[string]systemd.Claim { return nil })
+	_, err := u.runner.Guard(ctx, func() map[string]systemd.Claim { return nil })
 	if err == nil && left {
-		err = r.Keep(ctx, nil)
+		err = u.runner.Keep(ctx, nil)
 	}
 	if err != nil {
 		u.log.Warn("cannot return the cluster's units to systemd", "err", err)
@@ -186,11 +176,10 @@ func (u *Units) strayProblems() (out []api.Problem) {
 
 // Umbrella reports a unit that has no process to monitor.
 func (u *Units) Umbrella(ctx context.Context, a resources.Agent) []api.Problem {
-	r := u.runner()
-	if r == nil || a.Class != "systemd" {
+	if u.runner == nil || a.Class != "systemd" {
 		return nil
 	}
-	parts, is := r.Umbrella(ctx, a)
+	parts, is := u.runner.Umbrella(ctx, a)
 	if !is {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"paceline/agent/services/overview/summary"
 	"paceline/agent/sys/beat"
 	"paceline/resources"
+	"paceline/resources/systemd"
 )
 
 const (
@@ -38,6 +39,7 @@ type Units struct {
 	name       string
 	configured func() (names []string, ok bool)
 	registry   *resources.Registry
+	runner     *systemd.Runner // nil for the registry of a test
 	log        *slog.Logger
 
 	released atomic.Bool
@@ -50,7 +52,9 @@ type Units struct {
 
 // New returns the units of the named node. configured lists the units of the newest configuration, or reports that it is not known.
 func New(name string, configured func() (names []string, ok bool), registry *resources.Registry, log *slog.Logger) *Units {
-	return &Units{name: name, configured: configured, registry: registry, log: log, strays: map[string]stray{}}
+	found, _ := registry.Find(resources.Agent{Class: "systemd"})
+	runner, _ := found.(*systemd.Runner)
+	return &Units{runner: runner, name: name, configured: configured, registry: registry, log: log, strays: map[string]stray{}}
 }
 
 // Run registers the cluster's units with systemd and checks whether it also starts them, after changes and periodically, until ctx ends.
