@@ -210,7 +210,7 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 		return api.Errorf(api.CodeUsage, q.what, "read the request: %v", err)
 	}
 	q.body = body
-	if s.through != nil && e.path != "/v1/health" {
+	if s.through != nil && e.path != "/v1/health" && (e.path != "/v1/cluster/join" || !q.who.Super) { // roles cannot be checked here
 		return s.forwardToMember(ctx, q)
 	}
 	if s.Cluster, err = s.member(); err != nil && !e.alone {

@@ -35,10 +35,9 @@ type Remote struct {
 func (r *Remote) Units(ctx context.Context, member http.RoundTripper, epoch int64) (names []string, ok bool) {
 	if epoch != 0 && epoch != r.epoch {
 		s, err := sharedCall.Over(ctx, member, "cluster", nodeapi.None{})
-		if err != nil && !unknownCall(err) {
-			return nil, false
+		if err == nil || unknownCall(err) {
+			r.owners.Store(s.Owners) // none through a member of an earlier release, which would not report their removal
 		}
-		r.owners.Store(s.Owners) // none through a member of an earlier release, which would not report their removal
 		if err != nil {
 			return nil, false
 		}

@@ -93,26 +93,20 @@ func (u *Units) Run(ctx context.Context) {
 				u.log.Warn("cannot notify systemd of the units that the cluster manages", "err", err)
 			}
 		}
-		u.disable(check, r)
+		u.disable(check)
 		u.checkRivals(check, now)
 		cancel()
 		done, guarded, last = now, refused, time.Now()
 	}
 }
 
-// disabler is a service manager that can keep a unit from starting at boot.
-type disabler interface {
-	Disable(ctx context.Context, a resources.Agent) error
-}
-
 // disable applies the meta attribute disable-at-boot. If that fails, the unit is reported as a rival.
-func (u *Units) disable(ctx context.Context, r resources.Runner) {
-	d, ok := r.(disabler)
-	if !ok || u.Disabled == nil {
+func (u *Units) disable(ctx context.Context) {
+	if u.runner == nil || u.Disabled == nil {
 		return
 	}
 	for _, name := range u.Disabled() {
-		if err := d.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); err != nil && ctx.Err() == nil {
+		if err := u.runner.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); err != nil && ctx.Err() == nil {
 			u.log.Warn("cannot disable a unit", "unit", name, "err", err)
 		}
 	}
@@ -140,10 +134,9 @@ func (u *Units) checkRivals(ctx context.Context, agents []resources.Agent) {
 
 // Problems lists what else starts the cluster's resources on this node.
 func (u *Units) Problems() []api.Problem {
-	skipped := u.skippedStarts()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return slices.Concat(skipped, u.strayProblems(), u.rivals)
+	return slices.Concat(u.skippedStarts(), u.strayProblems(), u.rivals)
 }
 
 // Rival reports what else on this node starts an agent's resources; nil if nothing does, or that is unknown.
