@@ -63,7 +63,7 @@ func setting(revision uint64, at time.Time, c *cib.Configuration) invariants.Set
 func vouched(c *cib.CIB) []invariants.Fact {
 	var out []invariants.Fact
 	for _, f := range c.Status.Fencing {
-		if f.State == fencing.StateOK && f.Action != fencing.On {
+		if f.State == fencing.StateOK && f.Action != fencing.On && f.Action != fencing.Test {
 			out = append(out, invariants.Fact{
 				At: time.Duration(f.Completed) * time.Millisecond, Kind: invariants.Fenced, Node: f.Target, Until: time.Duration(f.Started) * time.Millisecond,
 			})
