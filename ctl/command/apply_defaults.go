@@ -58,7 +58,7 @@ func (in *invocation) wanted(base *cib.Configuration, name string, text []byte) 
 	return next, append(notes, kept...), nil
 }
 
-// bringBack commits an earlier configuration.
+// bringBack commits an earlier configuration. A backup replaces the resources whole, as the user has confirmed.
 func (in *invocation) bringBack(message string, earlier *cib.Configuration, backup bool) error {
 	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 		next, notes, err := revert(base, earlier)
@@ -66,7 +66,8 @@ func (in *invocation) bringBack(message string, earlier *cib.Configuration, back
 			return next, notes, err
 		}
 		if backup {
-			base, _ = draft.ForFile(base) // values without effect are not carried over
+			notes = append(notes, draft.ResourceStateChanges(base, next)...)
+			base = &cib.Configuration{Options: base.Options, Nodes: base.Nodes}
 		}
 		next, kept := draft.KeepOperatorState(base, next, func(string) bool { return false })
 		return next, append(notes, kept...), nil

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/api"
@@ -129,7 +130,8 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	if len(current.Configuration.Resources) > 0 && !in.c.Bool("yes") && !dryRun {
-		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and its configuration would be replaced").
+		effects := append([]string{"its configuration would be replaced"}, draft.ResourceStateChanges(current.Configuration, b.Configuration)...)
+		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and %s", strings.Join(effects, "; ")).
 			WithHint("add --yes to confirm; --dry-run shows the full effect")
 	}
 	if err := in.restoreSecrets(b, dryRun); err != nil {

@@ -193,3 +193,31 @@ func ForFile(c *cib.Configuration) (_ *cib.Configuration, state []string) {
 	}
 	return out, state
 }
+
+// ResourceStateChanges describes how the operator state of existing resources differs in next.
+func ResourceStateChanges(current, next *cib.Configuration) (changes []string) {
+	compare := func(verb string, has, lacks *cib.Configuration) {
+		_, list := holders(&cib.Configuration{Resources: has.Resources})
+		_, others := holders(lacks)
+		for _, h := range list {
+			at := slices.IndexFunc(others, func(o holder) bool { return o.label == h.label })
+			for _, name := range h.names {
+				if p, _ := h.get(name); at >= 0 && restricts(p) {
+					if other, _ := others[at].get(name); other.Value != p.Value {
+						changes = append(changes, verb+h.describe(p))
+					}
+				}
+			}
+		}
+		for _, k := range has.Constraints {
+			if isMove(k) && lacks.Resource(k.Location.Resource) != nil && !slices.ContainsFunc(lacks.Constraints, func(o *cib.Constraint) bool {
+				return o.ID() == k.ID() && isMove(o) && o.Location.Node == k.Location.Node
+			}) {
+				changes = append(changes, verb+"constraint "+k.ID())
+			}
+		}
+	}
+	compare("this ends ", current, next)
+	compare("this brings back ", next, current)
+	return changes
+}
