@@ -119,7 +119,7 @@ func runServiceSet(in *invocation) error {
 	return in.reconfigure(cmp.Or(in.c.String("message"), "service set "+in.arg(0)), func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 		next, err := templates.Set(base, in.arg(0), v)
 		if err == nil && v["vip"] != "" {
-			err = templates.CheckAddress(in.ctx, in.api, v["vip"])
+			err = templates.CheckAddress(in.ctx, in.api, base, next, v["vip"])
 		}
 		return next, nil, asUsage(templates.Settings, err)
 	})

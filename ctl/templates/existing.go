@@ -2,6 +2,7 @@ package templates
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -119,16 +120,23 @@ func (b *builder) readdress(ids []string, check string) error {
 	return nil
 }
 
-// CheckAddress refuses a virtual IP that is in use or that no node can hold.
-func CheckAddress(ctx context.Context, cluster Cluster, vip string) error {
+// CheckAddress refuses the virtual IP that Set has put into next, if no node can hold it or its start would find it in use.
+func CheckAddress(ctx context.Context, cluster Cluster, base, next *cib.Configuration, vip string) error {
 	address, _, _ := strings.Cut(strings.TrimSpace(vip), "/")
-	r := Result{needs: needs{addresses: []string{address}}}
-	found, err := cluster.Inspect(ctx, nil, nil, r.needs.addresses)
+	found, err := cluster.Inspect(ctx, nil, nil, []string{address})
 	if err != nil {
 		return err
 	}
-	if r.checkSubnets(found.Nodes); r.Refusal() != nil {
-		return invalid("vip", "%s", r.Problems[len(r.Problems)-1].What)
+	if !slices.ContainsFunc(found.Nodes, func(n api.Inspection) bool { return len(n.MissingSubnets) == 0 }) {
+		return invalid("vip", "%s is not a host address in any node's subnet", address)
 	}
-	return nil
+	ip, _ := netip.ParseAddr(address) // Set has checked it
+	owner := next.Resource(settings.Of(next).AddressOwner(ip))
+	if owner == nil || settings.Of(base).AddressOwner(ip) != "" || !inUse(found.Nodes, address) {
+		return nil
+	}
+	if detects, err := cib.ParseBool(settings.Of(next).Params(owner)["dad"]); err == nil && !detects {
+		return nil // with proxy ARP, every address seems to be in use
+	}
+	return invalid("vip", "%s is already in use by another host", address)
 }

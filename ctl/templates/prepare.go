@@ -110,14 +110,20 @@ func (r *Result) checkSubnets(nodes []api.Inspection) {
 		for _, n := range lacking {
 			r.report(n.Node, codeUnmet, severity, "no interface has a subnet that contains "+address+" as a host address", hint)
 		}
-		// A node that has the address itself finds no other owner. The cluster then takes the address over.
-		seeing := slices.DeleteFunc(slices.Clone(nodes), func(n api.Inspection) bool { return !slices.Contains(n.UsedAddresses, address) })
-		if len(seeing)+len(lacking) == len(nodes) {
-			for _, n := range seeing {
-				r.report(n.Node, codeUnmet, api.SeverityError, address+" is already in use by another host", "choose an unused address, or remove it from that host")
+		for _, n := range nodes {
+			if slices.Contains(n.UsedAddresses, address) && inUse(nodes, address) {
+				r.report(n.Node, codeUnmet, api.SeverityError, address+" is already in use by another host",
+					"choose an unused address; with proxy ARP, add dad=no to the output of --print, and load that")
 			}
 		}
 	}
+}
+
+// inUse reports whether every node that can hold an address finds another owner. One that has it does not, and the cluster takes it over.
+func inUse(nodes []api.Inspection, address string) bool {
+	return !slices.ContainsFunc(nodes, func(n api.Inspection) bool {
+		return !slices.Contains(n.UsedAddresses, address) && !slices.Contains(n.MissingSubnets, address)
+	})
 }
 
 // StillEnabled names a node on which the template's unit still starts at boot; empty if there is none.

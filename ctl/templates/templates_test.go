@@ -226,7 +226,14 @@ func TestAVirtualIPMustBeFree(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := CheckAddress(t.Context(), cluster, "192.0.2.9/24"); (r.Refusal() != nil) != refused || (err != nil) != refused {
+		check := func(before, after string) error {
+			const vip = "primitive ip ocf:paceline:vip params ip="
+			return CheckAddress(t.Context(), cluster, configuration(t, vip+before), configuration(t, vip+after), "192.0.2.9/24")
+		}
+		if own, proxied := check("192.0.2.9", "192.0.2.9"), check("192.0.2.8 dad=no", "192.0.2.9 dad=no"); own != nil || proxied != nil {
+			t.Errorf("the service's own address: %v; with dad=no: %v", own, proxied)
+		}
+		if err := check("192.0.2.8", "192.0.2.9"); (r.Refusal() != nil) != refused || (err != nil) != refused {
 			t.Errorf("another host responds to %q: %v, %v", seeing, r.Problems, err)
 		}
 	}
