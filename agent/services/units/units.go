@@ -13,8 +13,11 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/services/overview/summary"
 	"paceline/agent/sys/beat"
 	"paceline/resources"
+	"paceline/resources/systemd"
 )
 
 const (
@@ -29,13 +32,18 @@ const (
 type Units struct {
 	// Disabled, if set before Run, lists the configured units that must not start at boot.
 	Disabled func() []string
+	// Owners returns the resources of the configured units, and Holdings is that of the node's executor. Set both before Run.
+	Owners   func() []summary.UnitOwner
+	Holdings func() ([]cib.Agent, []string, <-chan struct{})
 
 	name       string
 	configured func() (names []string, ok bool)
 	registry   *resources.Registry
+	runner     *systemd.Runner // nil for the registry of a test
 	log        *slog.Logger
 
 	released atomic.Bool
+	bootMu   sync.Mutex // orders the changes of the boot guards
 
 	mu     sync.Mutex
 	strays map[string]stray
@@ -44,7 +52,9 @@ type Units struct {
 
 // New returns the units of the named node. configured lists the units of the newest configuration, or reports that it is not known.
 func New(name string, configured func() (names []string, ok bool), registry *resources.Registry, log *slog.Logger) *Units {
-	return &Units{name: name, configured: configured, registry: registry, log: log, strays: map[string]stray{}}
+	found, _ := registry.Find(resources.Agent{Class: "systemd"})
+	runner, _ := found.(*systemd.Runner)
+	return &Units{runner: runner, name: name, configured: configured, registry: registry, log: log, strays: map[string]stray{}}
 }
 
 // Run registers the cluster's units with systemd and checks whether it also starts them, after changes and periodically, until ctx ends.
@@ -55,6 +65,7 @@ func (u *Units) Run(ctx context.Context) {
 	}
 	var before, done []resources.Agent
 	var last time.Time
+	var guarded []string
 	for {
 		select {
 		case <-ctx.Done():
@@ -71,35 +82,31 @@ func (u *Units) Run(ctx context.Context) {
 		}
 		settled := before != nil && slices.Equal(now, before)
 		before = now
-		if !settled || slices.Equal(now, done) && time.Since(last) < recheckInterval {
+		refused := u.refused()
+		if !settled || slices.Equal(now, done) && slices.Equal(refused, guarded) && time.Since(last) < recheckInterval {
 			continue
 		}
 		check, cancel := context.WithTimeout(ctx, checkTimeout)
+		u.guardBoot(check, refused)
 		if k, ok := r.(resources.Keeper); ok {
 			if err := k.Keep(check, now); err != nil && ctx.Err() == nil {
 				u.log.Warn("cannot notify systemd of the units that the cluster manages", "err", err)
 			}
 		}
-		u.disable(check, r)
+		u.disable(check)
 		u.checkRivals(check, now)
 		cancel()
-		done, last = now, time.Now()
+		done, guarded, last = now, refused, time.Now()
 	}
-}
-
-// disabler is a service manager that can keep a unit from starting at boot.
-type disabler interface {
-	Disable(ctx context.Context, a resources.Agent) error
 }
 
 // disable applies the meta attribute disable-at-boot. If that fails, the unit is reported as a rival.
-func (u *Units) disable(ctx context.Context, r resources.Runner) {
-	d, ok := r.(disabler)
-	if !ok || u.Disabled == nil {
+func (u *Units) disable(ctx context.Context) {
+	if u.runner == nil || u.Disabled == nil {
 		return
 	}
 	for _, name := range u.Disabled() {
-		if err := d.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); err != nil && ctx.Err() == nil {
+		if err := u.runner.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); err != nil && ctx.Err() == nil {
 			u.log.Warn("cannot disable a unit", "unit", name, "err", err)
 		}
 	}
@@ -129,7 +136,7 @@ func (u *Units) checkRivals(ctx context.Context, agents []resources.Agent) {
 func (u *Units) Problems() []api.Problem {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return append(u.strayProblems(), u.rivals...)
+	return slices.Concat(u.skippedStarts(), u.strayProblems(), u.rivals)
 }
 
 // Rival reports what else on this node starts an agent's resources; nil if nothing does, or that is unknown.
