@@ -180,6 +180,11 @@ func (c *controller) step(ctx context.Context, state cluster.State) (time.Durati
 	if !noted {
 		return pollInterval, nil
 	}
+	if a.Archiving { // an operation waits for this, instead of interrupting archive_command
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*sqlMax)
+		defer cancel()
+		return 0, c.r.endArchiving(ctx, c.s)
+	}
 	if a.Held {
 		return c.stepHeld(ctx)
 	}
@@ -322,6 +327,7 @@ func (c *controller) provision(ctx context.Context, state cluster.State) (time.D
 	} else if held {
 		return 0, c.r.notes.Save(s.resource, instanceState{Held: true})
 	}
+	s.ownWALOnly = l.Clean && c.record.Primary != c.self && !c.record.isStandby() && !c.needsArchive // a switchover may be waiting for it
 	if err = c.startReplica(ctx, s); err != nil && ctx.Err() == nil && c.mayReplaceData(ctx, state) {
 		c.setBlocked("")
 		return c.reclone(ctx, state, err.Error())

@@ -20,6 +20,8 @@ type Peer struct {
 	Near bool
 	// Complete: it has replayed everything written before all WAL senders had applied the current list.
 	Complete bool
+	// Flushed: it has all of that on disk, replayed or not. Both are false while SyncState.Any.
+	Flushed bool
 }
 
 // SyncState is the primary's input for selecting the synchronous replicas.
@@ -33,6 +35,10 @@ type SyncState struct {
 	Alone   bool     // the list is empty and writes do not wait; otherwise an empty list blocks all writes
 	Current bool     // every WAL sender has applied the list
 	Peers   []Peer
+
+	WantQuorum bool // the parameter quorum_commit
+	Quorum     bool // committed: each acknowledged write may be missing on one replica in Copies
+	Any        bool // a write waits for all but one of Listed
 }
 
 // Step is the primary's next action: one change, of either the list or the committed set.
@@ -41,13 +47,15 @@ type Step struct {
 	Relist bool
 	Alone  bool     // the new list is empty, and writes continue without a replica
 	Commit []string // the new committed set; nil: unchanged
+	Quorum bool     // the new list or set is for quorum commit
 }
 
 // NextStep decides the next change. These invariants hold between any two steps, whatever fails there:
 //
 //   - every replica in Copies is in the list;
 //   - a node that joins Copies has acknowledged all earlier writes, and acknowledges all later ones;
-//   - a node that left the list is in no set that may still be committed.
+//   - a node that left the list is in no set that may still be committed;
+//   - writes skip a replica only while that is committed, and the list equals the set. Quorum commit ends for every change of either.
 func NextStep(s SyncState) Step {
 	committed := others(s.Copies, s.Self)
 	if missing := without(committed, s.Listed); len(missing) > 0 {
@@ -56,7 +64,18 @@ func NextStep(s SyncState) Step {
 	if s.Alone && s.Durability == TwoNodes { // durability was changed
 		return Step{Relist: true}
 	}
-	if want := s.desiredCopies(committed); !slices.Equal(want, committed) {
+	switch steady := s.allowsQuorum(committed); {
+	case s.Any && steady && s.Quorum:
+		return Step{}
+	case s.Any:
+		return Step{Relist: true, List: s.Listed}
+	case steady && s.Quorum && s.Settled:
+		return Step{Relist: true, List: s.Listed, Quorum: true}
+	case steady && (s.Quorum || s.all(committed, func(p Peer) bool { return p.Complete })):
+		return Step{Commit: s.Copies, Quorum: true}
+	}
+	want := s.desiredCopies(committed)
+	if s.Quorum && s.all(want, func(p Peer) bool { return p.Flushed }) || !s.Quorum && !slices.Equal(want, committed) {
 		return Step{Commit: append([]string{s.Self}, want...)}
 	}
 	var list []string
@@ -67,7 +86,7 @@ func NextStep(s SyncState) Step {
 	}
 	if len(list) < len(s.Listed) || s.shouldContinueAlone(committed, list) {
 		if !s.Settled {
-			return Step{Commit: append([]string{s.Self}, committed...)}
+			return Step{Commit: append([]string{s.Self}, committed...), Quorum: s.Quorum}
 		}
 		return Step{Relist: true, List: list, Alone: s.shouldContinueAlone(committed, list)}
 	}
@@ -80,6 +99,16 @@ func NextStep(s SyncState) Step {
 		}
 	}
 	return Step{}
+}
+
+// allowsQuorum reports whether quorum commit is wanted, there are replicas enough, and none is joining or leaving.
+func (s SyncState) allowsQuorum(committed []string) bool {
+	return s.WantQuorum && len(committed) > 1 && len(s.Listed) == len(committed) && s.all(committed, func(p Peer) bool { return !p.Lost }) &&
+		!slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.Near && !slices.Contains(committed, p.Name) })
+}
+
+func (s SyncState) all(nodes []string, holds func(Peer) bool) bool {
+	return !slices.ContainsFunc(nodes, func(n string) bool { return !holds(s.peer(n)) })
 }
 
 // shouldContinueAlone reports whether the primary must switch to writing without a replica.

@@ -83,16 +83,20 @@ type world struct {
 	settled    bool
 	mark       int
 	marked     string
+
+	wantQuorum, quorum bool
 }
 
 type setting struct {
-	names []string
-	alone bool
+	names  []string
+	alone  bool
+	quorum bool
 }
 
 type commit struct {
 	version int
 	copies  []string
+	quorum  bool
 }
 
 var nodes = []string{"a", "b", "c", "d"}
@@ -121,6 +125,16 @@ func (w *world) acknowledge() {
 	slices.SortStableFunc(all, func(a, b candidate) int { return a.place - b.place })
 	for _, c := range all {
 		want := len(w.goesBy[c.name].names)
+		if w.goesBy[c.name].quorum {
+			var have []int
+			for _, other := range all {
+				have = append(have, w.has[other.name])
+			}
+			if slices.Sort(have); len(have) >= want-1 {
+				w.acked = max(w.acked, have[len(have)-(want-1)])
+			}
+			continue
+		}
 		if len(all) < want || !slices.Contains(all[:want], c) {
 			continue
 		}
@@ -135,6 +149,7 @@ func (w *world) acknowledge() {
 // situation is what the controller would see.
 func (w *world) situation() SyncState {
 	s := SyncState{Self: w.primary, Durability: w.durability, Copies: w.copies, Settled: w.settled, Listed: w.list.names, Alone: w.list.alone, Current: true}
+	s.WantQuorum, s.Quorum, s.Any = w.wantQuorum, w.quorum, w.list.quorum
 	for _, n := range nodes {
 		if w.connected[n] && slices.Index(w.goesBy[n].names, n) != slices.Index(w.list.names, n) {
 			s.Current = false
@@ -143,13 +158,14 @@ func (w *world) situation() SyncState {
 	if now := fmt.Sprint(w.list); !s.Current || w.marked != now {
 		w.mark, w.marked = -1, now
 	}
-	if s.Current && w.mark < 0 {
+	if s.Current && !s.Any && w.mark < 0 {
 		w.mark = w.has[w.primary]
 	}
 	for _, n := range nodes {
 		if n != w.primary {
 			up := w.connected[n]
-			s.Peers = append(s.Peers, Peer{Name: n, Lost: !up, Near: up && w.has[n]+3 >= w.has[w.primary], Complete: up && w.mark >= 0 && w.has[n] >= w.mark})
+			level := up && w.mark >= 0 && w.has[n] >= w.mark
+			s.Peers = append(s.Peers, Peer{Name: n, Lost: !up, Near: up && w.has[n]+3 >= w.has[w.primary], Complete: level, Flushed: level})
 		}
 	}
 	return s
@@ -169,7 +185,7 @@ func (w *world) step(fate int) {
 	s := NextStep(w.situation())
 	switch {
 	case s.Commit != nil:
-		c := commit{w.version, s.Commit}
+		c := commit{w.version, s.Commit, s.Quorum}
 		w.settled = false
 		switch fate {
 		case 0:
@@ -181,14 +197,14 @@ func (w *world) step(fate int) {
 			w.flying = &c
 		}
 	case s.Relist:
-		w.list, w.then = setting{}, &setting{s.List, s.Alone}
+		w.list, w.then = setting{}, &setting{s.List, s.Alone, s.Quorum}
 	}
 }
 
 func (w *world) commit(c commit) {
 	if c.version == w.version {
 		w.version++
-		w.copies = slices.Sorted(slices.Values(c.copies))
+		w.copies, w.quorum = slices.Sorted(slices.Values(c.copies)), c.quorum
 	}
 }
 
@@ -196,6 +212,14 @@ func (w *world) commit(c commit) {
 func (w *world) fail(next string) {
 	if next == w.primary || !slices.Contains(w.copies, next) {
 		return
+	}
+	if w.quorum { // it compares with one other replica
+		r, trails := Record{Primary: w.primary, Copies: w.copies}, map[string]trail{}
+		for _, n := range []string{next, without(w.copies, []string{next, w.primary})[0]} {
+			trails[n] = trail{point: point{1, LSN(w.has[n])}}
+		}
+		next = quorumHolder(r, marks{}, trails)
+		w.copies, w.quorum = closeQuorum(r, next, trails).Copies, false
 	}
 	w.primary, w.settled = next, false
 	w.version++
@@ -206,14 +230,16 @@ func (w *world) fail(next string) {
 	}
 }
 
-// Whatever is lost between any two steps, in whatever order: every node of the committed set has every acknowledged write.
+// Whatever is lost between any two steps, in whatever order: every node of the committed set has every acknowledged write. Under
+// quorum commit, one replica may lack some.
 func TestWhoMayBePromotedHasEveryAcknowledgedWrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.SampledFrom([]Durability{TwoNodes, Available}).Draw(t, "durability"))
+		w.wantQuorum = rapid.Bool().Draw(t, "quorum")
 		var story []string
 		for range rapid.IntRange(100, 800).Draw(t, "length") {
 			n := rapid.SampledFrom(nodes).Draw(t, "node")
-			what := rapid.SampledFrom([]string{"write", "write", "send", "send", "reload", "settle", "settle", "settle", "connect", "lose", "step", "step", "step", "late", "restart", "fail"}).Draw(t, "what")
+			what := rapid.SampledFrom([]string{"write", "write", "send", "send", "reload", "settle", "settle", "settle", "connect", "lose", "step", "step", "step", "late", "restart", "fail", "peace", "reconfigure"}).Draw(t, "what")
 			other := n != w.primary
 			switch {
 			case what == "write":
@@ -242,13 +268,20 @@ func TestWhoMayBePromotedHasEveryAcknowledgedWrite(t *testing.T) {
 				w.flying = nil
 			case what == "restart":
 				w.settled, w.marked, w.then = false, "", nil
+			case what == "peace" && !other:
+				w.peace()
+			case what == "reconfigure" && !other:
+				w.wantQuorum = !w.wantQuorum
 			case what == "fail":
 				w.fail(n)
 			}
 			w.acknowledge()
 			story = append(story, fmt.Sprintf("%s %s: %s has %v, %d acknowledged, committed %v, list %v", what, n, w.primary, w.has, w.acked, w.copies, w.list))
+			spare := w.quorum
 			for _, c := range w.copies {
-				if w.has[c] < w.acked {
+				if w.has[c] < w.acked && spare && c != w.primary {
+					spare = false
+				} else if w.has[c] < w.acked {
 					t.Fatalf("%s may be promoted, and lacks writes:\n%s", c, strings.Join(story[max(0, len(story)-15):], "\n"))
 				}
 			}
@@ -261,15 +294,22 @@ func TestAllReplicasAreCommittedInTheEnd(t *testing.T) {
 	for _, d := range []Durability{TwoNodes, Available} {
 		w := newWorld(d)
 		w.has["a"] = 5
-		for range 30 {
-			for _, n := range nodes[1:] {
-				w.connected[n], w.goesBy[n], w.has[n] = true, w.list, w.has["a"]
+		for _, w.wantQuorum = range []bool{false, true, false} {
+			w.peace()
+			if fmt.Sprint(w.copies) != "[a b c d]" || len(w.list.names) != 3 || w.list.quorum != w.wantQuorum || w.quorum != w.wantQuorum {
+				t.Errorf("%s: committed %v, list %v", d, w.copies, w.list)
 			}
-			w.waits = !w.list.alone
-			w.step(0)
 		}
-		if fmt.Sprint(w.copies) != "[a b c d]" || len(w.list.names) != 3 {
-			t.Errorf("%s: committed %v, list %v", d, w.copies, w.list)
+	}
+}
+
+// peace is a while in which all replicas keep up.
+func (w *world) peace() {
+	for range 30 {
+		for _, n := range others(nodes, w.primary) {
+			w.connected[n], w.goesBy[n], w.has[n] = true, w.list, w.has[w.primary]
 		}
+		w.waits = !w.list.alone
+		w.step(0)
 	}
 }

@@ -253,6 +253,10 @@ func (c *controller) repair(ctx context.Context, state cluster.State, p *primary
 		if kept, err := p.hasSegment(ctx, w, max(own.next, f.disk.next)); kept || err != nil {
 			return 0, false, err
 		}
+		if c.suspendRestore(ctx, false) {
+			f.progressAt = time.Now()
+			return busyInterval, true, nil
+		}
 		if c.s.noArchive {
 			c.s.noArchive, c.needsArchive = false, true
 			return 0, true, c.halt(ctx)

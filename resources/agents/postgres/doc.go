@@ -3,7 +3,8 @@
 // Guarantees, for writes that PostgreSQL acknowledged with synchronous_commit=on (its default) or stronger:
 //
 //   - A promoted node has all of them. The cluster has committed which nodes do (Record.Copies), and no other node is promoted unless
-//     the operator accepts the loss. After a forced quorum, that set is determined again (fork.go).
+//     the operator accepts the loss. After a forced quorum, that set is determined again (fork.go), as it is at each promotion
+//     under quorum commit (quorum.go).
 //   - A replica joins the committed set only when it is in synchronous_standby_names, all WAL senders have applied that, and it has
 //     all earlier writes; it leaves the committed set first. A partitioned primary can commit nothing, and so acknowledges nothing
 //     that its replicas lack (copies.go).

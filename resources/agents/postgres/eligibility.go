@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,8 @@ type evidence struct {
 	marks  marks
 	log    string // the present lineage of the cluster's log
 	own    trail
+	// comparable: under quorum commit, another copy is there to compare with. The promotion does that (closeQuorum).
+	comparable bool
 
 	lagSeconds  int // of replay
 	lacksSlots  bool
@@ -40,6 +43,10 @@ func (e evidence) judge(heard func(string) bool) (score, why string) {
 	}
 	if why := e.marks.outdatedReason(e.record, e.self, e.own); why != "" {
 		return neverPromote, why + ". Start the database on a node that has the current data"
+	}
+	if e.record.Quorum != noQuorum && e.record.Primary != e.self && !e.comparable {
+		return neverPromote, "with quorum_commit, " + e.self + " may lack writes that another replica confirmed: start the database on " +
+			strings.Join(others(e.record.Copies, e.self), " or ")
 	}
 	points := scoreReplica - min(e.lagSeconds/5, 40)
 	switch {
@@ -63,4 +70,27 @@ func completeCopies(nodes []string, trails map[string]trail) []string {
 			return !known || r != ancestor
 		})
 	})
+}
+
+// quorumHolder returns a node that has every write that was acknowledged under quorum commit: the primary, or the more advanced of any two
+// replicas. It prefers the one with the least WAL, and is "" if too few trails are known. The trails must be final.
+func quorumHolder(r Record, m marks, trails map[string]trail) string {
+	known := slices.DeleteFunc(slices.Clone(r.Copies), func(n string) bool {
+		t, ok := trails[n]
+		return !ok || !t.contains(m.floor)
+	})
+	slices.SortStableFunc(known, func(a, b string) int { return cmp.Compare(trails[a].at, trails[b].at) })
+	for i, n := range known {
+		if n == r.Primary || i > 0 && trails[n].contains(trails[known[0]].point) {
+			return n
+		}
+	}
+	return ""
+}
+
+// closeQuorum returns the record without quorum commit. Its Copies are the primary and the nodes that have the holder's WAL.
+func closeQuorum(r Record, holder string, trails map[string]trail) Record {
+	r.Quorum = noQuorum
+	r.Copies = slices.DeleteFunc(slices.Clone(r.Copies), func(n string) bool { return n != r.Primary && !trails[n].contains(trails[holder].point) })
+	return r
 }

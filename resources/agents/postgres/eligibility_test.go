@@ -34,14 +34,14 @@ type modelStore struct {
 	marks  marks
 }
 
-// playPromotions draws writes, failures, forced quorums, consents and restored directories, and promotes whichever node judge allows. The
-// selection of synchronous replicas is one step here; copies_test.go takes it apart. It returns how many forks were resolved without consent.
+// playPromotions draws writes, quorum commit, failures, forced quorums, consents and restored directories, and promotes whichever node judge allows. The
+// selection of synchronous replicas is one step here; copies_test.go takes it apart. It counts the comparisons in seen.
 //
 // Two cases are left out, because no evidence remains: a quorum that is forced on a log which an earlier consent discarded, and a restored
 // directory whose floor a forced quorum has discarded.
-func playPromotions(seed uint64) (compared int, err error) {
+func playPromotions(seed uint64, seen map[string]int) error {
 	rng := rand.New(rand.NewPCG(seed, 0))
-	all := nodes[:2+rng.IntN(2)]
+	all := nodes[:2+rng.IntN(3)]
 	now := modelStore{Record{System: "1", Primary: "a", Copies: all, Members: all}, marks{highest: 1, log: "0"}}
 	copies, backups := map[string]modelCopy{}, map[string]modelCopy{}
 	for _, n := range all {
@@ -60,11 +60,19 @@ func playPromotions(seed uint64) (compared int, err error) {
 				primary = ""
 				break
 			}
-			for _, n := range now.record.Copies {
-				copies[n] = own
+			for _, other := range now.record.Copies {
+				if other != n || now.record.Quorum == noQuorum {
+					copies[other] = own
+				}
 			}
 			acked = own.writes
 		case primary != "" && what < 6 && n != primary: // a replica leaves or joins
+			if now.record.Quorum != noQuorum {
+				for _, other := range others(now.record.Copies, n) {
+					copies[other] = own
+				}
+				now.record.Quorum = noQuorum
+			}
 			if now.record.Copies = others(now.record.Copies, n); what == 3 {
 				copies[n], backups[n], now.record.Copies = own, own, append(now.record.Copies, n)
 			}
@@ -76,11 +84,17 @@ func playPromotions(seed uint64) (compared int, err error) {
 			if primary = ""; rng.IntN(4) == 0 {
 				copies[n], restored = backups[n], true
 			}
+		case primary != "" && len(now.record.Copies) > 2 && seed%2 == 0:
+			for _, n := range now.record.Copies {
+				copies[n] = own
+			}
+			now.record.Quorum = quorumOpen
 		case primary != "":
 		case what == 0 && !restored:
 			now, log = logs[rng.IntN(len(logs))], strconv.Itoa(step)
 		case what == 1 && rng.IntN(4) == 0: // accept-loss, after which the other nodes are rewound
 			now.record.Copies, now.marks.floor, now.marks.log, acked, logs = []string{n}, point{}, log, "", nil
+			now.record.Quorum = noQuorum
 			for _, other := range all {
 				copies[other], backups[other] = copies[n], copies[n]
 			}
@@ -92,17 +106,35 @@ func playPromotions(seed uint64) (compared int, err error) {
 				}
 			}
 			if complete := completeCopies(all, trails); len(complete) > 0 {
-				now.record.Copies, now.marks.log = complete, log
-				compared++
+				now.record.Copies, now.record.Quorum, now.marks.log = complete, noQuorum, log
+				seen["fork"]++
 			}
 		default:
+			if now.record.Quorum != noQuorum && !forked {
+				trails := map[string]trail{}
+				for _, up := range all {
+					if rng.IntN(2) == 0 {
+						trails[up] = copies[up].trail
+					}
+				}
+				if holder := quorumHolder(now.record, now.marks, trails); holder != "" {
+					if what%2 == 0 && trails[holder].contains(copies[n].trail.point) { // it fetches the WAL in time
+						copies[n], trails[n] = copies[holder], trails[holder]
+					}
+					now.record = closeQuorum(now.record, holder, trails)
+					seen["quorum"]++
+				}
+			}
 			own = copies[n]
 			e := evidence{self: n, record: now.record, marks: now.marks, log: log, own: own.trail}
 			if score, _ := e.judge(func(string) bool { return true }); score == neverPromote {
 				break
 			}
+			if now.record.Quorum != noQuorum { // the last primary needs no other trail
+				now.record = closeQuorum(now.record, n, map[string]trail{n: own.trail})
+			}
 			if !strings.HasPrefix(own.writes, acked) {
-				return 0, fmt.Errorf("step %d: %q were acknowledged, and a node with %q is promoted: %+v", step, acked, own.writes, e)
+				return fmt.Errorf("step %d: %q were acknowledged, and a node with %q is promoted: %+v", step, acked, own.writes, e)
 			}
 			now.marks.highest = max(now.marks.highest, own.trail.timeline) + 1
 			own.trail = trail{own.trail.ends(), point{now.marks.highest, own.trail.at}}
@@ -110,19 +142,17 @@ func playPromotions(seed uint64) (compared int, err error) {
 		}
 		logs = append(logs, now)
 	}
-	return compared, nil
+	return nil
 }
 
 func TestNoAcknowledgedWriteIsLostWithoutConsent(t *testing.T) {
-	compared := 0
+	seen := map[string]int{}
 	for seed := range uint64(100_000) {
-		n, err := playPromotions(seed)
-		if err != nil {
+		if err := playPromotions(seed, seen); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		compared += n
 	}
-	if compared == 0 {
-		t.Error("no fork was resolved by comparing the copies")
+	if seen["fork"] == 0 || seen["quorum"] == 0 {
+		t.Errorf("a kind of comparison was never drawn: %v", seen)
 	}
 }

@@ -55,7 +55,7 @@ func (c *controller) applyReload() {
 	o := &c.housekeeping
 	if s := o.reloaded.Swap(nil); s != nil {
 		c.s.durability, c.s.server, c.s.hba, c.s.httpPort, c.s.sslMode, c.s.sslRoot = s.durability, s.server, s.hba, s.httpPort, s.sslMode, s.sslRoot
-		c.s.slots, o.applied, o.badHBA, o.due = s.slots, false, nil, time.Now()
+		c.s.slots, c.s.quorumCommit, o.applied, o.badHBA, o.due = s.slots, s.quorumCommit, false, nil, time.Now()
 	}
 	o.endpoint.listen(c.s.httpPort)
 	if c.db == nil {
@@ -148,7 +148,7 @@ func (c *controller) maintain(ctx context.Context, state cluster.State, replica 
 	o := &c.housekeeping
 	conf, failed := c.s.configFile()
 	if failed == nil && c.checkManaged(state) == nil {
-		failed = c.applyConfig(ctx, conf)
+		failed = errors.Join(c.applyConfig(ctx, conf), c.guardRestore(ctx))
 	}
 	if !replica {
 		failed = errors.Join(failed, c.expireConsents(ctx, state, c.record.Members...))

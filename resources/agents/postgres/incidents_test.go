@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -63,6 +65,90 @@ func TestForcedQuorum(t *testing.T) {
 	b.promote()
 }
 
+// In a recycled segment, a replica's WAL may be followed by an old record that ends the segment. It must not look like the latest copy.
+func TestForcedQuorumWithARecycledSegment(t *testing.T) {
+	site := newTestSite(t, "max_wal_size=16MB\nmin_wal_size=16MB")
+	site.a.params["durability"] = string(Available)
+	a, b := site.up()
+	const write, next = "set synchronous_commit = remote_apply; select pg_logical_emit_message(true, 'x', 'x')", "select pg_switch_wal()"
+	w, segments := walFiles{b.s.datadir + "/pg_wal", 1 << 20, 8192}, 0
+	b.until("an old switch record after the WAL", func() bool {
+		if segments++; segments%5 == 0 {
+			a.sql(next, "checkpoint", write)
+			b.sql("checkpoint")
+		}
+		a.sql(next, write)
+		own, err := b.s.serverTrail(t.Context())
+		noError(t, err)
+		old := w.read(own, own.at, recordHeader)
+		return old != nil && old[0] == recordHeader && old[16] == xlogSwitch
+	})
+	force := site.rememberLog()
+	b.do(resources.Stop)
+	a.sql("set synchronous_commit = on; insert into t values (2)")
+	a.crash()
+	force()
+	b.do(resources.Start)
+	b.complains("quorum was forced")
+	a.do(resources.Start)
+	site.until("a promotion", func() bool {
+		return slices.ContainsFunc(site.nodes, func(n *testNode) bool {
+			if n.attribute("master-pg") != strconv.Itoa(scoreReplica) {
+				return false
+			}
+			n.promote()
+			n.has("1 2")
+			return true
+		})
+	})
+}
+
+// Commits do not wait for a stalled replica, which is promoted only with the writes that the other one has confirmed.
+func TestQuorumCommit(t *testing.T) {
+	site := newTestSite(t, "")
+	c := site.addNode("c", "127.0.0.4")
+	site.a.params["quorum_commit"] = "true"
+	a, b := site.up()
+	c.do(resources.Start)
+	a.until("quorum commit", func() bool { return a.sql("select sync_state from pg_stat_replication") == "quorum quorum" })
+	b.follows("1")
+	a.runner.stopController(a.s) // it would remove the stalled replica in the end
+	sender := a.sql("select pid from pg_stat_replication where application_name = 'b'")
+	a.shell("kill -STOP " + sender)
+	a.sql("set synchronous_commit = on; insert into t values (2)")
+	a.shell("kill -QUIT $(head -n 1 data/postmaster.pid); kill -KILL " + sender)
+	a.do(resources.Stop)
+	c.do(resources.Stop)
+	b.complains("b may lack writes that another replica confirmed")
+	b.has("1")
+	c.do(resources.Start)
+	if res := b.run(resources.Promote); res.Code != resources.OK {
+		t.Log("it did not catch up in time: ", res.Reason)
+		b, c = c, b
+	}
+	b.promote()
+	b.has("1 2")
+	c.follows("1 2")
+}
+
+// A synchronous replica is promoted without a call of restore_command, wherever that is set.
+func TestFailoverRunsNoRestoreCommand(t *testing.T) {
+	for _, file := range []string{"postgresql.conf", "postgresql.auto.conf"} {
+		t.Run(file, func(t *testing.T) {
+			site := newTestSite(t, "")
+			site.a.shell(`echo "restore_command='touch ../called; false'" >>data/` + file)
+			a, b := site.up()
+			b.until("the suspension", func() bool { return !strings.HasPrefix(b.sql("show restore_command"), "touch") })
+			a.sql("set synchronous_commit = remote_apply; insert into t values (2)")
+			b.shell("rm called")
+			a.crash()
+			b.promote()
+			b.shell("test ! -e called")
+			b.until("the command to return", func() bool { return strings.HasSuffix(b.sql("show restore_command"), "; false") })
+		})
+	}
+}
+
 // Neither a hanging archive nor a stalled consumer holds up a switchover, and the old primary completes the archive afterwards.
 func TestSwitchoverBesideAHangingArchive(t *testing.T) {
 	const hang = "while test -e DIR/hangs; do sleep 0.2; done; "
@@ -83,6 +169,9 @@ func TestSwitchoverBesideAHangingArchive(t *testing.T) {
 	segment := a.sql("insert into t values (2)", "select pg_walfile_name(pg_switch_wal())")
 	a.do(resources.Demote)
 	a.shell("grep -q 'checkpoint starting: shutdown' log")
+	if state, _ := a.runner.loadState(a.s); !state.Archiving {
+		t.Error("the demotion waited for the archiver")
+	}
 	b.promote()
 	a.follows("1 2")
 	a.shell(`test "$(xargs <../hooks)" = "before after"; rm ../hangs`)

@@ -62,6 +62,8 @@ type instanceState struct {
 	Promoted bool `json:"promoted"`
 	// Held: it is the last primary, and its server stays stopped until the next promotion (resume.go).
 	Held bool `json:"held,omitempty"`
+	// Archiving: it was demoted and has shut down, except for its archiver (retire).
+	Archiving bool `json:"archiving,omitempty"`
 	// Timeline is the only one that the server follows; 0: the latest.
 	Timeline int `json:"timeline,omitempty"`
 }
@@ -208,6 +210,9 @@ func (r *Runner) readRecord(ctx context.Context, s settings) (Record, error) {
 
 func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) resources.Result {
 	r.stopController(s)
+	if a, _ := r.loadState(s); a.Archiving {
+		_ = r.endArchiving(ctx, s) // shutDown tries again
+	}
 	if res := r.shutDown(ctx, req, s); res.Code != resources.OK {
 		return res
 	}

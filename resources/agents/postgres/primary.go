@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ type leader struct {
 	slotFailure    error     // of that maintenance
 	archives       bool      // archive_mode is not off
 	log            string    // the lineage of the cluster's log that checkLineage has handled
+	released       string    // the replicas that releaseCommits has handled
+	since          time.Time // its first step
 
 	trail    trail          // its history
 	replayed map[string]LSN // by each replica, when it was last connected
@@ -63,6 +66,7 @@ type connection struct {
 // stepPrimary is the controller's step for a primary. NextStep selects the synchronous replicas.
 func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time.Duration, error) {
 	l := &c.leader
+	l.since = cmp.Or(l.since, time.Now())
 	if err := c.setUpReplication(ctx, state); err != nil {
 		return 0, err
 	}
@@ -78,6 +82,9 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 	if err := c.checkLineage(ctx); err != nil {
 		return 0, err
 	}
+	if c.record.Quorum == quorumSealed { // by a promotion that did not happen
+		return 0, c.commit(ctx, func(n *Record) { n.Quorum = quorumOpen })
+	}
 	now, err := c.syncState(ctx, state)
 	if err != nil {
 		return 0, err
@@ -92,20 +99,24 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 	case step.Commit != nil:
 		gone, came := without(c.record.Copies, step.Commit), without(step.Commit, c.record.Copies)
 		c.logFailure(ctx, c.expireConsents(ctx, state, gone...))
+		quorum := noQuorum
+		if step.Quorum {
+			quorum = quorumOpen
+		}
 		l.settled = false
-		if err := c.commit(ctx, func(n *Record) { n.Copies = step.Commit }); err != nil {
+		if err := c.commit(ctx, func(n *Record) { n.Copies, n.Quorum = step.Commit, quorum }); err != nil {
 			return 0, err
 		}
 		l.settled = true
-		c.log.Info("the set of nodes with every acknowledged write has changed", "nodes", c.record.Copies)
+		c.log.Info("the set of nodes with every acknowledged write has changed", "nodes", c.record.Copies, "quorum", step.Quorum)
 		return 0, c.updateBans(ctx, gone, came)
 	case step.Relist:
 		return 0, c.setSyncReplicas(ctx, now, step)
 	case !now.Current:
 		return fastPoll, nil
-	case len(now.Listed) > len(now.Copies)-1:
+	case len(now.Listed) > len(now.Copies)-1, now.Quorum && !now.Any && slices.ContainsFunc(now.Peers, func(p Peer) bool { return p.Near }):
 		return 2 * fastPoll, c.raiseFloor(ctx, now)
-	case len(now.Copies) < 2:
+	case len(now.Copies) < 2, time.Since(l.since) < promotionGrace:
 		return busyInterval, c.raiseFloor(ctx, now)
 	}
 	return pollInterval / 2, c.raiseFloor(ctx, now)
@@ -158,7 +169,9 @@ func (c *controller) syncState(ctx context.Context, state cluster.State) (SyncSt
 		return now, err
 	}
 	var ours bool
-	if now.Listed, now.Alone, ours = parseSyncNames(row[0]); !ours {
+	now.Listed, now.Alone, ours = parseSyncNames(row[0])
+	now.WantQuorum, now.Quorum, now.Any = c.s.quorumCommit, c.record.Quorum != noQuorum, row[0] == formatQuorum(now.Listed)
+	if !ours && !now.Any {
 		return now, fmt.Errorf("synchronous_standby_names was set to %s outside the cluster, but the agent manages it: run ALTER SYSTEM RESET synchronous_standby_names", row[0])
 	}
 	written, err := ParseLSN(row[1])
@@ -171,14 +184,16 @@ func (c *controller) syncState(ctx context.Context, state cluster.State) (SyncSt
 	}
 	now.Current = true
 	for _, k := range connections {
-		if k.priority != slices.Index(now.Listed, k.name)+1 {
-			now.Current = false
+		priority := slices.Index(now.Listed, k.name) + 1
+		if now.Any {
+			priority = min(priority, 1)
 		}
+		now.Current = now.Current && k.priority == priority
 	}
-	if !now.Current || !slices.Equal(l.marked, now.Listed) {
+	if !now.Current || now.Any || !slices.Equal(l.marked, now.Listed) {
 		l.mark, l.marked = 0, slices.Clone(now.Listed)
 	}
-	if now.Current && l.mark == 0 {
+	if now.Current && !now.Any && l.mark == 0 {
 		l.mark = written
 	}
 	for _, n := range state.Nodes {
@@ -186,8 +201,31 @@ func (c *controller) syncState(ctx context.Context, state cluster.State) (SyncSt
 			now.Peers = append(now.Peers, c.assessPeer(state, n, connections, written))
 		}
 	}
+	if now.Current {
+		c.logFailure(ctx, c.releaseCommits(ctx, connections))
+	}
 	c.applyNoSync(ctx, &now)
 	return now, nil
+}
+
+// releaseCommits writes some WAL if commits are waiting after the synchronous replicas have changed. PostgreSQL looks at them again only
+// when a replica reports, which an idle one does once a second.
+func (c *controller) releaseCommits(ctx context.Context, connections []connection) error {
+	names := ""
+	for _, k := range connections {
+		if k.streaming && k.priority > 0 {
+			names += k.name + " "
+		}
+	}
+	if names == c.leader.released {
+		return nil
+	}
+	c.leader.released = names
+	waiting, err := c.db.rows(ctx, "select 1 from pg_stat_activity where wait_event = 'SyncRep' limit 1")
+	if len(waiting) > 0 {
+		_, err = c.db.rows(ctx, "alter role "+role+" replication") // it changes nothing, and is not sent to logical consumers
+	}
+	return err
 }
 
 // assessPeer determines the replication state of another node.
@@ -208,6 +246,7 @@ func (c *controller) assessPeer(state cluster.State, n cluster.Node, connections
 		}
 		p.Near = k.flushed+nearBytes >= written
 		p.Complete = l.mark != 0 && k.replayed >= max(l.mark, l.floor)
+		p.Flushed = l.mark != 0 && k.flushed >= l.mark
 		l.replayed[n.Name] = min(k.replayed, written)
 		if k.flushed > was.flushed || k.flushed >= written || !known {
 			was = progress{k.flushed, time.Now()}
@@ -218,7 +257,10 @@ func (c *controller) assessPeer(state cluster.State, n cluster.Node, connections
 		return p
 	}
 	l.last[n.Name] = was
-	p.Lost = !n.Heard || !running || time.Since(was.at) > disconnectedAfter
+	// Writes do not wait for a former primary to restart, once another synchronous replica has connected.
+	late := l.replayed[n.Name] == 0 && !slices.ContainsFunc(connections, func(k connection) bool { return k.name == n.Name }) &&
+		slices.ContainsFunc(connections, func(k connection) bool { return k.streaming && c.record.Has(k.name) })
+	p.Lost = !n.Heard || !running || late || time.Since(was.at) > disconnectedAfter
 	return p
 }
 
@@ -272,7 +314,11 @@ func (c *controller) setSyncReplicas(ctx context.Context, now SyncState, step St
 			return fmt.Errorf("change the synchronous replicas: %w", ctx.Err())
 		}
 	}
-	c.log.Info("changing the synchronous replicas", "replicas", step.List, "alone", step.Alone)
+	c.log.Info("changing the synchronous replicas", "replicas", step.List, "alone", step.Alone, "quorum", step.Quorum)
+	c.leader.mark, c.leader.released = 0, ""
+	if step.Quorum {
+		return c.db.set(ctx, "synchronous_standby_names", formatQuorum(step.List))
+	}
 	return c.db.set(ctx, "synchronous_standby_names", formatSyncNames(step.List, step.Alone))
 }
 
@@ -347,6 +393,7 @@ func (c *controller) setUpReplication(ctx context.Context, state cluster.State) 
 	l.slotFailure = c.ensureSlots(ctx, state, nodes)
 	c.logFailure(ctx, errors.Join(l.slotFailure, c.clearRecloneRequest(ctx), c.openArchive(ctx))) // a primary is never re-cloned
 	if !l.ready {
+		c.suspendRestore(ctx, false)
 		if err := c.r.c.Host.SetPermanent(ctx, c.self, "master-"+c.s.resource, ""); err != nil {
 			return err
 		}

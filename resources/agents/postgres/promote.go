@@ -20,7 +20,7 @@ import (
 const (
 	// peerQueryTimeout bounds the query for another node's WAL position.
 	peerQueryTimeout = 500 * time.Millisecond
-	// fetchMax bounds fetching the WAL that only another replica has. None of it was acknowledged, so a timeout loses nothing.
+	// fetchMax bounds fetching the WAL that only another replica has. A timeout loses no acknowledged write.
 	fetchMax = 2 * time.Second
 	// conflictMax is how long a promotion waits for queries that conflict with the WAL that it has yet to replay.
 	conflictMax = time.Second
@@ -59,7 +59,11 @@ func (r *Runner) runHook(ctx context.Context, s settings, name string, req resou
 
 func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settings) resources.Result {
 	fail := func(err error) resources.Result { return resources.Errorf(resources.GenericError, "%v", err) }
+	c := r.newController(req, s)
 	held, err := r.awaitReady(ctx, s)
+	if a, _ := r.loadState(s); err == nil && !held && !a.Promoted {
+		err = c.sealQuorum(ctx)
+	}
 	if err != nil {
 		return fail(err)
 	}
@@ -103,6 +107,12 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 			return fail(err)
 		}
 	}
+	committed := record.String()
+	if record.Quorum != noQuorum && record.Has(req.Node) {
+		if record, err = c.catchUp(ctx, d, record); err != nil {
+			return fail(fmt.Errorf("not promoted: %w", err))
+		}
+	}
 	state, _ := r.c.Host.Now()
 	own, err := s.serverTrail(ctx)
 	if err != nil {
@@ -116,9 +126,11 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	if err := d.set(ctx, "synchronous_standby_names", formatSyncNames(rest, false)); err != nil {
 		return fail(err)
 	}
+	c.db = d
+	_ = c.ensureSlots(ctx, state, rest) // a replica that finds none retries later; the controller reports a failure
 	// This voids the old primary's pending commits, and shows the other replicas whom to follow.
 	next := record.with(func(n *Record) { n.Primary = req.Node })
-	if err := r.c.Host.CompareAndSwap(ctx, s.resource, record.String(), next.String()); err != nil {
+	if err := r.c.Host.CompareAndSwap(ctx, s.resource, committed, next.String()); err != nil {
 		return fail(err)
 	}
 	r.fetchLatestWAL(ctx, s, d, state, without(rest, []string{record.Primary}))
@@ -352,7 +364,11 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 			return r.releaseVIP(ctx, req, s)
 		}
 	}
-	if res := r.shutDown(ctx, req, s); res.Code != resources.OK {
+	archiving, finish := planned && s.switchover && len(s.otherSites) == 0 && s.retire(ctx), r.shutDown
+	if archiving {
+		finish = r.releaseVIP
+	}
+	if res := finish(ctx, req, s); res.Code != resources.OK {
 		return res
 	}
 	commitFloor()
@@ -365,7 +381,7 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 		}
 	}
 	// The controller restarts it as a replica, which may have to wait for the next primary.
-	return resultOf(r.notes.Save(s.resource, instanceState{}))
+	return resultOf(r.notes.Save(s.resource, instanceState{Archiving: archiving}))
 }
 
 // clusterState returns the cluster's state; the zero value outside the daemon.

@@ -15,6 +15,8 @@ type Record struct {
 	Primary string // node that was promoted last, or initializes the database; "" in a standby cluster (standby.go)
 	// Copies are the nodes that have every acknowledged write, sorted: one of them may be promoted.
 	Copies []string
+	// Quorum weakens Copies: each acknowledged write may be missing on one replica (quorum.go).
+	Quorum quorumState
 	// Members are the nodes that received the data, sorted: unreadable data in their directory was a copy.
 	Members []string
 	// Found is the data that nodes had before the cluster had a database.
@@ -59,6 +61,8 @@ func ParseRecord(text string) (Record, error) {
 			r.Primary = value
 		case name == "copies":
 			r.Copies = strings.Split(value, ",")
+		case name == "quorum" && (value == string(quorumOpen) || value == string(quorumSealed)):
+			r.Quorum = quorumState(value)
 		case name == "members":
 			r.Members = strings.Split(value, ",")
 		case strings.HasPrefix(name, "found."):
@@ -108,6 +112,9 @@ func (r Record) String() string {
 	if len(r.Copies) > 0 {
 		words = append(words, "copies="+strings.Join(r.Copies, ","))
 	}
+	if r.Quorum != noQuorum {
+		words = append(words, "quorum="+string(r.Quorum))
+	}
 	if len(r.Members) > 0 {
 		words = append(words, "members="+strings.Join(r.Members, ","))
 	}
@@ -121,9 +128,10 @@ func (r Record) String() string {
 // nodesWithData returns the keys of Found, sorted.
 func (r Record) nodesWithData() []string { return slices.Sorted(maps.Keys(r.Found)) }
 
-// with returns the next version, with change applied. It does not modify r.
+// with returns the next version, with change applied. It does not modify r. A change of Copies ends quorum commit, so each node of
+// the new set must have every acknowledged write.
 func (r Record) with(change func(*Record)) Record {
-	found := r.Found
+	found, copies := r.Found, r.Copies
 	r.Found = map[string]Found{}
 	maps.Copy(r.Found, found)
 	r.Copies, r.Members = slices.Clone(r.Copies), slices.Clone(r.Members)
@@ -133,6 +141,9 @@ func (r Record) with(change func(*Record)) Record {
 	for _, list := range []*[]string{&r.Copies, &r.Members} {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
+	}
+	if !slices.Equal(copies, r.Copies) {
+		r.Quorum = noQuorum
 	}
 	return r
 }

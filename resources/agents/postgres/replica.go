@@ -48,7 +48,9 @@ type follower struct {
 	sampled       point // by finalTrail
 	sampledAt     time.Time
 	walEnd        attribute
-	fullPrimary   string // the primary whose disk was full at scoreReadAt
+	sealedAt      time.Time // since when the Record is sealed
+	joinedAt      time.Time // when it last began to stream
+	fullPrimary   string    // the primary whose disk was full at scoreReadAt
 	scoreReadAt   time.Time
 	missingSlots  []string // the primary's failover slots that were not usable here at slotsCopiedAt
 	slotsCopiedAt time.Time
@@ -106,7 +108,7 @@ var notInSlots = regexp.MustCompile(`[^a-z0-9]`)
 func (c *controller) stepReplica(ctx context.Context, state cluster.State) (time.Duration, error) {
 	f := &c.follower
 	ago := recordInterval
-	if !f.since.IsZero() {
+	if !f.since.IsZero() || c.expectsChange(state) {
 		ago = busyInterval
 	}
 	if err := c.refreshRecord(ctx, ago); err != nil {
@@ -115,7 +117,13 @@ func (c *controller) stepReplica(ctx context.Context, state cluster.State) (time
 	if err := c.pollOtherSites(ctx, state, true); err != nil {
 		return 0, err
 	}
+	if c.record.isStandby() {
+		c.suspendRestore(ctx, false)
+	}
 	if err := c.gatherEvidence(ctx, state); err != nil {
+		return 0, err
+	}
+	if err := c.answerSeal(ctx, state); err != nil {
 		return 0, err
 	}
 	score, why := f.evidence.judge(reachableIn(state))
@@ -148,9 +156,13 @@ func (c *controller) stepReplica(ctx context.Context, state cluster.State) (time
 	}
 	streaming := len(rows) > 0
 	if streaming && f.verified == from.host {
-		return c.stepStreaming(ctx, state)
+		wait, err := c.stepStreaming(ctx, state)
+		if c.expectsChange(state) {
+			wait = min(wait, busyInterval)
+		}
+		return wait, err
 	}
-	f.verified = ""
+	f.verified, f.joinedAt = "", time.Now()
 	if f.since.IsZero() {
 		f.since, f.progressAt = time.Now(), time.Now()
 	}
@@ -158,6 +170,12 @@ func (c *controller) stepReplica(ctx context.Context, state cluster.State) (time
 		return busyInterval, nil
 	}
 	return c.checkDivergence(ctx, state, from, streaming)
+}
+
+// expectsChange reports whether the replica is about to become synchronous, or to get another primary.
+func (c *controller) expectsChange(state cluster.State) bool {
+	return !c.record.Has(c.self) && time.Since(c.follower.joinedAt) < promotionGrace ||
+		slices.ContainsFunc(state.Instances, func(i cluster.Instance) bool { return i.Of(c.s.resource) && i.Node == c.record.Primary && i.Ending })
 }
 
 // stepStreaming handles a replica that shares the primary's history and streams from it.
@@ -176,6 +194,7 @@ func (c *controller) stepStreaming(ctx context.Context, state cluster.State) (ti
 			return 0, err
 		}
 	} else if c.record.Has(c.self) {
+		c.suspendRestore(ctx, true)
 		c.recordUpToDate(time.Now())
 	}
 	if err := c.reportReplica(ctx); err != nil || time.Since(f.slotsCheckedAt) < slotInterval {
@@ -195,6 +214,9 @@ func (c *controller) gatherEvidence(ctx context.Context, state cluster.State) er
 		if score, _ := c.readAttribute(ctx, primary, "master-"+c.s.resource); score == scoreFull && c.refreshRecord(ctx, 0) == nil {
 			f.fullPrimary = primary
 		}
+	}
+	if e.record.Version != c.record.Version { // the primary clears the score of a node that leaves, however briefly
+		f.score = attribute{}
 	}
 	e.self, e.record, e.lacksSlots = c.self, c.record, len(f.missingSlots) > 0
 	e.full, e.primaryFull = c.s.freeSpace() < minFreeMiB, f.fullPrimary != "" && f.fullPrimary == c.record.Primary
@@ -282,6 +304,7 @@ func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) e
 		}
 		return c.reportCopy(ctx, cluster.Copy{State: "stopped"})
 	}
+	c.suspendRestore(ctx, false) // the archive may have some of the missing writes
 	row, err := c.db.row(ctx, 1, "select coalesce(to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD HH24:MI:SS TZ'), 'before it was copied')")
 	if err != nil {
 		return err
@@ -382,7 +405,7 @@ func (c *controller) source(state cluster.State) (source, bool) {
 	}
 	primary := c.record.Primary
 	host, err := addressOf(state, primary)
-	return source{primary, host, c.self, slot(c.self)}, err == nil && primary != c.self && isReachable(state, primary)
+	return source{primary, host, c.self, slot(c.self)}, err == nil && primary != c.self && isReachable(state, primary) && c.record.Quorum != quorumSealed
 }
 
 // replicaSettings returns the settings for replicating from a source; the zero value means no upstream.

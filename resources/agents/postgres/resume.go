@@ -16,7 +16,7 @@ import (
 
 // isResumable reports whether the instance should be held. Never with other sites: they fetch the last writes from a running server.
 func (r *Runner) isResumable(ctx context.Context, s settings, record Record, self string, l Local) (bool, error) {
-	if !l.Clean || record.Primary != self || len(s.otherSites) > 0 {
+	if !l.Clean || record.Primary != self || record.Quorum == quorumSealed || len(s.otherSites) > 0 {
 		return false, nil
 	}
 	own, err := s.trailTo(l.Checkpoint)
@@ -44,7 +44,7 @@ func (c *controller) stepHeld(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if c.record.Primary != c.self || !c.record.Has(c.self) || m.forked(c.record, c.r.c.Host.LogLineage()) {
+	if c.record.Primary != c.self || !c.record.Has(c.self) || c.record.Quorum == quorumSealed || m.forked(c.record, c.r.c.Host.LogLineage()) {
 		return 0, c.r.notes.Save(c.s.resource, instanceState{})
 	}
 	c.setDegraded("")

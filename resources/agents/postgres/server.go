@@ -43,6 +43,12 @@ func formatSyncNames(names []string, alone bool) string {
 	return fmt.Sprintf("FIRST %d (%s)", len(names), strings.Join(quoted, ", "))
 }
 
+// formatQuorum returns a synchronous_standby_names in which all replicas but one must acknowledge.
+func formatQuorum(names []string) string {
+	_, list, _ := strings.Cut(formatSyncNames(names, false), "(")
+	return fmt.Sprintf("ANY %d (%s", len(names)-1, list)
+}
+
 // parseSyncNames is the inverse of formatSyncNames. ours is false for any other text.
 func parseSyncNames(text string) (names []string, alone, ours bool) {
 	if text == "" {
@@ -100,7 +106,8 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.updateStandbySignal(), s.resetAutoConf(), r.writeUpstream(s), r.retainWAL(s, len(s.unarchived()))); err != nil {
+	_, err = r.writeSuspension(s, s.ownWALOnly)
+	if err := errors.Join(err, s.updateStandbySignal(), s.resetAutoConf(), r.writeUpstream(s), r.retainWAL(s, len(s.unarchived()))); err != nil {
 		return fmt.Errorf("configure the server as a replica: %w", err)
 	}
 	// A copy of the data brings along the lock of a socket in it, with a process ID of another node.
@@ -172,7 +179,7 @@ func (r *Runner) awaitUp(ctx context.Context, s settings) error {
 		if !r.isRunning(ctx, s) {
 			return fmt.Errorf("%w: %s (see %s)", errEnded, lastLogError(s.log), s.log)
 		}
-		if !clock.Sleep(ctx, fastPoll) {
+		if !clock.Sleep(ctx, max(fastPoll, time.Since(began)/10)) { // each attempt costs a process and a line in the log
 			return nil // it is still replaying
 		}
 	}

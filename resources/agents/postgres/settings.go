@@ -39,6 +39,12 @@ var meta = resources.MetaData{
 			ShortDesc: "What happens to writes while no replica is available: two-nodes blocks them, available lets them continue",
 		},
 		{
+			Name: "quorum_commit", Type: "boolean", Default: "false", Reloadable: true,
+			ShortDesc: "With two or more synchronous replicas, do not wait for the slowest one at each commit",
+			LongDesc: "A failover then needs two of these replicas, or the old primary. All nodes must run a release that has this parameter. " +
+				"It cannot be combined with other_sites.",
+		},
+		{
 			Name: "settings", Reloadable: true, ShortDesc: "PostgreSQL settings for all nodes, as in max_connections=200 log_line_prefix='%m [%p] '",
 			LongDesc: "These settings override postgresql.conf and are applied with a reload. `paceline status` lists those that need a restart.",
 		},
@@ -133,6 +139,8 @@ type settings struct {
 	asPrimary      bool // the server starts without recovery
 	noArchive      bool // the server starts without restore_command
 	switchover     bool // another instance may be waiting for this one to stop
+	quorumCommit   bool
+	ownWALOnly     bool // the server starts with restore_command suspended
 }
 
 var hostName = regexp.MustCompile(`^\w[\w.-]*$`)
@@ -194,6 +202,9 @@ func parseRequest(req resources.Request) (settings, error) {
 		v.Failf("max_lag", "it applies only with other_sites; within a site only a node that has every acknowledged write is promoted")
 	case s.maxLag < 3*surveyPause:
 		v.Failf("max_lag", "it must be at least %v: the lag is measured every %v", 3*surveyPause, surveyPause)
+	}
+	if s.quorumCommit = v.Bool("quorum_commit"); s.quorumCommit && len(s.otherSites) > 0 {
+		v.Failf("quorum_commit", "it cannot be combined with other_sites")
 	}
 	if len(s.otherSites) > 0 && s.password == "" {
 		v.Failf("password", "other_sites requires a password that is the same at all sites, as in password=secret:file:/etc/paceline/pg")

@@ -35,7 +35,8 @@ func (o observed) configured() string {
 
 const settingsQuery = `select s.name, current_setting(s.name), s.source, s.vartype = 'string', s.setting is not distinct from s.boot_val, s.pending_restart,
 	s.boot_val, f.setting, f.name is not null, f.sourcefile = current_setting('config_file')
-	from pg_settings s left join (select distinct on (lower(name)) * from pg_file_settings order by lower(name), seqno desc) f on lower(f.name) = lower(s.name)
+	from pg_settings s left join (select distinct on (lower(name)) * from pg_file_settings where sourcefile not like '%` + suspensionSuffix + `'
+	order by lower(name), seqno desc) f on lower(f.name) = lower(s.name)
 	where f.name is not null or s.pending_restart or s.source in ('configuration file', 'command line') order by 1`
 
 func observe(ctx context.Context, d *db) ([]observed, error) {
@@ -109,6 +110,9 @@ func assess(all []observed, own []assignment, floor map[string]int) cluster.Setu
 		set := slices.IndexFunc(own, func(a assignment) bool { return a.name == strings.ToLower(o.name) })
 		if set >= 0 && o.inFile && !o.ours && !sameValue(o.file, own[set].value) {
 			out.Notes = append(out.Notes, fmt.Sprintf("%s from the settings parameter is not in effect; if ALTER SYSTEM overrides it, run ALTER SYSTEM RESET %[1]s", o.name))
+		}
+		if o.name == "restore_command" { // it may be suspended
+			o.running, o.usual = restoreGuard.ReplaceAllString(o.file, ""), o.file == ""
 		}
 		if o.name == "synchronous_commit" { // the agent's session has its own value
 			o.running, o.usual, o.source = o.configured(), sameValue(o.configured(), "on"), "configuration file"

@@ -95,7 +95,9 @@ func (r *Runner) generate(ctx context.Context, s settings, conf string) (rejecte
 	if level == "logical" && s.dataVersion() >= slotSyncVersion {
 		defaults = append(defaults, assignment{"hot_standby_feedback", "on"}, assignment{"sync_replication_slots", "on"})
 	}
-	own = append(own, assignment{"include_if_exists", r.upstreamFile(s)}, assignment{"include_if_exists", r.retentionFile(s)})
+	for _, file := range []string{r.upstreamFile(s), r.retentionFile(s), r.suspensionFile(s)} {
+		own = append(own, assignment{"include_if_exists", file})
+	}
 	return rejected, s.writeNamed(path, configText(defaults, conf, own))
 }
 

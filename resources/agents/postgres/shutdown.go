@@ -14,6 +14,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/agents/process"
+	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/procfs"
 	"paceline/resources/native"
@@ -97,6 +98,45 @@ func (r *Runner) shutDown(ctx context.Context, req resources.Request, s settings
 	return res
 }
 
+// retire shuts a primary down, and reports whether only its archiver is left. The next primary need not wait for that, and an interrupted
+// archive_command may leave a partial file. Otherwise the server has exited, or must be stopped by force.
+func (s settings) retire(ctx context.Context) bool {
+	server, ok := postmaster(s.datadir)
+	if !ok || server.Signal(unix.SIGINT) != nil {
+		return false
+	}
+	native.Doing(ctx, "stopping PostgreSQL")
+	ctx, cancel := context.WithTimeout(ctx, remaining(ctx)/2)
+	defer cancel()
+	defer s.watchShutdown(ctx)()
+	for began := time.Now(); clock.Sleep(ctx, max(fastPoll, time.Since(began)/10)); {
+		if now, ok := postmaster(s.datadir); !ok || now != server {
+			return false
+		}
+		if len(s.unarchived()) == 0 {
+			continue
+		}
+		if senders, err := walSenders(server); err == nil && len(senders) == 0 {
+			if l, _, err := s.examineData(ctx); err == nil && l.Clean {
+				return s.updateStandbySignal() == nil
+			}
+		}
+	}
+	return false
+}
+
+// endArchiving completes the shutdown that retire began.
+func (r *Runner) endArchiving(ctx context.Context, s settings) error {
+	s.switchover = true
+	if res := r.stopInstance(ctx, s); res.Code != resources.OK {
+		return errors.New(res.Reason)
+	}
+	if r.clusterState().Fresh && len(s.unarchived()) == 0 {
+		_ = r.markArchive(ctx, s, cluster.ArchiveOpen, "") // otherwise the controller does, when the node rejoins
+	}
+	return r.notes.Save(s.resource, instanceState{})
+}
+
 // stopInstance stops the instance's server. A foreign server is spared only if the agent does not run this data, and it is no rogue
 // primary.
 func (r *Runner) stopInstance(ctx context.Context, s settings) resources.Result {
@@ -160,6 +200,7 @@ func (r *Runner) stopServer(ctx context.Context, s settings) resources.Result {
 	if r.isRunning(ctx, s) {
 		defer s.watchShutdown(ctx)()
 	}
+	defer func() { _ = os.Remove(r.suspensionFile(s)) }() // a restore needs the command; every start writes the file
 	return r.server.Run(ctx, r.processRequest(s, resources.Stop, remaining(ctx)))
 }
 

@@ -86,6 +86,8 @@ type testSite struct {
 	dir       string
 	ledger    *memoryLedger
 	a, b      *testNode
+	nodes     []*testNode
+	addNode   func(name, address string) *testNode
 	unmanaged bool
 
 	bystanders []string // further nodes, which do not run the database
@@ -119,7 +121,7 @@ func newTestSite(t *testing.T, conf string) *testSite {
 	t.Cleanup(func() { noError(t, os.RemoveAll(dir)) })
 	noError(t, os.Chown(dir, probe.uid, probe.gid))
 	site := &testSite{t: t, dir: dir, ledger: &memoryLedger{texts: map[string]string{}}}
-	node := func(name, address string) *testNode {
+	site.addNode = func(name, address string) *testNode {
 		n := &testNode{testSite: site, name: name, address: address}
 		home := filepath.Join(dir, name)
 		noError(t, probe.mkdir(home))
@@ -146,9 +148,10 @@ func newTestSite(t *testing.T, conf string) *testSite {
 				t.Logf("log of %s:\n%s", name, text[max(0, len(text)-4000):])
 			}
 		})
+		site.nodes = append(site.nodes, n)
 		return n
 	}
-	site.a, site.b = node("a", "127.0.0.2"), node("b", "127.0.0.3")
+	site.a, site.b = site.addNode("a", "127.0.0.2"), site.addNode("b", "127.0.0.3")
 	site.publish()
 	site.a.initdb()
 	site.a.shell("cat >>data/postgresql.conf <<'END'\nshared_buffers=8MB\nmax_wal_size=4MB\nmin_wal_size=2MB\n" +
@@ -194,13 +197,13 @@ func (s *testSite) publish() {
 	for _, name := range s.bystanders {
 		state.Nodes = append(state.Nodes, cluster.Node{Name: name, State: "online", Heard: true})
 	}
-	for _, n := range []*testNode{s.a, s.b} {
+	for _, n := range s.nodes {
 		state.Nodes = append(state.Nodes, cluster.Node{Name: n.name, State: "online", Heard: true, Address: n.address})
 		if n.role != "" {
 			state.Instances = append(state.Instances, cluster.Instance{Resource: "pg", Node: n.name, Role: n.role, Unmanaged: s.unmanaged})
 		}
 	}
-	for _, n := range []*testNode{s.a, s.b} {
+	for _, n := range s.nodes {
 		state.Self = n.name
 		n.board.Set(state)
 	}
