@@ -12,6 +12,9 @@ import (
 
 // postgresBin is where the programs of the newest PostgreSQL are that the machine has.
 func postgresBin() string {
+	if *chosenBindir != "" {
+		return *chosenBindir
+	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if len(found) == 0 {
 		return "/usr/lib/postgresql/15/bin"

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ import (
 
 var chosenFaults = flag.String("faults", "", "a regular expression that selects the faults of TestPostgresFaults by name")
 
+var chosenBindir = flag.String("bindir", "", "the programs of the PostgreSQL for TestPostgresFaults (default: the distribution's)")
+
 // roundMax bounds one fault with its recovery.
 const roundMax = 150 * time.Second
 
@@ -34,7 +37,7 @@ const roundMax = 150 * time.Second
 // primaries at once, all three copies come back, and after each round every node that status calls sync has the primary's contents.
 //
 // In the suite postgres, N is the number of faults, and SEED repeats a run; runs with different seeds can share a machine.
-// Three seeds of four have a WAL archive. In the suite postgres-older, node2 runs an earlier release.
+// Three seeds of four have a WAL archive, and even seeds use quorum commit. In the suite postgres-older, node2 runs an earlier release.
 func TestPostgresFaults(t *testing.T) {
 	rounds, seed := suite.Count(t, "postgres", 4), suite.Seed(t, 1)
 	only, err := regexp.Compile(*chosenFaults)
@@ -54,11 +57,15 @@ func TestPostgresFaults(t *testing.T) {
 	defer cancel()
 	archive := seed%4 != 0
 	must(t, pgPrepare(ctx, c, archive))
-	must(t, c.Load(ctx, databaseFencing+tenLines(t)))
+	config, quorum := tenLines(t), seed%2 == 0 && !suite.Is("postgres-older")
+	if quorum {
+		config = strings.Replace(config, "params ", "params quorum_commit=true ", 1)
+	}
+	must(t, c.Load(ctx, databaseFencing+config))
 	if _, err := pgReady(ctx, c); err != nil {
 		t.Fatalf("%v\n%s", err, pgLogs(c))
 	}
-	w := &pgWriter{dial: c.Client().Dial}
+	w := &pgWriter{dial: c.Client().Dial, pause: 25 * time.Millisecond}
 	run, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -94,14 +101,14 @@ func TestPostgresFaults(t *testing.T) {
 			status, _ := c.Run(t.Context(), r.other, "status")
 			t.Fatalf("fault %d of %d (seed %d), %s (primary %s, replica %s): %v\n%s\n%s", round+1, rounds, seed, f.name, r.primary, r.replica, err, status, pgLogs(c))
 		}
-		t.Logf("%d: %s (primary %s, replica %s): all copies are back after %v", round+1, f.name, r.primary, r.replica, r.recovery)
+		t.Logf("%d: %s (primary %s, replica %s): all copies are back after %v%s", round+1, f.name, r.primary, r.replica, r.recovery, r.archive)
 		if f.failover {
 			t.Logf("failover: %v", r.outage)
 			failovers = append(failovers, r.outage)
 		}
 	}
 	audit(t, c)
-	t.Logf("seed %d, archive %v: %d faults, %d acknowledged writes, none lost; paceline failovers: %s", seed, archive, rounds, len(w.acknowledged()), pgSpread(failovers))
+	t.Logf("seed %d, archive %v, quorum commit %v: %d faults, %d acknowledged writes, none lost; paceline failovers: %s", seed, archive, quorum, rounds, len(w.acknowledged()), pgSpread(failovers))
 }
 
 // pgDaemons chooses the daemon of each node.
@@ -188,8 +195,9 @@ func fill(path string) error {
 
 // pgWriter writes one number after the other over a connection of its own to the primary's address, and notes which were acknowledged.
 type pgWriter struct {
-	dial func(ctx context.Context, network, address string) (net.Conn, error)
-	user string // empty: shop
+	dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	user  string        // empty: shop
+	pause time.Duration // between two writes; 0: 5 ms
 
 	mu    sync.Mutex
 	acked []int
@@ -228,7 +236,7 @@ func (w *pgWriter) run(ctx context.Context) {
 				w.mu.Unlock()
 			}
 			n++
-			time.Sleep(5 * time.Millisecond) // the rate of the writes
+			time.Sleep(cmp.Or(w.pause, 5*time.Millisecond))
 		}
 		closing, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		_ = conn.Close(closing)
@@ -366,7 +374,7 @@ func (p *primaries) watch(ctx context.Context, n *lab.Node) {
 			_ = conn.Close(closing)
 			cancel()
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // each attempt costs the server a process
 	}
 }
 

@@ -42,10 +42,9 @@ setsid etcd --name NAME --data-dir /var/etcd --enable-v2 --initial-cluster PEERS
 setsid su postgres -c 'patroni /var/lib/postgresql/patroni.yml' >>/var/log/postgresql/pg.log 2>&1 </dev/null &
 `
 
-// Patroni under the writer of TestPostgresFaults, for comparison (make postgres): the power of its primary is cut three times. It has no
-// floating IP, so the writer tries the nodes in turn, which can add a second.
-func TestPostgresPatroni(t *testing.T) {
-	suite.Need(t, "postgres")
+// startPatroni runs script on three nodes and creates the table. up runs it again. whole waits for a primary with two replicas, one of which
+// Patroni may promote.
+func startPatroni(t *testing.T, script string) (a *pgAdmin, up func(*lab.Node), whole func() *lab.Node) {
 	needPostgres(t)
 	for _, program := range []string{"patroni", "etcd"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -56,17 +55,16 @@ func TestPostgresPatroni(t *testing.T) {
 	must(t, err)
 	cleanUp(t, c)
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
-	defer cancel()
+	t.Cleanup(cancel)
 	var peers []string
 	for _, n := range c.Nodes() {
 		peers = append(peers, fmt.Sprintf("%s=http://%v:2380", n.Name, n.LinkAddr(0)))
 	}
-	up := func(n *lab.Node) {
-		_, err := n.Exec(ctx, "sh", "-ec", strings.NewReplacer("NAME", n.Name, "SELF", n.LinkAddr(0).String(), "PEERS", strings.Join(peers, ","), "BINDIR", postgresBin()).Replace(patroniNode))
+	up = func(n *lab.Node) {
+		_, err := n.Exec(ctx, "sh", "-ec", strings.NewReplacer("NAME", n.Name, "SELF", n.LinkAddr(0).String(), "PEERS", strings.Join(peers, ","), "BINDIR", postgresBin()).Replace(script))
 		must(t, err)
 	}
-	// whole waits for a primary with two replicas, one of which Patroni may promote.
-	whole := func() *lab.Node {
+	whole = func() *lab.Node {
 		for ; ctx.Err() == nil; time.Sleep(time.Second) {
 			for _, n := range c.Nodes() {
 				out, _ := pgSQL(ctx, c, n.Name, "select count(*), count(*) filter (where sync_state = 'sync') from pg_stat_replication where state = 'streaming'")
@@ -84,6 +82,15 @@ func TestPostgresPatroni(t *testing.T) {
 	}
 	_, err = pgSQL(ctx, c, whole().Name, "create table numbers (n int)")
 	must(t, err)
+	return &pgAdmin{t: t, ctx: ctx, c: c}, up, whole
+}
+
+// Patroni under the writer of TestPostgresFaults, for comparison (make postgres): the power of its primary is cut three times. It has no
+// floating IP, so the writer tries the nodes in turn, which can add a second.
+func TestPostgresPatroni(t *testing.T) {
+	suite.Need(t, "postgres")
+	a, up, whole := startPatroni(t, patroniNode)
+	ctx, c := a.ctx, a.c
 	var turn atomic.Int64
 	w := &pgWriter{user: "postgres", dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return c.Client().Dial(ctx, network, c.Nodes()[turn.Add(1)%3].LinkAddr(0).String()+":5432")

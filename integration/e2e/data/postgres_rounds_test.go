@@ -23,7 +23,7 @@ const (
 
 // pgPrepare makes the database of the fault test on node1, and a location for a tablespace on all nodes.
 func pgPrepare(ctx context.Context, c *cluster.Cluster, archive bool) error {
-	conf := "wal_level=logical\nmax_wal_size=64MB\nmin_wal_size=32MB\n"
+	conf := "wal_level=logical\nmax_wal_size=16MB\nmin_wal_size=4MB\nshared_buffers=16MB\nunix_socket_directories='/run/postgresql,/tmp'\n"
 	if archive {
 		conf += fmt.Sprintf(`archive_mode=on
 archive_command='while test -e %[1]s/hangs; do sleep 1; done; test ! -e %[1]s/slow || sleep 4; gzip -1 <%%p >%[1]s/%%f.part && mv %[1]s/%%f.part %[1]s/%%f'
@@ -36,7 +36,7 @@ restore_command='while test -e %[1]s/hangs; do sleep 1; done; test -e %[1]s/%%f 
 		}
 	}
 	_, err := c.Node("node1").ExecInput(ctx, strings.NewReader(conf), "sh", "-ec",
-		strings.Replace(pgInitdb(), "-A peer", "-N -k --auth-local=peer --auth-host=scram-sha-256", 1)+
+		strings.Replace(pgInitdb(), "-A peer", "-N -k --wal-segsize=1 --auth-local=peer --auth-host=scram-sha-256", 1)+
 			"; cat >>"+pgData+"/postgresql.conf; echo 'host all all samenet scram-sha-256' >>"+pgData+"/pg_hba.conf")
 	return err
 }
@@ -51,6 +51,14 @@ type pgFault struct {
 
 var pgFaults = []pgFault{
 	{name: "power cut of the primary", weight: 4, failover: true, do: func(r *pgRound) { r.kill(r.primary); r.resumes(); r.boot(r.primary) }},
+	{name: "power cut of the primary while a replica is behind", weight: 2, do: func(r *pgRound) {
+		r.shell(r.primary, "kill -STOP "+r.sql(r.primary, "select pid from pg_stat_replication where application_name = '"+r.replica+"'"))
+		r.dawdle(1000) // with quorum commit, writes go on
+		r.kill(r.primary)
+		r.began = time.Now()
+		r.resumes()
+		r.boot(r.primary)
+	}},
 	{name: "power cut of a replica", do: func(r *pgRound) { r.kill(r.replica); r.resumes(); r.boot(r.replica) }},
 	{name: "power cut of the primary and a replica", do: func(r *pgRound) { r.kill(r.primary, r.replica); r.dawdle(2000); r.boot(r.primary, r.replica) }},
 	{name: "power cut of both replicas", do: func(r *pgRound) { r.kill(r.replica, r.other); r.dawdle(2000); r.boot(r.replica, r.other) }},
@@ -81,7 +89,7 @@ var pgFaults = []pgFault{
 	{name: "re-clone", do: func(r *pgRound) { r.run("resource", "reclone", "dbs", r.replica, "--wait") }},
 	{name: "replica away beyond wal_keep", do: func(r *pgRound) {
 		r.standby(r.replica)
-		r.sql(r.primary, strings.Repeat("select pg_logical_emit_message(true, 'x', 'x'); select pg_switch_wal();", 7)+"checkpoint; checkpoint")
+		r.sql(r.primary, strings.Repeat("select pg_logical_emit_message(true, 'x', 'x'); select pg_switch_wal();", 70)+"checkpoint; checkpoint")
 		r.run("node", "online", r.replica)
 	}},
 	{name: "planned move", do: func(r *pgRound) { r.run("resource", "move", "dbs", r.replica) }},
@@ -190,7 +198,7 @@ var pgFaults = []pgFault{
 	}},
 	{name: "restore from a base backup", do: func(r *pgRound) {
 		kept := len(r.w.acknowledged())
-		r.shell(r.primary, "rm -rf /var/backup; install -d -o postgres /var/backup; cd /; su postgres -c 'pg_basebackup -D /var/backup -Ft -c fast -N'")
+		r.shell(r.primary, "rm -rf /var/backup; install -d -o postgres /var/backup; cd /; su postgres -c '"+postgresBin()+"/pg_basebackup -D /var/backup -Ft -c fast -N'")
 		r.try(func() error { return r.w.more(r.ctx, 20) })
 		r.run("resource", "stop", "dbs", "--wait")
 		r.w.giveUp(kept)
@@ -220,6 +228,7 @@ type pgRound struct {
 	primary, replica, other string // at its beginning
 	began                   time.Time
 	outage, recovery        time.Duration // until writes went on, and until all copies were back
+	archive                 string        // what playAndRestore found, for the log
 }
 
 func (r *pgRound) play(ctx context.Context, f pgFault) error {
@@ -255,7 +264,7 @@ func (r *pgRound) playAndRestore(ctx context.Context, f pgFault) error {
 	const dir = "/var/verify"
 	r.ctx = ctx
 	keeper := r.whole(3)
-	r.shell(keeper, "rm -rf "+dir+"; install -d -o postgres "+dir+"; cd /; su postgres -c 'pg_basebackup -c fast -D "+dir+"/data -T "+pgTablespace+"="+dir+"/space'")
+	r.shell(keeper, "rm -rf "+dir+"; install -d -o postgres "+dir+"; cd /; su postgres -c '"+postgresBin()+"/pg_basebackup --no-manifest -c fast -D "+dir+"/data -T "+pgTablespace+"="+dir+"/space'")
 	if err := r.play(ctx, f); err != nil {
 		return err
 	}
@@ -263,11 +272,15 @@ func (r *pgRound) playAndRestore(ctx context.Context, f pgFault) error {
 	acked := r.w.acknowledged()
 	last := r.sql(r.whole(3), "select pg_walfile_name(pg_switch_wal())")
 	r.until("the archive", func() bool {
-		_, err := r.c.Node(keeper).Exec(ctx, "test", "-e", pgArchive+"/"+last)
+		if _, err := r.c.Node(keeper).Exec(ctx, "test", "-e", pgArchive+"/"+last); err != nil {
+			return false
+		}
 		conf, _ := r.c.Run(ctx, keeper, "configure", "show") // a failure is no match
-		return err == nil && strings.Count(conf, "wal-archive-pg=open") == 1 || r.statusHas("may have a gap")
+		return strings.Count(conf, "wal-archive-pg=open") == 1 || r.statusHas("may have a gap")
 	})
+	r.archive = "; restored from the archive"
 	if r.statusHas("may have a gap") {
+		r.archive = "; status reports a gap in the archive"
 		for _, n := range r.c.Nodes() {
 			_, _ = r.c.Run(ctx, keeper, "node", "attribute", n.Name, "delete", "wal-archive-pg") // not every node has it
 		}

@@ -25,6 +25,9 @@ func tenLines(t *testing.T) string {
 	if !ok {
 		t.Fatal("docs/how-to/postgresql.md shows no ocf:paceline:postgres")
 	}
+	if *chosenBindir != "" {
+		text = strings.Replace(text, "params ", "params bindir="+*chosenBindir+" ", 1)
+	}
 	return "primitive pg ocf:paceline:postgres" + strings.NewReplacer("10.0.0.100", vip, "clone db ", "clone dbs ").Replace(text)
 }
 
@@ -142,7 +145,7 @@ func pgFit(ctx context.Context, c *cluster.Cluster, node string) error {
 // pgSQL runs SQL on a node as the database's superuser.
 func pgSQL(ctx context.Context, c *cluster.Cluster, node, sql string) (string, error) {
 	return c.Node(node).ExecInput(ctx, strings.NewReader(sql), "timeout", "20", "su", "postgres", "-c",
-		`psql -h "$(sed -n 5p /var/lib/postgresql/*/postmaster.pid)" -qtA -v ON_ERROR_STOP=1 postgres`)
+		postgresBin()+`/psql -h "$(sed -n 5p /var/lib/postgresql/*/postmaster.pid)" -qtA -v ON_ERROR_STOP=1 postgres`)
 }
 
 // pgWhole waits until so many nodes have every acknowledged write, by the primary's own word, and returns the primary.
@@ -153,7 +156,7 @@ func pgWhole(ctx context.Context, c *cluster.Cluster, copies int) (string, error
 			return "", err
 		}
 		primary := promoted(st, "dbs")[0]
-		out, err := pgSQL(ctx, c, primary, "select application_name from pg_stat_replication where sync_state = 'sync' and state = 'streaming'")
+		out, err := pgSQL(ctx, c, primary, "select application_name from pg_stat_replication where sync_state in ('sync', 'quorum') and state = 'streaming'")
 		if err == nil && len(strings.Fields(out)) == copies-1 {
 			return primary, nil
 		}
