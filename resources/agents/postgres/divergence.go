@@ -174,6 +174,7 @@ func (c *controller) localWAL(ctx context.Context) (onDisk, error) {
 // checkDivergence compares the local WAL with the primary's, then follows, rewinds or re-clones. The server may not accept connections yet.
 func (c *controller) checkDivergence(ctx context.Context, state cluster.State, from source, streaming bool) (time.Duration, error) {
 	f := &c.follower
+	f.checkedAt = time.Now()
 	own, err := c.localWAL(ctx) // before the primary's position, which it must not exceed
 	if err != nil {
 		return 0, err
@@ -246,16 +247,18 @@ func (c *controller) repair(ctx context.Context, state cluster.State, p *primary
 		why = requestedByOperator
 	case r == ancestor:
 		// A replica that makes progress gets its WAL from the archive.
-		if streaming || f.recovery.isCatchingUp(time.Now(), f.progressAt, restoreProcess(c.s.datadir) != 0) {
+		if streaming || f.recovery.isCatchingUp(f.checkedAt, f.progressAt, restoreProcess(c.s.datadir) != 0) {
 			return 0, false, nil
 		}
 		// After a restart, it first replays the WAL that it has, which a query or recovery_min_apply_delay may hold up.
 		if kept, err := p.hasSegment(ctx, w, max(own.next, f.disk.next)); kept || err != nil {
 			return 0, false, err
 		}
-		if c.suspendRestore(ctx, false) {
-			f.progressAt = time.Now()
-			return busyInterval, true, nil
+		if c.suspendRestore(ctx, false) && c.s.hasArchive(ctx) {
+			f.resumedAt = time.Now()
+		}
+		if f.checkedAt.Sub(f.resumedAt) < restartAfter { // the server tries the archive after wal_retrieve_retry_interval
+			return 0, false, nil
 		}
 		if c.s.noArchive {
 			c.s.noArchive, c.needsArchive = false, true

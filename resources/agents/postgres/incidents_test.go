@@ -149,6 +149,22 @@ func TestFailoverRunsNoRestoreCommand(t *testing.T) {
 	}
 }
 
+// A running replica whose WAL the primary has removed gets its restore_command back, and is not re-cloned.
+func TestSuspendedRestoreCommandResumes(t *testing.T) {
+	a, b := newTestSite(t, archiveConf).up()
+	startup := b.sql("select pid from pg_stat_activity where backend_type = 'startup'")
+	b.runner.stopController(b.s) // it would give the frozen server up
+	b.shell("touch data/base/kept; kill -STOP " + startup)
+	a.sql("select pg_terminate_backend(pid) from pg_stat_replication")
+	a.overrun()
+	a.archived("insert into t values (2)")
+	a.sql("checkpoint")
+	b.shell("kill -CONT " + startup)
+	b.runner.startController(b.request(resources.Monitor), b.s)
+	b.follows("1 2")
+	b.shell("test -e data/base/kept")
+}
+
 // Neither a hanging archive nor a stalled consumer holds up a switchover, and the old primary completes the archive afterwards.
 func TestSwitchoverBesideAHangingArchive(t *testing.T) {
 	const hang = "while test -e DIR/hangs; do sleep 0.2; done; "

@@ -36,6 +36,8 @@ type follower struct {
 	replayed       time.Time
 	next           LSN // the WAL that it needs next, and since when
 	progressAt     time.Time
+	checkedAt      time.Time // when that was last sampled
+	resumedAt      time.Time // when it got restore_command back to fetch it
 	closed         time.Time // since when it accepts no connections; zero: it does
 	fileUpstream   string    // the upstream host configured meanwhile
 	recovery       recovery  // and its progress
