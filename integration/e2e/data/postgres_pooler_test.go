@@ -36,6 +36,7 @@ pgbouncer -d -u postgres pool.ini >/dev/null 2>&1`
 const patroniCallback = `cat >/var/resume <<'END'
 #!/bin/sh
 case $2 in master | primary)
+	psql -c 'do $$ begin while pg_is_in_recovery() loop perform pg_sleep(0.01); end loop; end $$'
 	echo 'postgres = host=SELF' >` + poolerTarget + `
 	psql -h node1 -p 6432 -U pooladmin pgbouncer -c RELOAD -c RESUME
 esac
@@ -94,7 +95,7 @@ func (a *pgAdmin) measurePauses(product, host string, settle, switchOver func())
 		switchOver()
 	}
 	settle()
-	a.sh("node1", "kill -ALRM $(cat /srv/pg/bench.pid)") // as when its time is over
+	a.sh("node1", "kill -ALRM $(cat /srv/pg/bench.pid) || { cat /srv/pg/bench.out; false; }") // as when its time is over
 	a.until("tps =", func() (string, error) { return a.sh("node1", "cat /srv/pg/bench.out"), nil })
 	if out := a.sh("node1", "cat /srv/pg/bench.out"); strings.Contains(out, "aborted") || !strings.Contains(out, "failed transactions: 0 ") {
 		t.Fatal(out)

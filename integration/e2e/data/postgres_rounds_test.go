@@ -455,7 +455,7 @@ func (r *pgRound) standby(node string) {
 
 // diverge cuts the power of the primary after it has written a row, and at times a checkpoint, that no replica has received.
 func (r *pgRound) diverge() {
-	r.shell(r.primary, `kill -STOP $(pgrep -f '^postgres: walsender')`)
+	r.shell(r.primary, `pkill -STOP -P $(head -n 1 `+pgData+`/postmaster.pid) -f walsender`) // the agents' own connections may end meanwhile
 	r.sql(r.primary, "set synchronous_commit = local; insert into numbers values (-1); "+[]string{"", "checkpoint"}[r.rng.IntN(2)])
 	r.kill(r.primary)
 	r.began = time.Now()
