@@ -149,6 +149,22 @@ func TestFailoverRunsNoRestoreCommand(t *testing.T) {
 	}
 }
 
+// An earlier release leaves the suspension's file in place, and only stops including it.
+func TestDowngradeEndsTheSuspension(t *testing.T) {
+	site := newTestSite(t, "")
+	site.a.shell(`echo "restore_command='touch ../called; false'" >>data/postgresql.auto.conf`)
+	_, b := site.up()
+	b.until("the suspension", func() bool {
+		text, _ := os.ReadFile(b.runner.suspensionFile(b.s)) // a missing file suspends nothing
+		return len(text) > 0 && strings.Contains(b.sql("show restore_command"), b.s.datadir)
+	})
+	b.runner.stopController(b.s)
+	call := "rm -f called; (cd data; " + b.sql("show restore_command") + ") || test "
+	b.shell(call + "! -e called")
+	noError(t, os.WriteFile(b.runner.generated(b.s), configText(nil, b.s.datadir+"/postgresql.conf", nil), 0o600))
+	b.shell(call + "-e called")
+}
+
 // A running replica whose WAL the primary has removed gets its restore_command back, and is not re-cloned.
 func TestSuspendedRestoreCommandResumes(t *testing.T) {
 	a, b := newTestSite(t, archiveConf).up()

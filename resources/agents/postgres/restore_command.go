@@ -47,14 +47,15 @@ func (c *controller) suspendRestore(ctx context.Context, suspend bool) bool {
 var restoreGuard = regexp.MustCompile(`^test \. -ef .*? && exit 1; `)
 
 // guardRestore makes a restore_command in postgresql.auto.conf, which no file can override, obey the suspension. The condition is false in
-// any other directory, so a backup that carries it is not affected.
+// any other directory, so a backup that carries it is not affected, and under an earlier release, which does not include the file.
 func (c *controller) guardRestore(ctx context.Context) error {
 	rows, err := c.db.rows(ctx, `select setting from pg_settings join pg_file_settings using (name, setting, sourcefile)
 		where name = 'restore_command' and applied and context = 'sighup' and sourcefile like '%/postgresql.auto.conf' and setting not in ('', 'false')`)
 	if len(rows) == 0 {
 		return err
 	}
-	guard := fmt.Sprintf("test . -ef %s && test -s %s && exit 1; ", quoteArg(c.s.datadir), quoteArg(c.r.suspensionFile(c.s)))
+	guard := fmt.Sprintf("test . -ef %s && test -s %s && grep -qsF %s %s && exit 1; ",
+		quoteArg(c.s.datadir), quoteArg(c.r.suspensionFile(c.s)), suspensionSuffix, quoteArg(c.r.generated(c.s)))
 	if want := strings.ReplaceAll(guard, "%", "%%") + restoreGuard.ReplaceAllString(rows[0][0], ""); want != rows[0][0] {
 		return c.db.set(ctx, "restore_command", want)
 	}
