@@ -43,7 +43,7 @@ mount -t tmpfs tmpfs "$1"
 mkdir "$1/upper" "$1/work" "$1/root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
 for dir in run tmp; do mount -t tmpfs tmpfs "$1/root/$dir"; done
-cp "$2" "$1/root/tmp/paceline.deb"
+cp "$2" "$1/root/tmp/"
 exec chroot "$1/root" sh -c "$3"`
 
 // diversions runs with a stand-in for Pacemaker, and with an earlier release, whose link-tools cannot restore anything.
