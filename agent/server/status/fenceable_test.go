@@ -70,6 +70,9 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		{"a failed test of a deleted device that no node could run, recorded by an older release", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", State: "failed", Detail: "no live node but the target may run old", Completed: 5}}
 		}, ""},
+		{"a failed test of a deleted fence_sbd in a topology", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
+			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", State: "failed", Detail: "level 1 cannot be used: old (fence_sbd) needs the sbd daemon", Completed: 5}}
+		}, ""},
 		{"a failed test of a deleted device and a configured one", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", State: "failed", Detail: "old on n1: timeout; power on n3: timeout", Completed: 5}}
 		}, "the last fence test of n2 failed"},

@@ -41,16 +41,21 @@ type Config struct {
 
 // Watcher keeps the node's report up to date, and answers the other nodes.
 type Watcher struct {
-	c    Config
-	kick chan struct{}
+	c     Config
+	kick  chan struct{}
+	renew chan chan struct{} // Run closes the inner channel after its next report
 }
 
 // scanCall asks a node to scan now. The response is a value of cib.SoftwareAttribute.
 var scanCall = nodeapi.Call[nodeapi.None, string]{Method: "GET", Path: "/node/v1/software"}
 
+// renewCall asks a node to scan now, and to commit its report.
+var renewCall = nodeapi.Call[nodeapi.None, nodeapi.None]{Method: "POST", Path: "/node/v1/software"}
+
 // New returns the watcher of a node, which answers at s.
 func New(c Config, s *nodeapi.Server) *Watcher {
-	w := &Watcher{c: c, kick: make(chan struct{}, 1)}
+	w := &Watcher{c: c, kick: make(chan struct{}, 1), renew: make(chan chan struct{})}
+	renewCall.Handle(s, w.handleRenew)
 	scanCall.Handle(s, func(ctx context.Context, _ peer.Identity, _ nodeapi.None) (string, error) {
 		if c.Scan == nil {
 			return "", nil
@@ -67,6 +72,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		return
 	}
 	var due time.Time
+	var renewed chan struct{}
 	cleared, needed := false, false // cleared: the status is known to hold no report
 	for {
 		if needs := w.c.NeedsSBD(); needs != needed || !time.Now().Before(due) {
@@ -80,9 +86,15 @@ func (w *Watcher) Run(ctx context.Context) {
 				}
 			}
 		}
+		if renewed != nil {
+			close(renewed)
+			renewed = nil
+		}
 		select {
 		case <-ctx.Done():
 			return
+		case renewed = <-w.renew:
+			due = time.Time{}
 		case <-w.kick:
 			due = time.Time{}
 		case <-beat.Tick(retryEvery):
@@ -113,6 +125,26 @@ func (w *Watcher) report(ctx context.Context, found string) error {
 		change.Value = &found
 	}
 	return w.c.Set(ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}, Origin: "the daemon"})
+}
+
+// Renew returns when a node's report is current. If the node is unresponsive or of an older release, its last report stands.
+func (w *Watcher) Renew(ctx context.Context, node string) {
+	if _, err := renewCall.AskNode(ctx, w.c.Cluster, node, nodeapi.None{}); err != nil {
+		w.c.Logger.Debug("the report of other cluster software was not renewed", "node", node, "err", err)
+	}
+}
+
+func (w *Watcher) handleRenew(ctx context.Context, _ peer.Identity, none nodeapi.None) (nodeapi.None, error) {
+	if w.c.Scan == nil {
+		return none, nil
+	}
+	done := make(chan struct{})
+	select {
+	case w.renew <- done:
+		<-done
+	case <-ctx.Done():
+	}
+	return none, ctx.Err()
 }
 
 // Survey asks all live members to scan now. Unresponsive nodes and older releases are left out.
