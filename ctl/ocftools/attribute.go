@@ -90,10 +90,26 @@ func crmMaster(c *call) error {
 	if err := o.parse(c); err != nil {
 		return err
 	}
+	implied := a.kind == ""
 	if err := a.promote(c, rsc); err != nil {
 		return err
 	}
+	// Pacemaker's default lifetime is forever. A score from before an adoption must not outlast the agent's update or deletion.
+	if implied && a.exists(c, api.ScopePermanent) {
+		if a.exists(c, api.ScopeTransient) {
+			if err := a.run(c, o); err != nil || a.command == "query" {
+				return err
+			}
+		}
+		a.kind = "nodes"
+	}
 	return a.run(c, o)
+}
+
+// exists reports whether the node is known to have the attribute in a scope.
+func (a *attributeCall) exists(c *call, scope string) bool {
+	r, err := c.daemon.Attributes(c.ctx, api.Attribute{Scope: scope, Node: c.attributeNode(c.nodeName(a.node)), Name: a.name})
+	return err == nil && len(r.Attributes) > 0
 }
 
 // promote makes the call one about a resource's promotion score.
@@ -136,7 +152,11 @@ func (a *attributeCall) scope(o *options) (string, error) {
 
 func (a *attributeCall) run(c *call, o *options) error {
 	if a.node != "" {
-		a.kind, a.node = cmp.Or(a.kind, "nodes"), c.nodeName(a.node)
+		node, err := c.knownNode(a.node)
+		if err != nil && (a.kind != "crm_config" || a.utilization) {
+			return err
+		}
+		a.kind, a.node = cmp.Or(a.kind, "nodes"), node
 	}
 	if a.kind == "status" || a.kind == "nodes" {
 		a.node = c.attributeNode(a.node)
@@ -171,13 +191,13 @@ func (a *attributeCall) run(c *call, o *options) error {
 		if scope != api.ScopeTransient {
 			return fail(exitUsage, "--pattern requires --query or --lifetime reboot")
 		}
-		list, err := a.list(c, scope)
-		if err != nil || len(list) == 0 {
+		names, err := a.matches(c)
+		if err != nil || len(names) == 0 {
 			return err // there is nothing to change
 		}
 		r.Changes = nil
-		for _, v := range list {
-			change.Name = v.Name
+		for _, name := range names {
+			change.Name = name
 			r.Changes = append(r.Changes, change)
 		}
 	}
@@ -187,6 +207,28 @@ func (a *attributeCall) run(c *call, o *options) error {
 		}
 	}
 	return c.daemon.SetAttributes(c.ctx, r)
+}
+
+// matches lists the transient attributes that a change by pattern affects: all that any node has or had.
+func (a *attributeCall) matches(c *call) ([]string, error) {
+	where, scopes := *a, []string{api.ScopeTransient}
+	if c.file() == nil {
+		where.node, scopes = "*", append(scopes, api.ScopePrivate)
+	}
+	var names []string
+	for _, scope := range scopes {
+		list, err := where.list(c, scope)
+		if err != nil {
+			return nil, err
+		}
+		for _, v := range list {
+			// A deleted attribute is listed as an empty private one.
+			if (scope == api.ScopeTransient || v.Value == "") && !slices.Contains(names, v.Name) {
+				names = append(names, v.Name)
+			}
+		}
+	}
+	return names, nil
 }
 
 // byID finds out which attribute has a pair of that ID, unless the call names it.
@@ -261,7 +303,7 @@ func (a *attributeCall) print(c *call, o *options, scope string) error {
 // show prints what was found in a section, or the default.
 func (a *attributeCall) show(c *call, o *options, section string, list []api.Attribute) error {
 	if len(list) == 0 {
-		if !o.has("default") {
+		if !o.has("default") || a.pattern != nil {
 			return fail(exitNoSuch, "Error performing operation: No such device or address")
 		}
 		list = []api.Attribute{{Name: a.name, Value: a.fallback}}

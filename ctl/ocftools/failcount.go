@@ -53,7 +53,7 @@ func crmFailcount(c *call) error {
 		if quiet {
 			fmt.Fprintln(c.stdout, value)
 		} else {
-			fmt.Fprintf(c.stdout, "scope=%s  name=fail-count-%s value=%s\n", section[api.ScopeTransient], rsc, value)
+			fmt.Fprintf(c.stdout, "scope=%s  name=fail-count-%s value=%s\n", section[api.ScopeTransient], rsc+unless(of == "", "#"+of), value)
 		}
 		return nil
 	}

@@ -12,7 +12,7 @@ const coordinatorWait = time.Second
 const inputMax = 32 << 20
 
 // editTries bounds how often a change of the configuration begins anew because somebody else's came first.
-const editTries = 5
+const editTries = 20
 
 // waitDefault is how long --wait and --restart of crm_resource take when nobody says.
 const waitDefault = time.Hour

@@ -11,23 +11,24 @@ import (
 // crmStandby sets, deletes or prints whether a node is in standby.
 func crmStandby(c *call) error {
 	var node, update, lifetime string
-	var query, remove, quiet bool
+	var quiet bool
+	command := "query"
 	o := newOptions()
 	o.common(c)
-	o.node(&node, "node", "N", "node-uname", "U", "uname")
-	o.text(&update, "update", "v", "attr-value")
+	o.text(&node, "node", "N", "node-uname", "U", "uname")
+	o.commandWith(&command, &update, "update", "v", "attr-value")
 	o.section(&lifetime)
-	o.bool(&query, "query", "G", "get-value")
-	o.bool(&remove, "delete", "D", "delete-attr")
+	o.command(&command, "query", "G", "get-value")
+	o.command(&command, "delete", "D", "delete-attr")
 	o.bool(&quiet, "quiet", "q", "Q")
 	o.refused("a node has only one attribute with that name", "id", "i")
 	if err := o.parse(c); err != nil {
 		return err
 	}
-	if n := count(o.has("update"), remove, query); n > 1 {
-		return fail(exitUsage, "only one of --query, --update and --delete is allowed, got %d", n)
+	node, err := c.knownNode(node)
+	if err != nil {
+		return err
 	}
-	query = query || !remove && !o.has("update")
 	scopes := []string{api.ScopePermanent, api.ScopeTransient} // without a lifetime: what holds, and what there is to delete
 	switch lifetime {
 	case "":
@@ -38,11 +39,11 @@ func crmStandby(c *call) error {
 	default:
 		return fail(exitUsage, "invalid --lifetime %s: expected reboot or forever", lifetime)
 	}
-	if query {
+	if command == "query" {
 		return c.printStandby(node, scopes, quiet)
 	}
 	var value *string
-	if o.has("update") {
+	if command == "update" {
 		if _, err := cib.ParseBool(update); err != nil {
 			return fail(exitUsage, "invalid --update %s: expected on or off", update)
 		}
