@@ -113,3 +113,12 @@ func FuzzOptions(f *testing.F) {
 		}
 	})
 }
+
+func TestOvertakenValueIsRepeated(t *testing.T) {
+	for _, line := range []string{"crm_attribute -z -N alpha -n cpu -v 1", "crm_resource -r ip -z -p cpu -v 1"} {
+		f := &fake{err: api.Errorf(api.CodeConflict, "change", "another change came first")}
+		if outputOf(t, f, line); len(f.told) != editTries {
+			t.Errorf("%s: %d attempts, want %d", line, len(f.told), editTries)
+		}
+	}
+}

@@ -347,8 +347,7 @@ func (a *attributeCall) configured(c *call, o *options) error {
 		if a.command == "update" {
 			r.Value = &a.update
 		}
-		_, err := c.daemon.NodeValue(c.ctx, node, r)
-		return err
+		return retryConflicts(func() (*api.ChangeReply, error) { return c.daemon.NodeValue(c.ctx, node, r) })
 	}
 	conf, err := c.daemon.Configuration(c.ctx, 0)
 	if err != nil {

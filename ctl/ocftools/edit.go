@@ -48,6 +48,15 @@ func (c *call) edit(change func(root *etree.Element) error) error {
 	}
 }
 
+// retryConflicts repeats the change of one value while other changes overtake it, as when agents start on several nodes at once.
+func retryConflicts(change func() (*api.ChangeReply, error)) error {
+	for try := 1; ; try++ {
+		if _, err := change(); exitOf(err) != exitOld || try == editTries {
+			return err
+		}
+	}
+}
+
 // refuseMasked rejects an edit that overwrites a credential with its mask. Copies from a remote node or a report contain masks.
 func refuseMasked(before, after *etree.Element) error {
 	unmasked := map[string]bool{}

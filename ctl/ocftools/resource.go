@@ -201,8 +201,7 @@ func (r *resourceCall) put(c *call) error {
 	if r.command == "set-parameter" {
 		v.Value = &r.newValue
 	}
-	_, err := c.daemon.ResourceValue(c.ctx, cib.BaseID(r.rsc), v)
-	return err
+	return retryConflicts(func() (*api.ChangeReply, error) { return c.daemon.ResourceValue(c.ctx, cib.BaseID(r.rsc), v) })
 }
 
 // cleanUp cleans up failures, or probes the resource again.
