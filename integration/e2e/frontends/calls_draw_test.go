@@ -1,6 +1,7 @@
 package frontends
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -53,14 +54,68 @@ var optionValues = map[string][]string{
 	"get-parameter": {"fake", "target-role", "missing"},
 }
 
-// drawCall returns a command line. Whatever it changes has the subject in its name, so calls with different subjects are independent.
-func drawCall(r *rand.Rand, help map[string]map[string]toolOption, subject string) []string {
+// toolCall is a command line, and what it means.
+type toolCall struct {
+	tool, subject string
+	args          []string
+	options       [][2]string // full names and values, in order; a stray argument has no name
+	shortened     string      // the names of the abbreviated options
+}
+
+// last returns the position of the last of these options, or -1.
+func (c toolCall) last(names ...string) int {
+	for i, o := range slices.Backward(c.options) {
+		if slices.Contains(names, o[0]) {
+			return i
+		}
+	}
+	return -1
+}
+
+func (c toolCall) has(names ...string) bool { return c.last(names...) >= 0 }
+
+// is reports whether an option has one of the values.
+func (c toolCall) is(name string, values ...string) bool {
+	return c.has(name) && slices.Contains(values, c.options[c.last(name)][1])
+}
+
+func (c *toolCall) drop(names ...string) {
+	c.options = slices.DeleteFunc(slices.Clone(c.options), func(o [2]string) bool { return slices.Contains(names, o[0]) })
+}
+
+func (c *toolCall) set(name, value string) {
+	c.drop(name)
+	c.options = append(c.options, [2]string{name, value})
+}
+
+// respell writes the command line from the options.
+func (c *toolCall) respell() {
+	c.args = []string{c.tool}
+	for _, o := range c.options {
+		switch name, value := o[0], o[1]; {
+		case name == "":
+			c.args = append(c.args, value)
+		case name == "promotion":
+			c.args = append(c.args, "--promotion", c.subject)
+		case name == "update": // Pacemaker takes -INFINITY for options after the long name
+			c.args = append(c.args, cmp.Or(map[string]string{"attrd_updater": "-U"}[c.tool], "-v"), value)
+		case optionValues[name] != nil:
+			c.args = append(c.args, "--"+name, value)
+		default:
+			c.args = append(c.args, "--"+name)
+		}
+	}
+}
+
+// drawCall returns a call. Whatever it changes has the subject in its name, so calls with different subjects are independent.
+func drawCall(r *rand.Rand, help map[string]map[string]toolOption, subject string) toolCall {
 	pick := func(list []string) string { return list[r.IntN(len(list))] }
 	var weighted []shape
 	for _, s := range shapes {
 		weighted = append(weighted, slices.Repeat([]shape{s}, s.weight)...)
 	}
 	s := weighted[r.IntN(len(weighted))]
+	c := toolCall{tool: s.tool, subject: subject}
 	var parts [][]string
 	for _, group := range s.groups {
 		name := pick(strings.Fields(group))
@@ -71,12 +126,13 @@ func drawCall(r *rand.Rand, help map[string]map[string]toolOption, subject strin
 		if !known {
 			panic("the help of " + s.tool + " has no --" + name)
 		}
-		if r.IntN(25) == 0 {
+		value, shortened := "", r.IntN(25) == 0
+		if shortened {
 			o.long = o.long[:len(o.long)-1]
 		}
 		forms := [][]string{{o.short}, {o.long}}
 		if o.valued {
-			value := strings.ReplaceAll(pick(optionValues[name]), "@", subject)
+			value = strings.ReplaceAll(pick(optionValues[name]), "@", subject)
 			forms = [][]string{{o.short, value}, {o.long, value}, {o.long + "=" + value}}
 			if value != "" {
 				forms = append(forms, []string{o.short + value})
@@ -84,12 +140,20 @@ func drawCall(r *rand.Rand, help map[string]map[string]toolOption, subject strin
 				forms = [][]string{{o.long}}
 			}
 		}
-		parts = append(parts, forms[r.IntN(len(forms))])
+		form := forms[r.IntN(len(forms))]
+		if shortened && strings.HasPrefix(form[0], "--") {
+			c.shortened += name + " "
+		}
+		parts, c.options = append(parts, form), append(c.options, [2]string{name, value})
 	}
 	for r.IntN(5) == 0 {
-		parts = append(parts, []string{pick([]string{"", "", "stray"})})
+		stray := pick([]string{"", "", subject})
+		parts, c.options = append(parts, []string{stray}), append(c.options, [2]string{"", stray})
 	}
-	r.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
+	r.Shuffle(len(parts), func(i, j int) {
+		parts[i], parts[j] = parts[j], parts[i]
+		c.options[i], c.options[j] = c.options[j], c.options[i]
+	})
 	args := []string{s.tool}
 	for i, p := range parts {
 		if last := len(args) - 1; i > 0 && len(parts[i-1]) == 1 && len(args[last]) == 2 && len(p[0]) == 2 && r.IntN(2) == 0 {
@@ -97,5 +161,6 @@ func drawCall(r *rand.Rand, help map[string]map[string]toolOption, subject strin
 		}
 		args = append(args, p...)
 	}
-	return args
+	c.args = args
+	return c
 }

@@ -1,6 +1,7 @@
 package frontends
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -42,6 +43,8 @@ func TestGeneratedCalls(t *testing.T) {
 	c.await("node1", "crm_mon -1; crm_resource -W -r web", `Online: \[ DB1-ha DB2-ha \]`, "running on")
 	for _, tools := range []string{"/usr/sbin", ourTools} {
 		c.sh("node1", tools+"/attrd_updater -N DB2-ha -n 'fail-count-web#start_0' -U 2 && "+tools+"/crm_standby -N DB2-ha -l reboot -v on")
+		// The sets exist beforehand, so that concurrent calls do not compete to create them.
+		c.sh("node1", "for n in DB1-ha DB2-ha; do for where in -tnodes -tstatus -z -trsc_defaults -top_defaults; do "+tools+"/crm_attribute -N $n $where -n first -v 1 || exit; done; done")
 	}
 	help := map[string]map[string]toolOption{}
 	for _, s := range shapes {
@@ -49,64 +52,43 @@ func TestGeneratedCalls(t *testing.T) {
 		help[s.tool] = optionsIn(c.sh("node1", tool+" --help-all || "+tool+" --help"))
 	}
 
-	r := rand.New(rand.NewPCG(suite.Seed(t, 1), 0))
-	subjects, counts := make([]string, 50), map[string]int{}
-	for done := 0; done < suite.Count(t, "tool-calls", 0); done += len(subjects) {
-		calls := make([][]string, len(subjects))
-		for i := range subjects {
-			if subjects[i] == "" {
-				subjects[i] = fmt.Sprint("s", done+i)
-			}
-			calls[i] = drawCall(r, help, subjects[i])
-		}
-		theirs, ours := c.makeCalls("/usr/sbin", subjects, calls), c.makeCalls(ourTools, subjects, calls)
-		for i, call := range calls {
-			verdict := judge(call, theirs[i], ours[i])
-			if counts[verdict]++; verdict == "" {
-				t.Errorf("%s\nPacemaker %q\npaceline  %q", shellLine(call), theirs[i], ours[i])
-			}
-			if theirs[i].effect != ours[i].effect || verdict == "" {
-				subjects[i] = ""
-			}
-		}
-		t.Log(counts)
-	}
+	c.sh("node1", "crm_attribute -n transition-delay -v 1h") // planning after each call would only cost time
+	c.compareCalls(help)
 }
 
-// listedDifferences are those in docs/reference/pacemaker-tools.md. Each pattern is for "THEIR-STATUS OUR-STATUS CALL => THEIR-OUTPUT".
-var listedDifferences = []struct{ name, pattern string }{
-	{"another error status", `^[1-9]\d* [1-9]`},
-	{"a name that is no node's", `^\d+ (0|105) .*(localhost|nowhere|(N|--node?) ''|--node?= )`},
-	{"attrd_updater ignores --lifetime", `^64 0 attrd_updater .*(crm_config|[Ff]orever)`},
-	{"an empty --promotion", `--promotion ''`},
-	{"a value attached to -r", `^[1-9]\d* 0 crm_resource .*-r(web|off)`},
-	{"--update-both without --delay", `^0 0 attrd_updater .*without required --delay`},
-	{"a pattern updates only the node's attributes", `^0 0 crm_attribute .*\^master.* => $`},
-	{"an empty --update= of crm_master", `crm_master .*--update?= `},
-	{"standby is unset", `^105 0 crm_standby |^0 0 crm_standby .*value=off`},
-	{"utilization is a permanent number", `^0 78 crm_attribute .*(z|--utilization)|crm_attribute .*(z|--utilization).*(-\w*[tl]|--type|--lifetime)`},
-}
-
-// judge returns how two outcomes agree, or the name of a listed difference. It returns "" for any other.
-func judge(call []string, theirs, ours outcome) string {
-	if theirs == ours && ours.status == "0" {
-		return "same success"
-	} else if theirs == ours {
-		return "same failure"
-	}
-	lacks := func(option string) bool { return !slices.ContainsFunc(call, regexp.MustCompile(option).MatchString) }
-	if call[0] == "crm_master" && lacks(`^-[qGD-]*l`) {
-		return "crm_master without --lifetime"
-	}
-	if call[0] == "attrd_updater" && ours.output != "" && theirs.effect == ours.effect && (theirs.status == "78" || lacks(`^-[QV]*[NA]|^--(node|all)`)) {
-		return "attrd_updater queries the local node"
-	}
-	for _, d := range listedDifferences {
-		if regexp.MustCompile(d.pattern).MatchString(theirs.status + " " + ours.status + shellLine(call) + " => " + theirs.output) {
-			return d.name
+func (c oldCluster) compareCalls(help map[string]map[string]toolOption) {
+	const n = 50
+	r, counts := rand.New(rand.NewPCG(suite.Seed(c.t, 1), 0)), map[string]int{}
+	var subjects, values, reasons [n]string
+	var calls, equivalents [n]toolCall
+	for done := 0; done < suite.Count(c.t, "tool-calls", 0); done += n {
+		for i := range n {
+			subjects[i] = cmp.Or(subjects[i], fmt.Sprint("sub", done+i))
+			k := drawCall(r, help, subjects[i])
+			if k.tool == "crm_master" && !k.has("lifetime") && hasScore(k, values[i], "nodes") && hasScore(k, values[i], "status") {
+				k.set("lifetime", "forever") // paceline would change both scores, which no single call does in Pacemaker
+				k.respell()
+			}
+			calls[i] = k
+			equivalents[i], reasons[i] = equivalent(k, values[i])
 		}
+		theirs, ours := c.makeCalls("/usr/sbin", equivalents[:]), c.makeCalls(ourTools, calls[:])
+		for i, k := range equivalents {
+			want, why := expected(k, values[i], theirs[i])
+			if ours[i] != want {
+				why = "UNLISTED"
+				c.t.Errorf("after %q, want %q\nPacemaker%s: %q\npaceline %s: %q", values[i], want, shellLine(k.args), theirs[i], shellLine(calls[i].args), ours[i])
+			} else if want == theirs[i] {
+				why = cmp.Or(reasons[i], "same, status "+want.status)
+			}
+			counts[why]++
+			// Pacemaker keeps the attributes of an unknown node in memory.
+			if values[i] = ours[i].effect; values[i] != theirs[i].effect || why == "unknown node" && k.tool == "attrd_updater" {
+				subjects[i], values[i] = "", ""
+			}
+		}
+		c.t.Log(done+n, counts)
 	}
-	return ""
 }
 
 func shellLine(call []string) (line string) {
@@ -116,12 +98,16 @@ func shellLine(call []string) (line string) {
 	return line
 }
 
-// makeCalls runs the calls with the tools in a directory.
-func (c oldCluster) makeCalls(tools string, subjects []string, calls [][]string) []outcome {
+// makeCalls runs the calls with the tools in a directory, ten at a time.
+func (c oldCluster) makeCalls(tools string, calls []toolCall) []outcome {
 	script := "export PATH=" + tools + ":$PATH\n"
 	for i, call := range calls {
-		script += "OCF_RESOURCE_INSTANCE=" + subjects[i] + " timeout 20" + shellLine(call) + " 2>/dev/null; printf '|%s|' $?\n"
+		script += fmt.Sprintf("{ OCF_RESOURCE_INSTANCE=%s%s 2>/dev/null; printf '|%%s|' $?; } >/tmp/call%03d &\n", call.subject, shellLine(call.args), i)
+		if i%10 == 9 {
+			script += "wait\n"
+		}
 	}
+	script += "wait; cat /tmp/call???\n"
 	// Pacemaker writes transient attributes in the background, in order.
 	script += `attrd_updater -n round -U $$; until [ "$(crm_attribute -l reboot -n round -q 2>&1)" = $$ ]; do sleep 0.1; done; cibadmin -Q`
 	fields := strings.SplitN(c.sh("node1", script), "|", 2*len(calls)+1)
@@ -130,12 +116,12 @@ func (c oldCluster) makeCalls(tools string, subjects []string, calls [][]string)
 	values := valuesByName(state)
 	out := make([]outcome, len(calls))
 	for i, call := range calls {
-		out[i] = outcome{status: fields[2*i+1], effect: sorted(values["master-"+subjects[i]])}
+		out[i] = outcome{status: fields[2*i+1], effect: sorted(values["master-"+call.subject])}
 		if out[i].status != "0" {
 			continue // the wording of errors differs
 		}
 		separator := "\n" // the order of nodes is undefined
-		if call[0] == "crm_node" {
+		if call.tool == "crm_node" {
 			fields[2*i] = strings.ReplaceAll(fields[2*i], " ", separator)
 		}
 		out[i].output = sorted(strings.Split(fields[2*i], separator))

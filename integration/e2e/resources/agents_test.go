@@ -137,7 +137,7 @@ func TestFailurePolicies(t *testing.T) {
 	}
 	told("ignore", "node1", "1", func(s *api.Status, r *api.Resource) bool { return slices.Equal(r.Nodes, []string{"node1"}) })
 	for call, want := range map[string]string{ // as an agent asks
-		"crm_failcount -G -r ignore -q": "1", "crm_failcount -G -r ignore -n monitor -I 1s": "scope=status  name=fail-count-ignore value=1",
+		"crm_failcount -G -r ignore -q": "1", "crm_failcount -G -r ignore -n monitor -I 1s": "scope=status  name=fail-count-ignore#monitor_1000 value=1",
 		"crm_standby -G -q": "off", "crm_attribute -t rsc_defaults -n resource-stickiness -G -q": "100",
 	} {
 		out, err := c.Node("node1").Exec(t.Context(), "sh", "-c", "/run/paceline/tools/"+call)
