@@ -31,6 +31,8 @@ type bootOrder struct {
 	Services []Service  `json:"services,omitempty"`
 	Env      []string   `json:"env"`
 	Systemd  bool       `json:"systemd,omitempty"`
+
+	NoPacemaker bool `json:"no_pacemaker,omitempty"`
 }
 
 // command is what the lab asks of a running node's first process.

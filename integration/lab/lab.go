@@ -19,6 +19,8 @@ type Options struct {
 	Links   int    // networks: each node has an interface on each; 0 = 1. The client is on the first alone
 	IPv6    bool   // machines have addresses of IPv6 alone
 	Systemd bool   // nodes run systemd as their first process, and Services as its units
+	// ForAgents names the nodes Node1-ha .. NodeN-ha, while their host names stay, and hides Pacemaker's commands.
+	ForAgents bool
 	// Bin is a directory bound into every node as /lab/bin, first on its PATH: pacelined, paceline, fence_lab.
 	Bin string
 	// Services are started when a node boots, and again only when asked to.
@@ -32,6 +34,13 @@ type Options struct {
 	// Keep leaves the lab's directory (logs, journals) behind after Down, until the next lab of the name.
 	Keep   bool
 	Logger *slog.Logger // nil = silent
+}
+
+func (o Options) nodeName(number int) string {
+	if o.ForAgents {
+		return fmt.Sprintf("Node%d-ha", number)
+	}
+	return fmt.Sprintf("node%d", number)
 }
 
 // Service is a program that a node starts when it boots.
@@ -158,7 +167,7 @@ func (l *Lab) make() error {
 	}
 	l.power = newSwitch(l)
 	for i := range l.opts.Nodes {
-		n := &Node{lab: l, Name: fmt.Sprintf("node%d", i+1), index: indexOf(i + 1)}
+		n := &Node{lab: l, Name: l.opts.nodeName(i + 1), host: fmt.Sprintf("node%d", i+1), index: indexOf(i + 1)}
 		n.Addr = n.LinkAddr(0)
 		l.nodes = append(l.nodes, n)
 		l.byName[n.Name] = n
@@ -169,7 +178,7 @@ func (l *Lab) make() error {
 			return err
 		}
 	}
-	c := &Node{lab: l, Name: "client", index: clientIndex, plain: true}
+	c := &Node{lab: l, Name: "client", host: "client", index: clientIndex, plain: true}
 	c.Addr = c.LinkAddr(0)
 	l.byName[c.Name] = c
 	l.client = &Client{Node: c}

@@ -24,6 +24,7 @@ type Node struct {
 	Addr netip.Addr
 
 	lab   *Lab
+	host  string // its host name
 	index int
 	plain bool // the client: no services, no power switch, never systemd
 
@@ -79,6 +80,9 @@ func (n *Node) both(link int) (four, six netip.Addr) {
 // AddressArgs are the options of paceline cluster init and join that say where the node is reached.
 func (n *Node) AddressArgs() []string {
 	args := []string{"--address", n.Addr.String()}
+	if n.Name != n.host {
+		args = append(args, "--node", n.Name)
+	}
 	for link := 1; link < n.links(); link++ {
 		args = append(args, "--link", n.LinkAddr(link).String())
 	}
@@ -125,7 +129,7 @@ func (n *Node) prepare() error {
 		}
 	}
 	files := map[string]string{
-		"/etc/hostname":    n.Name + "\n",
+		"/etc/hostname":    n.host + "\n",
 		"/etc/hosts":       n.lab.hosts(),
 		"/etc/machine-id":  fmt.Sprintf("%032x\n", 0x9ace11e<<8|n.index),
 		"/etc/resolv.conf": "",
@@ -149,6 +153,9 @@ func (l *Lab) hosts() string {
 	for i := range l.opts.Nodes {
 		n := &Node{lab: l, index: indexOf(i + 1)}
 		fmt.Fprintf(&b, "%s node%d\n", n.LinkAddr(0), i+1)
+		if l.opts.ForAgents {
+			fmt.Fprintf(&b, "%s %s\n", n.LinkAddr(0), l.opts.nodeName(i+1))
+		}
 	}
 	client := &Node{lab: l, index: clientIndex}
 	fmt.Fprintf(&b, "%s client\n", client.LinkAddr(0))
@@ -188,7 +195,7 @@ func (n *Node) powerOn() (*life, error) {
 	if n.life != nil {
 		return nil, fmt.Errorf("%s is on already", n.Name)
 	}
-	cg, err := n.lab.cgroup.child(n.Name)
+	cg, err := n.lab.cgroup.child(n.host)
 	if err != nil {
 		return nil, err
 	}
@@ -211,13 +218,14 @@ func (n *Node) bootOrder() bootOrder {
 	for link := range n.links() {
 		addrs = append(addrs, n.addrs(link))
 	}
-	order := bootOrder{Name: n.Name, Addrs: addrs, Disk: filepath.Join(n.lab.dir, n.Name), Bin: o.Bin, Shared: filepath.Join(n.lab.dir, "shared"), Env: n.environment()}
+	order := bootOrder{Name: n.host, Addrs: addrs, Disk: filepath.Join(n.lab.dir, n.Name), Bin: o.Bin, Shared: filepath.Join(n.lab.dir, "shared"), Env: n.environment()}
 	if n.plain {
 		return order
 	}
 	order.Power = n.lab.power.socketOf(n.Name)
 	order.Services = o.Services
 	order.DiskSize = o.Disk
+	order.NoPacemaker = o.ForAgents
 	if o.Systemd {
 		order.Systemd = true
 		order.Notify = n.notifyPath()

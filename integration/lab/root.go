@@ -1,12 +1,14 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -60,6 +62,7 @@ func buildRoot(b bootOrder) error {
 		func() error { return mountDev(root + "/dev") },
 		func() error { return mountLab(root, b) },
 		func() error { return mountAgents(root, b) },
+		func() error { return hidePacemaker(root, b) },
 		func() error { return os.MkdirAll(root+"/run/lock", 0o1777) },
 		func() error { return pivot(root) },
 	}
@@ -210,6 +213,29 @@ func mountAgents(root string, b bootOrder) error {
 		}
 	}
 	return bind(filepath.Join(b.Shared, "agents"), filepath.Join(root, agentsDir, "lab"))
+}
+
+// hidePacemaker replaces /usr/sbin by a directory without the commands of Pacemaker and Corosync, if the order says so.
+func hidePacemaker(root string, b bootOrder) error {
+	if !b.NoPacemaker {
+		return nil
+	}
+	const dir = "/usr/sbin"
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(bind(dir, root+"/lab/sbin"), mountAt("tmpfs", root+dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755,size=1m")); err != nil {
+		return err
+	}
+	hidden := regexp.MustCompile(`^(attrd_updater|cib|corosync|crm|pacemaker|stonith_admin)`)
+	for _, e := range entries {
+		if path := filepath.Join(dir, e.Name()); !hidden.MatchString(e.Name()) {
+			dest, _ := os.Readlink(path) // empty for a file
+			err = errors.Join(err, os.Symlink(cmp.Or(dest, "/lab/sbin/"+e.Name()), root+path))
+		}
+	}
+	return err
 }
 
 // mountLab mounts what only a lab has: programs, shared storage, the power switch.

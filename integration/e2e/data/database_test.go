@@ -18,6 +18,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 	"paceline/integration/testrun/suite"
 )
 
@@ -36,7 +37,7 @@ repl-timeout 5
 // database is a promotable Redis of three nodes, with an address that follows the primary.
 const database = `property stonith-enabled=true stonith-action=off
 rsc_defaults resource-stickiness=100
-primitive power stonith:fence_lab params pcmk_host_list="node1 node2 node3" op monitor interval=30s
+primitive power stonith:fence_lab params pcmk_host_list="Node1-ha Node2-ha Node3-ha" op monitor interval=30s
 primitive db ocf:heartbeat:redis params config=/etc/redis-story.conf user=root port=6379 \
     op start timeout=60s interval=0 op stop timeout=60s interval=0 op promote timeout=60s interval=0 op demote timeout=60s interval=0 \
     op monitor interval=2s role=Promoted timeout=20s op monitor interval=3s role=Unpromoted timeout=20s
@@ -56,7 +57,7 @@ func TestDatabase(t *testing.T) {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("needs redis-server of the package redis-server")
 	}
-	o := storyLab(t, 3)
+	o := labtest.AgentLab(t)
 	c, err := cluster.Boot(t.Context(), cluster.Options{Bin: binaries(t), Lab: o})
 	must(t, err)
 	cleanUp(t, c)
@@ -93,7 +94,7 @@ func TestDatabase(t *testing.T) {
 func whole(s *api.Status) bool {
 	p := promoted(s, "dbs")
 	r := cluster.Find(s.Resources, "dbs")
-	return len(p) == 1 && r != nil && len(r.Nodes) == 3 && cluster.Where(s, "ip") == p[0] && cluster.Online(s, "node1", "node2", "node3") && cluster.Quiet(s)
+	return len(p) == 1 && r != nil && len(r.Nodes) == 3 && cluster.Where(s, "ip") == p[0] && cluster.Online(s, "Node1-ha", "Node2-ha", "Node3-ha") && cluster.Quiet(s)
 }
 
 // databaseMax bounds one round: agents wait for the database in steps of seconds.

@@ -76,7 +76,7 @@ clone dbs db meta promotable=true notify=true
 func makePostgres(ctx context.Context, c *cluster.Cluster, more string) error {
 	first, bin := c.Nodes()[0], postgresBin()
 	folders := `install -d -o postgres -g postgres -m 700 /var/lib/pgsql /var/lib/pgsql/archive /var/lib/pgsql/tmp; install -d -o postgres -g postgres /run/postgresql /var/lib/postgresql
-echo "primary_conninfo = 'host=` + vip + ` user=postgres application_name=node$1'" >/etc/postgres-node.conf; chmod 644 /etc/postgres-node.conf`
+echo "primary_conninfo = 'host=` + vip + ` user=postgres application_name=$2'" >/etc/postgres-node.conf; chmod 644 /etc/postgres-node.conf`
 	pg := func(command string) string { return "su postgres -c '" + bin + "/" + command + "'" }
 	if err := onAll(ctx, c, folders); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
 // server is a replicated database as an agent of Debian runs it: three nodes, a promotable clone "dbs", and an address "ip" that
@@ -66,7 +67,7 @@ func (s server) survives(t *testing.T) {
 	if _, err := os.Stat(s.program); err != nil {
 		t.Skip("needs ", s.program)
 	}
-	o := storyLab(t, 3)
+	o := labtest.AgentLab(t)
 	c, err := cluster.Boot(t.Context(), cluster.Options{Bin: binaries(t), Lab: o})
 	must(t, err)
 	cleanUp(t, c)
@@ -83,7 +84,7 @@ func (s server) survives(t *testing.T) {
 	step("prepare", func(ctx context.Context) error { return s.prepare(ctx, c) })
 	step("form the cluster", c.Form)
 	step("start", func(ctx context.Context) error {
-		return errors.Join(c.Load(ctx, databaseFencing+s.config), s.whole(ctx, c, 3))
+		return errors.Join(c.Load(ctx, regexp.MustCompile(`node(\d)`).ReplaceAllString(databaseFencing+s.config, "Node$1-ha")), s.whole(ctx, c, 3))
 	})
 
 	w := &sqlWriter{server: s, client: c.Client().Node}
@@ -99,7 +100,7 @@ func (s server) survives(t *testing.T) {
 	}
 	step("write", func(ctx context.Context) error { return check(ctx, 3) })
 	step("a planned restart", func(ctx context.Context) error {
-		if _, err := c.Run(ctx, "node1", "resource", "restart", "dbs"); err != nil {
+		if _, err := c.Run(ctx, c.Nodes()[0].Name, "resource", "restart", "dbs"); err != nil {
 			return err
 		}
 		return check(ctx, 3)
@@ -168,7 +169,7 @@ func (s server) logTails(c *cluster.Cluster) string {
 func (s server) primary(ctx context.Context, c *cluster.Cluster) string {
 	st, err := c.Await(ctx, "an address", func(s *api.Status) bool { return cluster.Where(s, "ip") != "" })
 	if err != nil {
-		return "node1"
+		return c.Nodes()[0].Name
 	}
 	return cluster.Where(st, "ip")
 }
@@ -288,10 +289,10 @@ func copied(ctx context.Context, c *cluster.Cluster, path string) error {
 	return nil
 }
 
-// onAll runs a script on every node, one after the other; $1 is the node's number.
+// onAll runs a script on every node, one after the other; $1 is the node's number, and $2 its name.
 func onAll(ctx context.Context, c *cluster.Cluster, script string) error {
 	for i, n := range c.Nodes() {
-		if _, err := n.Exec(ctx, "sh", "-ec", script, "sh", strconv.Itoa(i+1)); err != nil {
+		if _, err := n.Exec(ctx, "sh", "-ec", script, "sh", strconv.Itoa(i+1), n.Name); err != nil {
 			return err
 		}
 	}

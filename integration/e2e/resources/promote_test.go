@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
 // Real promotable agents say by crm_master or crm_attribute where they want to be promoted, and are; when the node dies its score
@@ -15,7 +16,7 @@ import (
 func TestPromotableAgents(t *testing.T) {
 	needAgent(t, "heartbeat", "Stateful", "resource-agents")
 	text := "property stonith-enabled=true stonith-action=off\n" +
-		"primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"\n" +
+		"primitive power stonith:fence_lab params pcmk_host_list=\"Node1-ha Node2-ha Node3-ha\"\n" +
 		"primitive old ocf:heartbeat:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted\n" +
 		"clone old-clone old meta promotable=true\n"
 	clones := []string{"old-clone"}
@@ -26,7 +27,7 @@ func TestPromotableAgents(t *testing.T) {
 	} else {
 		t.Log("without ocf:pacemaker:Stateful: the package pacemaker-resource-agents is not installed")
 	}
-	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
+	c := start(t, cluster.Options{Lab: labtest.AgentLab(t)})
 	must(t, c.Load(t.Context(), text))
 	settled := func(not string) func(s *api.Status) bool {
 		return func(s *api.Status) bool {
@@ -73,12 +74,14 @@ func TestPromotableAgents(t *testing.T) {
 		t.Errorf("%s is dead and %s promoted: promotion scores are %s", victim, next, got)
 	}
 	must(t, c.Node(victim).Boot(t.Context()))
-	await(t, c, victim+" to be back", func(s *api.Status) bool { return cluster.Online(s, "node1", "node2", "node3") && cluster.Quiet(s) })
+	await(t, c, victim+" to be back", func(s *api.Status) bool {
+		return cluster.Online(s, "Node1-ha", "Node2-ha", "Node3-ha") && cluster.Quiet(s)
+	})
 	// The tools answer an agent what it asks; here in a node's own shell.
 	out, err := c.Node(next).Exec(t.Context(), "env", "PATH=/run/paceline/tools:/usr/bin:/bin", "sh", "-c",
 		"crm_node -n; crm_node -p; crm_attribute -N "+next+" -n master-old -l reboot -G -q; crm_resource -W -r old")
 	must(t, err)
-	if lines := strings.Split(strings.TrimSpace(out), "\n"); len(lines) != 6 || lines[0] != next || lines[1] != "node1 node2 node3 " || lines[2] != "10" ||
+	if lines := strings.Split(strings.TrimSpace(out), "\n"); len(lines) != 6 || lines[0] != next || lines[1] != "Node1-ha Node2-ha Node3-ha " || lines[2] != "10" ||
 		!strings.Contains(out, "resource old is running on: "+next+" Promoted\n") {
 		t.Errorf("the tools say:\n%s", out)
 	}

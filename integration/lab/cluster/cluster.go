@@ -150,7 +150,7 @@ func (c *Cluster) Form(ctx context.Context) error {
 
 // Join makes a node a member, by a token of the first node.
 func (c *Cluster) Join(ctx context.Context, node string) error {
-	token, err := c.Node("node1").Output(ctx, "paceline", "cluster", "token")
+	token, err := c.Nodes()[0].Output(ctx, "paceline", "cluster", "token")
 	if err != nil {
 		return err
 	}

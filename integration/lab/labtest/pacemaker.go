@@ -54,3 +54,10 @@ func BootPacemaker(t *testing.T, names []string, files map[string]string) *clust
 	CleanUp(t, c)
 	return c
 }
+
+// AgentLab is a lab of three nodes for third-party agents: see lab.Options.ForAgents.
+func AgentLab(t *testing.T) lab.Options {
+	o := StoryLab(t, 3)
+	o.ForAgents = true
+	return o
+}
