@@ -2,6 +2,7 @@ package ocftools
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"regexp"
 	"strings"
@@ -119,6 +120,27 @@ func TestOvertakenValueIsRepeated(t *testing.T) {
 		f := &fake{err: api.Errorf(api.CodeConflict, "change", "another change came first")}
 		if outputOf(t, f, line); len(f.told) != editTries {
 			t.Errorf("%s: %d attempts, want %d", line, len(f.told), editTries)
+		}
+	}
+}
+
+// transientOnly is the daemon of an isolated node.
+type transientOnly struct{ *fake }
+
+func (d transientOnly) SetAttributes(ctx context.Context, r api.AttributesRequest) error {
+	if r.Changes[0].Scope != api.ScopeTransient {
+		return api.Errorf(api.CodeNoCoordinator, "set attributes", "this node is isolated")
+	}
+	return d.fake.SetAttributes(ctx, r)
+}
+
+func TestAdoptedScoreOnIsolatedNode(t *testing.T) {
+	for arg, want := range map[string]string{"-v5": "transient///master-db=5 ", "-D": "transient///master-db "} {
+		f := &fake{have: []api.Attribute{{Scope: api.ScopePermanent, Node: "alpha", Name: "master-db", Value: "9"}}}
+		var out bytes.Buffer
+		code := run(&call{ctx: t.Context(), name: "crm_master", args: []string{"-rdb", arg}, env: os.Getenv, daemon: transientOnly{f}, stdout: &out, stderr: &out})
+		if code != 0 || len(f.told) != 1 || !strings.HasPrefix(f.told[0], want) || !strings.Contains(out.String(), "warning") {
+			t.Errorf("crm_master %s: exit status %d, changes %q, output %q", arg, code, f.told, &out)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package ocftools
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -96,14 +97,29 @@ func crmMaster(c *call) error {
 	}
 	// Pacemaker's default lifetime is forever. A score from before an adoption must not outlast the agent's update or deletion.
 	if implied && a.exists(c, api.ScopePermanent) {
-		if a.exists(c, api.ScopeTransient) {
-			if err := a.run(c, o); err != nil || a.command == "query" {
-				return err
+		onlyPermanent := !a.exists(c, api.ScopeTransient)
+		if a.command != "query" {
+			if a.changePermanent(*c, o) && onlyPermanent {
+				return nil
 			}
+		} else if onlyPermanent {
+			a.kind = "nodes"
 		}
-		a.kind = "nodes"
 	}
 	return a.run(c, o)
+}
+
+// changePermanent applies the call to the permanent score, and reports whether it succeeded. A failure only warns: an isolated node must
+// still demote and stop, and a remote node may lack the right.
+func (a attributeCall) changePermanent(c call, o *options) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, permanentScoreWait)
+	defer cancel()
+	c.ctx, a.kind = ctx, "nodes"
+	err := a.run(&c, o)
+	if err != nil {
+		_, _ = fmt.Fprintf(c.stderr, "%s: warning: changing only the transient %s, not the permanent one: %v\n", c.name, a.name, err)
+	}
+	return err == nil
 }
 
 // exists reports whether the node is known to have the attribute in a scope.

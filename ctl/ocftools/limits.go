@@ -8,6 +8,9 @@ const budget = 15 * time.Second
 // coordinatorWait bounds a request that this node's copy of the state can answer too.
 const coordinatorWait = time.Second
 
+// permanentScoreWait bounds the change of a permanent promotion score, so that time remains to change the transient one.
+const permanentScoreWait = budget / 3
+
 // inputMax bounds a document that a tool reads: a configuration of some thousand resources is about 5 MiB.
 const inputMax = 32 << 20
 

@@ -207,7 +207,7 @@ func TestTools(t *testing.T) {
 		{"crm_master -N alpha -l reboot -G --quiet", 0, "100\n", ""},
 		{"crm_master -r old -Q", 0, "9\n", ""},
 		{"crm_master -r old -v 1", 0, "", "permanent///master-old=1 for resource db"},
-		{"crm_master -N gamma -D", 0, "", "transient/gamma//master-db for resource db\npermanent/gamma//master-db for resource db"},
+		{"crm_master -N gamma -D", 0, "", "permanent/gamma//master-db for resource db\ntransient/gamma//master-db for resource db"},
 		{"crm_attribute -N nowhere -n x -d 1", 105, `crm_attribute: there is no node "nowhere"`, ""},
 		{"crm_standby -N nowhere", 105, `crm_standby: there is no node "nowhere"`, ""},
 		{"crm_standby -v on -Gq", 0, "off\n", ""},
