@@ -2,6 +2,7 @@ package ocftools
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"regexp"
 	"strings"
@@ -112,4 +113,34 @@ func FuzzOptions(f *testing.F) {
 			t.Errorf("%+v became %+v", a, b)
 		}
 	})
+}
+
+func TestOvertakenValueIsRepeated(t *testing.T) {
+	for _, line := range []string{"crm_attribute -z -N alpha -n cpu -v 1", "crm_resource -r ip -z -p cpu -v 1"} {
+		f := &fake{err: api.Errorf(api.CodeConflict, "change", "another change came first")}
+		if outputOf(t, f, line); len(f.told) != editTries {
+			t.Errorf("%s: %d attempts, want %d", line, len(f.told), editTries)
+		}
+	}
+}
+
+// transientOnly is the daemon of an isolated node.
+type transientOnly struct{ *fake }
+
+func (d transientOnly) SetAttributes(ctx context.Context, r api.AttributesRequest) error {
+	if r.Changes[0].Scope != api.ScopeTransient {
+		return api.Errorf(api.CodeNoCoordinator, "set attributes", "this node is isolated")
+	}
+	return d.fake.SetAttributes(ctx, r)
+}
+
+func TestAdoptedScoreOnIsolatedNode(t *testing.T) {
+	for arg, want := range map[string]string{"-v5": "transient///master-db=5 ", "-D": "transient///master-db "} {
+		f := &fake{have: []api.Attribute{{Scope: api.ScopePermanent, Node: "alpha", Name: "master-db", Value: "9"}}}
+		var out bytes.Buffer
+		code := run(&call{ctx: t.Context(), name: "crm_master", args: []string{"-rdb", arg}, env: os.Getenv, daemon: transientOnly{f}, stdout: &out, stderr: &out})
+		if code != 0 || len(f.told) != 1 || !strings.HasPrefix(f.told[0], want) || !strings.Contains(out.String(), "warning") {
+			t.Errorf("crm_master %s: exit status %d, changes %q, output %q", arg, code, f.told, &out)
+		}
+	}
 }

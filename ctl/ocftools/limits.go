@@ -8,11 +8,14 @@ const budget = 15 * time.Second
 // coordinatorWait bounds a request that this node's copy of the state can answer too.
 const coordinatorWait = time.Second
 
+// permanentScoreWait bounds the change of a permanent promotion score, so that time remains to change the transient one.
+const permanentScoreWait = budget / 3
+
 // inputMax bounds a document that a tool reads: a configuration of some thousand resources is about 5 MiB.
 const inputMax = 32 << 20
 
 // editTries bounds how often a change of the configuration begins anew because somebody else's came first.
-const editTries = 5
+const editTries = 20
 
 // waitDefault is how long --wait and --restart of crm_resource take when nobody says.
 const waitDefault = time.Hour
