@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/integration/lab/cluster"
+	"paceline/integration/lab/labtest"
 )
 
 // oldSBD installs stand-ins: a fence_sbd that always succeeds, as the real one does without a reader, and a process with the watcher's title.
@@ -17,6 +18,7 @@ until pgrep -x sbd; do sleep 0.1; done`
 
 // A test through fence_sbd fails as soon as sbd has stopped, and no longer counts after the device is replaced.
 func TestFenceTestAfterSBDStopped(t *testing.T) {
+	labtest.NeedPrograms(t, "mount", "setsid", "pgrep")
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
 	sh := func(node, line string) {
 		t.Helper()

@@ -26,7 +26,7 @@ const (
 // shell runs a script on a node, and fails the test if it fails or hangs.
 func shell(t *testing.T, c *cluster.Cluster, node, script string) string {
 	t.Helper()
-	out, err := c.Node(node).Exec(t.Context(), "timeout", strconv.Itoa(6*int(storyMax.Seconds())), "bash", "-ec", script)
+	out, err := c.Node(node).Exec(t.Context(), "timeout", strconv.Itoa(2*int(storyMax.Seconds())), "bash", "-ec", script)
 	if err != nil {
 		t.Fatalf("%s: %s: %v\n%s", node, script, err, out)
 	}
