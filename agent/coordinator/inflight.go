@@ -114,7 +114,7 @@ func (c *Core) sessionDue(node string) time.Time {
 	return maxOf(c.tied[node], c.started).Add(c.cfg.Timing.JoinWait)
 }
 
-// isUnreachable reports whether a member takes no orders for now, and will either return or be fenced. What depends on its resources keeps running.
+// isUnreachable reports whether a member has no session, and will either return or be fenced. What depends on its resources keeps running.
 func (c *Core) isUnreachable(st *cib.NodeState) bool {
 	return c.lacksSession(st) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
 		settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0

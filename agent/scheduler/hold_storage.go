@@ -2,8 +2,8 @@ package scheduler
 
 import "slices"
 
-// holdStorage blocks the stop or demotion of an instance under a resource that is ordered after its clone or bundle and cannot stop, as in maintenance. The
-// ordering alone would not, because other instances keep running. Nor does a resource start where the instance that it must be with cannot.
+// holdStorage blocks a stop or demotion under a dependent on the same node that cannot stop, as in maintenance, if either is an instance of a clone
+// or bundle. The ordering alone would not. Nor does a resource start where the instance that it must be with cannot.
 // It reports whether it blocked anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {

@@ -28,7 +28,8 @@ func (l lessons) count() int {
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
-// It also pins a resource whose move would only balance the load, and restart its dependents.
+// It also pins a resource whose move would only balance the load, and restart its dependents, and finds the nodes on which an
+// interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped

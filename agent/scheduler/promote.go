@@ -169,6 +169,7 @@ func outOfReach(r *rsc) int {
 // unknown counts the nodes that are alive and take no orders now, and of which nobody knows whether an instance is promoted there:
 // what was known of it was forgotten, as it is when an order was not carried out, and the probe that tells is still to come. What
 // is promoted elsewhere stays so, and nothing else is promoted meanwhile. A node that tells nothing of anything has only booted.
+// A node in maintenance counts too if its instance was promoted there (see holdFor).
 func (w *world) unknown(r *rsc) int {
 	count := 0
 	for _, n := range w.nodes {

@@ -60,11 +60,11 @@ func (w *world) checkEpisode(step Step) {
 		restarted = nil
 	}
 	for _, x := range l.list {
-		named := slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool { return k.service.disturbed || slices.Contains(restarted, k) })
+		affected := slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool { return k.service.disturbed || slices.Contains(restarted, k) })
 		// Without stickiness, or if services compete, one may follow each phase of a step that takes something away and brings it back.
 		returns := slices.Contains([]string{"restart", "reboot", "reset"}, step.Verb) &&
 			(l.pathDependent || l.number(x.Resource, "resource-stickiness", 0) == 0)
-		if !named && !returns && x.bundle == nil && !w.followsOthers(l, x) {
+		if !affected && !returns && x.bundle == nil && !w.followsOthers(l, x) {
 			w.checkBounce(l, x, step)
 			w.checkMoves(l, x, step)
 		}
@@ -105,8 +105,8 @@ func (w *world) checkMoves(l *layout, x *leaf, step Step) {
 	}
 }
 
-// followsOthers reports whether the best node of a primitive may have changed between the plans of one step, because another service has
-// moved: one whose load it balances, or a dependent whose stickiness counts for it. See docs/how-to/constraints.md.
+// followsOthers reports whether the best node of a primitive may have changed between the plans of one step, because of another service:
+// any that changed if there is no stickiness, or else a moved dependent whose stickiness counts for it. See docs/how-to/constraints.md.
 func (w *world) followsOthers(l *layout, x *leaf) bool {
 	return slices.ContainsFunc(w.episode, func(up change) bool {
 		moved := up.operation == resources.Start && slices.ContainsFunc(w.episode, func(down change) bool {

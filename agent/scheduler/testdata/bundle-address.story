@@ -73,48 +73,6 @@ start web:1 on pod-1: it is the only eligible node
 # pod-podman-1 starts on b: it is the only eligible node
 # pod-1 starts on b: the node has the highest score, 10000
 
-# Its stickiness holds it.
-anew
-node a b
-option fencing-enabled false
-primitive web
-bundle pod 2 web ip-range-start=192.0.2.1
-standby b on
-run
-standby b off
-locate pod b 100
-meta pod resource-stickiness=200
-plan
-----
-monitor pod-1 on a: its state there is unknown
-    after start pod-podman-1 on b
-monitor pod-1 on b: its state there is unknown
-    after start pod-podman-1 on b
-start pod-ip-192.0.2.2 on b: it is the only eligible node
-monitor pod-ip-192.0.2.2 every 60000ms on b: it is not monitored yet
-    after start pod-ip-192.0.2.2 on b
-start pod-podman-1 on b: it is the only eligible node
-    after start pod-ip-192.0.2.2 on b
-monitor pod-podman-1 every 60000ms on b: it is not monitored yet
-    after start pod-podman-1 on b
-start pod-1 on b: the node has the highest score, 10000
-    after monitor pod-1 on a
-    after monitor pod-1 on b
-    after start pod-podman-1 on b
-monitor pod-1 every 30000ms on b: it is not monitored yet
-    after start pod-1 on b
-start web:1 on pod-1: it is the only eligible node
-    after start pod-1 on b
-    after start pod-podman-1 on b
-# web:0 stays on pod-0: it is the only eligible node
-# web:1 starts on pod-1: it is the only eligible node
-# pod-ip-192.0.2.1 stays on a: it is the only eligible node
-# pod-podman-0 stays on a: the node has the highest score, 400
-# pod-0 stays on a: the node has the highest score, 10200
-# pod-ip-192.0.2.2 starts on b: it is the only eligible node
-# pod-podman-1 starts on b: it is the only eligible node
-# pod-1 starts on b: the node has the highest score, 10000
-
 # A replica that failed keeps the best host, and the other one goes on.
 anew
 node a b

@@ -49,7 +49,7 @@ var meta = resources.MetaData{
 		{Name: "key", ShortDesc: "Name of the TSIG key that signs the updates"},
 		{Name: "secret", ShortDesc: "Secret of the TSIG key in base64, or a key file from tsig-keygen: secret:cluster:tsig",
 			LongDesc: "A key file from tsig-keygen also supplies the key's name and algorithm. Keep the secret out of the configuration: " +
-				"Store it with `paceline secret set tsig`."},
+				"store it with `paceline secret set tsig`."},
 		{Name: "algorithm", Type: "select", Values: algorithms, Default: algorithms[0], ShortDesc: "Algorithm of the TSIG key"},
 		{Name: "keytab", ShortDesc: "Kerberos keytab that signs the updates instead of a TSIG key, using nsupdate -g; for Windows DNS zones"},
 	}, parameters()...),
