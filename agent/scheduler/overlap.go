@@ -189,6 +189,9 @@ func (o *overlap) holdNode(h hold, n *node) {
 	for _, r := range n.running {
 		o.holdTied(h, r)
 	}
+	if n.pending { // what is removed stops whether or not the node returns
+		maps.DeleteFunc(h, func(a *action, _ bool) bool { return a.rsc != nil && a.rsc.removed && a.node != n })
+	}
 	for _, r := range o.w.all {
 		if r.primitive() && r.assigned == n {
 			h.add(r, notProbe) // it is not stopped where it is while it cannot start
