@@ -13,7 +13,7 @@ import (
 // CompactCall is the call number of a compact record. It is below that of any later operation, because the probe used a number itself.
 const CompactCall = "1"
 
-// compactKey is the transition key of a compact record. No transition has the number 0.
+// compactKey is the transition key of a compact record. A probe that a node ran unasked may have it too.
 const compactKey = "0:0:7:paceline-0"
 
 // RecordStopped records, in compact form, that probes found resources not running on a node. Resources that have a history there are skipped.
@@ -74,7 +74,7 @@ func (r *RecordStopped) Add(resource string, agent Agent, stopMS, demoteMS int64
 
 // IsCompact reports whether the history consists of a compact record.
 func (h *ResourceHistory) IsCompact() bool {
-	return len(h.Ops) == 1 && h.Ops[0].TransitionKey == compactKey
+	return len(h.Ops) == 1 && h.Ops[0].TransitionKey == compactKey && h.Ops[0].CallID == CompactCall && h.Ops[0].LastRun == ""
 }
 
 // IsCompactable reports whether the history consists of the full record of a probe that found nothing.

@@ -106,3 +106,14 @@ func TestADamagedTableIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// Shared with other nodes, its call number would make their next results look like repetitions.
+func TestAnUnaskedProbeIsNotCompact(t *testing.T) {
+	h := stoppedKind{}.history("db")
+	if !h.IsCompact() {
+		t.Fatal("a compact record is not recognized")
+	}
+	if h.Ops[0].CallID, h.Ops[0].LastRun = "8", "1767323045"; h.IsCompact() {
+		t.Error("a full record counts as compact")
+	}
+}
