@@ -171,6 +171,8 @@ func (m *Machine) failed(now time.Time, why string) {
 	m.notBefore = now
 	if next := m.pick(); next == p.node {
 		m.notBefore = now.Add(retryPause)
+	} else if m.try > 1 { // it has failed from two nodes, so the device needs time
+		m.notBefore = now.Add(2 * retryPause)
 	}
 }
 

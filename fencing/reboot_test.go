@@ -63,7 +63,12 @@ func TestAPassiveLevelWaitsBesideTheOthers(t *testing.T) {
 			if now = now.Add(o.Delay); !o.Device.Passive {
 				now = now.Add(min(x.fails, o.Budget))
 			}
-			effect = m.Step(now, Result{Step: o.Step, Node: ask.Node, OK: o.Device.Passive})[0]
+			effects := m.Step(now, Result{Step: o.Step, Node: ask.Node, OK: o.Device.Passive})
+			if effects == nil { // the pause before a retry
+				now = m.Deadline()
+				effects = m.Step(now, nil)
+			}
+			effect = effects[0]
 		}
 		if d := effect.(Done); !d.OK || d.Device != "watchdog" || now.Sub(t0) != x.want {
 			t.Errorf("%s: %+v after %v, want the watchdog after %v", name, d, now.Sub(t0), x.want)

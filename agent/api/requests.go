@@ -146,6 +146,14 @@ type FenceRequest struct {
 	// Wait, if not 0, lets the reply come when what ran there is recovered too, or when this time has passed.
 	Wait Duration `json:"wait,omitempty"`
 	User string   `json:"-"` // set by the server
+	// Login makes a test log in once to a BMC that is not configured yet. The reply is the only record.
+	Login *BMCLogin `json:"login,omitempty"`
+}
+
+// BMCLogin is a fence device with a built-in agent.
+type BMCLogin struct {
+	Agent  string            `json:"agent"` // ipmi or redfish
+	Params map[string]string `json:"params"`
 }
 
 // FenceReply is the result of a fencing request.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
@@ -37,7 +38,7 @@ func TestPlansWaitForFenceAgentMetadata(t *testing.T) {
 	asked = true
 	w.sleep(time.Second)
 	for _, n := range []string{"a", "b"} {
-		if got := attribute(w.snap.CIB, w.state(n), cib.FenceAgentsAttribute); got != "fence_test=any" {
+		if got := facts.FenceAgents.Of(w.state(n)); got != "fence_test=any" {
 			t.Errorf("the state of %s says %q", n, got)
 		}
 	}
@@ -98,7 +99,7 @@ func TestANodeWithoutAccessStaysOutUntilItRestarts(t *testing.T) {
 		t.Fatalf("c came back and was not given its access by itself: %+v", on)
 	}
 	w.step(FenceReported{Result: fencing.Result{Term: on.Order.Term, Fence: on.Order.Fence, Step: on.Order.Step, Node: on.Node, OK: true}})
-	if attribute(w.snap.CIB, w.state("c"), "#node-unfenced") == "" {
+	if facts.Text("#node-unfenced").Of(w.state("c")) == "" {
 		t.Error("that it has its access is not noted")
 	}
 }

@@ -1,6 +1,10 @@
 package coordinator
 
-import "time"
+import (
+	"time"
+
+	"paceline/agent/coordinator/lifecycle"
+)
 
 // Blocked says that a node will repeat an operation when its lock manager has stopped waiting. It comes with each lease renewal until then.
 type Blocked struct{ Node string }
@@ -13,6 +17,6 @@ func (c *Core) postpone(now time.Time, node string) {
 		m.Postpone(now, node)
 	}
 	if s := c.sessions[node]; s != nil && len(s.inFlight) > 0 {
-		s.inFlightBy = maxOf(s.inFlightBy, now.Add(inFlightMax))
+		s.inFlightBy = lifecycle.Latest(s.inFlightBy, now.Add(inFlightMax))
 	}
 }

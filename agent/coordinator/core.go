@@ -3,10 +3,11 @@ package coordinator
 import (
 	"fmt"
 	"math/rand/v2"
-	"sort"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/coordinator/fencer"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
@@ -18,7 +19,7 @@ import (
 type Config struct {
 	Self   string // name of this node
 	SelfID string
-	Timing Timing
+	Timing lifecycle.Timing
 	// Plan is the scheduler.
 	Plan func(c *cib.CIB, now time.Time) *scheduler.Result
 	// Clock says what the machine's clock shows at a moment, where moments have a time of their own; nil: they are the clock's. By it runs of
@@ -33,143 +34,102 @@ type Config struct {
 	Compacts func(c *cib.CIB) bool
 }
 
-// Core is the coordinator's decisions while it leads: one Core a term. It is not safe for concurrent use.
+// Core makes the coordinator's decisions for one term. It runs the transitions, and connects the members' life cycles, the Fencer and the
+// scheduler. It is not safe for concurrent use.
 type Core struct {
-	cfg  Config
-	term uint64
+	cfg Config
+	outbox
+	replicated
+	election
+	planning
+	transitions
 
-	snap           Snapshot // the newest committed state
-	definitions    definitions
-	nodeIndex      nodeIndex
 	view           membership.View
 	voters         map[string]bool
-	answered       map[string]bool // voters that answered at the election
 	changingVoters bool
 
+	cluster lifecycle.Cluster
+	members map[string]*tracked // by ID
+	polling bool                // the power of an unreachable member may be queried
+
 	sessions map[string]*session  // by node name
-	heard    map[string]time.Time // by node name: when it answered over its session
-	commits  map[uint64]func(now time.Time, err error)
-	seq      uint64
+	heard    map[string]time.Time // by node name: when it responded over its session
+	tied     map[string]time.Time // by node name: when its last session of this term began or ended
 
-	ready  bool      // sessions of all that are heard are up, or waited for long enough
-	joinBy time.Time // when waiting for them ends
-	// reunited says that the voters found each other just before the election; see mayReturn.
-	reunited bool
-	comesUp  bool     // the whole cluster was off, and not all that wait-for-all demands were heard since
-	awaits   []string // for whom it waits
-	started  time.Time
+	fencer      *fencer.Fencer
+	policies    policies
+	jobs        jobTracker
+	remotes     remoteTracker
+	definitions definitions
+	handovers   map[string]handover // by resource
+}
+
+// replicated is the committed state, and the commits in flight.
+type replicated struct {
+	snap       Snapshot
+	nodeIndex  nodeIndex
+	compaction *outcome.Compaction // the last one that was needed
+	commits    map[uint64]func(now time.Time, err error)
+	seq        uint64
+	busy       map[string]bool // subjects that have one commit in flight at most
+	// recording has the resources, by node and name, whose results are being committed, and what has arrived for them meanwhile: each
+	// result is judged by the committed effect of those before it.
+	recording map[string][]func(now time.Time)
+}
+
+// election is the beginning of the term.
+type election struct {
+	term     uint64
+	answered map[string]bool // voters that responded at the election
+	ready    bool            // planning has begun: the reachable members have sessions, or were waited for long enough
+	comesUp  bool            // the whole cluster was down, and wait-for-all is not satisfied yet
+	awaits   []string        // the nodes that wait-for-all lacks
 	cold     coldStart
+}
 
-	machine    *transition.Machine   // the current transition
-	draining   []*transition.Machine // superseded ones that have operations in flight; see overlap.go
-	gates      []gate
-	held       []*transition.Action // of the newest plan, if all of it waits for gates
-	issued     time.Time            // when the last order was handed out
-	looked     uint64               // revision that lookAhead has seen
+// planning is the newest plan, and when the next one is due.
+type planning struct {
 	plan       *scheduler.Result
+	planned    uint64 // its revision
+	looked     uint64 // revision that lookAhead has seen
+	recheck    time.Time
 	unwatched  scheduler.Unwatched // see probeResumed
 	unsafe     UnsafePlan
-	graphs     uint64    // number of the newest transition of this term
 	dirty      string    // why a new plan is needed; empty if none is
-	dirtySince time.Time // when it was first looked at, while more events are waited for
-	plans      int       // plans since something new came from outside
+	dirtySince time.Time // when transition-delay began
+	plans      int       // plans since the last new cause
+	failures   []string  // operations that have failed in those plans
 	calmTill   time.Time
-	failures   []string // operations that have failed in those plans
 	cycle      cycle
-	recheck    time.Time
-	planned    uint64 // revision of the newest plan
-
-	fences   map[string]*fence // by target
-	tests    map[string]*rehearsal
-	checks   deviceChecks
-	power    powerOns
-	fenceNo  uint64
-	tied     map[string]time.Time // by node: when its last session of this term was seen to begin or end
-	fencedAt map[string]fenced    // targets confirmed fenced in this term
-	restarts restarts             // of daemons that announced them
-	silences silences
-	policies policies
-	jobs     jobTracker
-	remotes  remoteTracker
-	keptOut  map[string]string // node ID -> ID of the machine whose name it has, and that is to be fenced first
-	letGo    map[string]string // node ID -> incarnation that was let go: it does not join again, even if it is forgotten
-
-	overloadEnds time.Time // see detectOverload
-	askedSince   time.Time // since when plans wait for what fence agents say of themselves
-
-	handovers  map[string]handover // by resource
-	compaction *outcome.Compaction // the last one that was needed
-
-	busy map[string]bool // node commits under way
-	// recording has the resources, by node and name, whose results are being committed, and what came of them meanwhile:
-	// each result is judged by what was committed of those before it.
-	recording map[string][]func(now time.Time)
-
-	effects []Effect
-	wakes   []time.Time
 }
 
-type session struct {
-	node        string
-	id          string // of the node that answers
-	remote      bool   // it is no member
-	via         string // the member that relays; empty if none does
-	up          bool
-	opening     bool
-	failing     bool // people know that it cannot be opened
-	incarnation string
-	boot        string
-	presumed    time.Duration // SessionUp.PresumedDead
-	watchdog    string
-	releases    bool              // SessionUp.Releases
-	withdrawn   bool              // see withdraw
-	works       bool              // SessionUp.Works
-	batches     bool              // SessionUp.Batches
-	pillWait    time.Duration     // SessionUp.PillWait
-	told        uint64            // number of the newest Inform that the node has taken
-	attributes  map[string]string // SessionUp.Attributes, until they are committed
-	downSince   time.Time
-	why         string
-	retryAt     time.Time
-	// stranger is since when another incarnation answers than the one that gossip hears, whoever of the two is behind; zero: none does.
-	stranger time.Time
-	// inFlight counts, by resource, the results that are to come of operations that coordinators before ordered; they are waited
-	// for until inFlightBy.
-	inFlight   map[string]int
-	inFlightBy time.Time
-	tasks      map[string]string  // SessionUp.Tasks
-	repeatsBy  time.Time          // until when plans wait for repeats
-	repeats    []string           // those of inFlight that have ended already, and come first
-	inventory  *outcome.Inventory // the newest, until it is compared with the status
-}
-
-type fenced struct {
-	boot string
-	at   time.Time
+// transitions are those that have not ended.
+type transitions struct {
+	machine  *transition.Machine   // the current one
+	draining []*transition.Machine // superseded ones that have operations in flight; see overlap.go
+	gates    []gate
+	held     []*transition.Action // of the newest plan, if all of it waits for gates
+	issued   time.Time            // when the last order was sent
+	graphs   uint64               // number of the newest one
 }
 
 // NewCore returns a Core that waits for Elected.
 func NewCore(cfg Config) *Core {
-	return &Core{
-		cfg:       cfg,
-		unwatched: new(scheduler.Result).Unwatched(),
-		voters:    map[string]bool{},
-		sessions:  map[string]*session{},
-		commits:   map[uint64]func(time.Time, error){},
-		fences:    map[string]*fence{},
-		tests:     map[string]*rehearsal{},
-		busy:      map[string]bool{},
-		recording: map[string][]func(time.Time){},
-		fencedAt:  map[string]fenced{},
-		letGo:     map[string]string{},
-		keptOut:   map[string]string{},
-		restarts:  newRestarts(cfg.Timing.Restart),
-		tied:      map[string]time.Time{},
-		remotes:   newRemoteTracker(),
-		jobs:      jobTracker{dispatched: map[string]string{}, pause: map[string]time.Time{}, read: map[string]readState{}},
-
+	c := &Core{
+		cfg:         cfg,
+		replicated:  replicated{commits: map[uint64]func(time.Time, error){}, busy: map[string]bool{}, recording: map[string][]func(time.Time){}},
+		planning:    planning{unwatched: new(scheduler.Result).Unwatched()},
+		cluster:     lifecycle.Cluster{Timing: cfg.Timing},
+		members:     map[string]*tracked{},
+		sessions:    map[string]*session{},
+		tied:        map[string]time.Time{},
+		jobs:        jobTracker{dispatched: map[string]string{}, pause: map[string]time.Time{}, read: map[string]readState{}},
+		remotes:     remoteTracker{idle: map[string]time.Time{}, waiting: map[string][]pendingConnect{}},
 		definitions: definitions{migrating: map[string]*transition.Action{}},
+		handovers:   map[string]handover{},
 	}
+	c.fencer = c.newFencer()
+	return c
 }
 
 // Hear takes in when each node lived for sure, by its session. It goes before a Step.
@@ -178,11 +138,10 @@ func (c *Core) Hear(at map[string]time.Time) { c.heard = at }
 // Step takes events in and returns what is to be done, in order. now must not go back. All events but the last are Routine ones: a step looks
 // at every node, and may make a plan, while a large cluster has thousands of results and a hundred changes in a second.
 func (c *Core) Step(now time.Time, events ...Event) []Effect {
-	c.effects, c.wakes = nil, nil
 	for _, ev := range events {
 		c.take(now, ev)
 	}
-	if c.term != 0 {
+	if c.term != 0 && c.snap.CIB != nil {
 		c.detectOverload(now)
 		c.noteRestarts(now)
 		c.recordLeftAlone()
@@ -192,12 +151,12 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.reconcileInventories(now)
 		c.catchUpDefinitions(now)
 		c.advance(now)
-		c.tendFences(now)
-		c.stepSilences(now)
+		c.fencer.Step(now)
+		c.expireHandovers(now)
+		c.reconcileGraces()
 		c.stepJobs(now)
 	}
-	c.wake()
-	return c.effects
+	return c.flush()
 }
 
 // Routine tells whether an event may share its step with those that follow it.
@@ -214,16 +173,14 @@ func (c *Core) take(now time.Time, ev Event) {
 	case Elected:
 		c.elected(now, e)
 	case Viewed:
-		c.view = e.View
+		c.view, c.fencer.View = e.View, e.View.Seq
 		c.afresh()
 	case VotersAre:
 		c.votersAre(e)
 	case SessionUp:
 		c.sessionUp(now, e)
-		c.inheritMigrations(e)
-		c.session(e.Node).inventory = e.Inventory
 	case Inventoried:
-		c.session(e.Node).inventory = e.Inventory
+		c.session(e.Node).Inventory = e.Inventory
 	case Blocked:
 		c.postpone(now, e.Node)
 	case SessionDown:
@@ -240,9 +197,7 @@ func (c *Core) take(now time.Time, ev Event) {
 	case JobAsked:
 		c.jobAsked(now, e)
 	case FenceReported:
-		c.fenceReported(now, e.Result)
-		c.powerReported(e.Result)
-		c.handlePowerResult(now, e.Result)
+		c.fencer.Report(now, e.Result)
 	case Committed:
 		c.committed(now, e)
 	case Changed:
@@ -252,13 +207,13 @@ func (c *Core) take(now time.Time, ev Event) {
 		c.adopt(e.Snapshot)
 		c.replan(e.Why)
 	case FenceRehearsed:
-		c.rehearse(now, e)
+		c.fencer.Test(now, e.Target, e.Origin)
 	case FenceAsked:
-		c.fenceAsked(now, e)
+		c.fencer.Ask(now, e.Target, e.Action, e.Origin)
 	case FenceConfirmed:
-		c.fenceConfirmed(now, e)
+		c.fencer.Confirm(now, e.Target, e.Origin)
 	case Responded:
-		c.restarts.renew(now, e.ID)
+		c.member(e.ID).Responded(now)
 	case Tick:
 	default:
 		panic(fmt.Sprintf("coordinator: unknown event %T", ev))
@@ -266,20 +221,13 @@ func (c *Core) take(now time.Time, ev Event) {
 }
 
 func (c *Core) elected(now time.Time, e Elected) {
-	c.term, c.view, c.started = e.Term, e.View, now
+	c.term, c.view, c.voters, c.answered = e.Term, e.View, setOf(e.Voters), setOf(e.Answered)
+	c.fencer.Term, c.fencer.View = e.Term, e.View.Seq
 	c.adopt(e.Snapshot)
-	for _, id := range e.Voters {
-		c.voters[id] = true
-	}
-	c.answered = map[string]bool{}
-	for _, id := range e.Answered {
-		c.answered[id] = true
-	}
-	c.joinBy = now.Add(c.cfg.Timing.JoinWait)
-	c.reunited = reunited(c.view, c.voters, c.cfg.SelfID, now.Add(-c.cfg.Timing.JoinWait))
+	c.cluster.Elected, c.cluster.Forked = now, e.Forked
+	c.cluster.Reunited = reunited(c.view, c.voters, c.cfg.SelfID, now.Add(-c.cfg.Timing.JoinWait))
 	c.comesUp = comesUp(c.snap.CIB, c.view)
 	c.beginColdStart(e)
-	var settled []string // nodes whose state this commit decides: nothing else may be said of them meanwhile
 	batch := []cib.Change{{SetQuorum: &cib.SetQuorum{HaveQuorum: true, DC: c.cfg.SelfID}}}
 	if c.snap.CIB != nil {
 		batch = append(batch, c.inheritLeftAlone()...)
@@ -287,23 +235,24 @@ func (c *Core) elected(now time.Time, e Elected) {
 			batch = append(batch, outcome.ConvertNotes(st)...)
 		}
 	}
+	var afterwards []func()
 	for _, f := range e.Fenced {
-		batch = append(batch, cib.Change{RecordFence: &cib.RecordFence{Event: f}})
-		if f.State == fencing.StateOK {
-			batch = append(batch, c.fencedChanges(now, f, false)...)
-			c.fencedOff(now, f)
-			if st := c.stateByName(f.Target); st != nil {
-				settled = append(settled, "node:"+st.ID)
-				c.busy["node:"+st.ID] = true
-				c.fencedAt[f.Target] = fenced{boot: st.Boot, at: now}
-			}
+		if f.State != fencing.StateOK {
+			batch = append(batch, fencer.Record(f))
+			continue
+		}
+		changes, committed := c.fencer.Conclude(now, f, false)
+		batch, afterwards = append(batch, changes...), append(afterwards, committed)
+		if st := c.stateByName(f.Target); st != nil { // nothing else may be committed about it meanwhile
+			c.busy["node:"+st.ID] = true
+			afterwards = append(afterwards, func() { delete(c.busy, "node:"+st.ID) })
 		}
 	}
-	c.commit(cib.Change{Batch: batch}, func(time.Time, error) {
-		for _, key := range settled {
-			delete(c.busy, key)
+	c.commitAll(func(time.Time, error) {
+		for _, f := range afterwards {
+			f()
 		}
-	})
+	}, batch...)
 	c.replan("a coordinator was elected")
 	c.say("info", "this node is now the coordinator", "term", e.Term)
 	c.happened(HappenedElection, now, c.cfg.Self, "", fmt.Sprintf("%s is the coordinator for term %d", c.cfg.Self, e.Term))
@@ -321,6 +270,23 @@ func (c *Core) adopt(s Snapshot) {
 // commit asks for a change; then is called when it is committed or refused.
 func (c *Core) commit(ch cib.Change, then func(now time.Time, err error)) { c.commitOn(0, ch, then) }
 
+// commitAll commits changes together.
+func (c *Core) commitAll(then func(time.Time, error), changes ...cib.Change) {
+	if len(changes) == 1 {
+		c.commit(changes[0], then)
+	} else {
+		c.commit(cib.Change{Batch: changes}, then)
+	}
+}
+
+// commitOnce commits changes, if there are any, unless a commit with that key is in flight.
+func (c *Core) commitOnce(key string, changes ...cib.Change) {
+	if len(changes) > 0 && !c.busy[key] {
+		c.busy[key] = true
+		c.commitAll(func(time.Time, error) { delete(c.busy, key) }, changes...)
+	}
+}
+
 // commitOn asks for a change that holds for the configuration of a revision only; 0 is any.
 func (c *Core) commitOn(base uint64, ch cib.Change, then func(now time.Time, err error)) {
 	c.seq++
@@ -328,7 +294,7 @@ func (c *Core) commitOn(base uint64, ch cib.Change, then func(now time.Time, err
 		then = func(time.Time, error) {}
 	}
 	c.commits[c.seq] = then
-	c.effects = append(c.effects, Commit{Seq: c.seq, Change: ch, Base: base})
+	c.emit(Commit{Seq: c.seq, Change: ch, Base: base})
 }
 
 func (c *Core) committed(now time.Time, e Committed) {
@@ -355,53 +321,13 @@ func (c *Core) replan(why string) {
 	}
 }
 
-func (c *Core) say(level, text string, attrs ...any) {
-	c.effects = append(c.effects, Say{Level: level, Text: text, Attrs: attrs})
-}
-
 // happened tells a cause, for the history.
 func (c *Core) happened(kind HappenedKind, now time.Time, node, resource, text string) {
-	c.effects = append(c.effects, Happened{Kind: kind, Now: now, Node: node, Resource: resource, Revision: c.snap.Revision, Text: text})
+	c.emit(Happened{Kind: kind, Now: now, Node: node, Resource: resource, Revision: c.snap.Revision, Text: text})
 }
 
-// wakeAt asks for a Tick at t at the latest.
-func (c *Core) wakeAt(t time.Time) {
-	if !t.IsZero() {
-		c.wakes = append(c.wakes, t)
-	}
-}
-
-func (c *Core) wake() {
-	sort.Slice(c.wakes, func(i, j int) bool { return c.wakes[i].Before(c.wakes[j]) })
-	var at time.Time
-	if len(c.wakes) > 0 {
-		at = c.wakes[0]
-	}
-	c.effects = append(c.effects, Wake{At: at})
-}
-
-func (c *Core) session(node string) *session {
-	s := c.sessions[node]
-	if s == nil {
-		s = &session{node: node}
-		c.sessions[node] = s
-	}
-	return s
-}
-
-func (c *Core) isUp(node string) bool { return c.sessions[node] != nil && c.sessions[node].up }
-
-// live returns the names of the members that have a session, this one first, then sorted.
-func (c *Core) live() []string {
-	var out []string
-	for name, s := range c.sessions {
-		if s.up && name != c.cfg.Self && !s.remote {
-			out = append(out, name)
-		}
-	}
-	sort.Strings(out)
-	if c.isUp(c.cfg.Self) {
-		out = append([]string{c.cfg.Self}, out...)
-	}
-	return out
+// tell reports a change of a node in the log and in the history.
+func (c *Core) tell(level string, now time.Time, node, text string) {
+	c.say(level, text)
+	c.happened(HappenedMembership, now, node, "", text)
 }

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
@@ -44,7 +45,7 @@ func newWorld(t testing.TB, nodes ...string) *world {
 	w := &world{t: t, now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	w.snap.CIB = &cib.CIB{}
 	w.core = NewCore(Config{
-		Self: nodes[0], SelfID: "id-" + nodes[0], Timing: TimingFor(700*time.Millisecond, 5*time.Second),
+		Self: nodes[0], SelfID: "id-" + nodes[0], Timing: lifecycle.TimingFor(700*time.Millisecond, 5*time.Second),
 		Plan: w.plan, Rand: rand.New(rand.NewPCG(1, 2)),
 	})
 	for _, n := range nodes {
@@ -145,7 +146,7 @@ func (w *world) sleep(d time.Duration) {
 		if i > 1000 {
 			w.t.Fatal("the Core asks to be woken again and again")
 		}
-		w.now = maxOf(w.now, w.wake)
+		w.now = lifecycle.Latest(w.now, w.wake)
 		w.step(Tick{})
 		if !w.wake.After(w.now) && !w.wake.IsZero() {
 			w.now = w.now.Add(time.Millisecond)
@@ -275,7 +276,7 @@ func TestALostNodeIsCommittedUncleanBeforeAnythingIsPlanned(t *testing.T) {
 	w.expectLog("close c", "commit node-status")
 	w.hold = false
 	w.release()
-	if st := w.state("c"); settings.True(st.InCCM, false) || st.CRMD != "offline" || st.Expected != "member" {
+	if st := w.state("c"); settings.InMembership(st) || st.CRMD != "offline" || st.Expected != "member" {
 		t.Fatalf("not unclean: %+v", st)
 	}
 	if w.plans != 1 {
@@ -365,7 +366,11 @@ func TestAFailedFencingIsTriedAgainWithGrowingPauses(t *testing.T) {
 			}
 			w.sleep(100 * time.Millisecond)
 		}
-		gaps = append(gaps, w.now.Sub(last))
+		if w.fences[n].Order.Fence != o.Fence {
+			gaps = append(gaps, w.now.Sub(last))
+		} else if w.now.Sub(last) < 2*time.Second {
+			t.Fatal("the last try of an attempt gives the device no time")
+		}
 	}
 	for i, g := range gaps {
 		if want := time.Second << i; g < want || g > want+200*time.Millisecond {
@@ -408,7 +413,7 @@ func TestAFencedNodeHeardAgainInTheSameBootIsALie(t *testing.T) {
 	w.now = w.now.Add(time.Second)
 	w.log = nil
 	w.status("c", membership.Alive)
-	if st := w.state("c"); st.Expected != "member" || settings.True(st.InCCM, false) {
+	if st := w.state("c"); st.Expected != "member" || settings.InMembership(st) {
 		t.Fatalf("the lie was believed: %+v", st)
 	}
 	last := w.snap.CIB.Status.Fencing[len(w.snap.CIB.Status.Fencing)-1]
@@ -517,11 +522,11 @@ func TestASilentExecutorIsPendingThenLost(t *testing.T) {
 			w.step(SessionDown{Node: "c", Why: "connection refused"})
 		}
 	}
-	if st := w.state("c"); st.Join != "pending" || !settings.True(st.InCCM, false) {
+	if st := w.state("c"); st.Join != "pending" || !settings.InMembership(st) {
 		t.Fatalf("after 4 s: %+v", st)
 	}
 	w.sleep(2 * time.Second)
-	if st := w.state("c"); settings.True(st.InCCM, false) || st.Expected != "member" || !strings.Contains(st.Cause, "refused") {
+	if st := w.state("c"); settings.InMembership(st) || st.Expected != "member" || !strings.Contains(st.Cause, "refused") {
 		t.Fatalf("after the lease: %+v", st)
 	}
 }
@@ -567,7 +572,7 @@ func TestANodeThatLeavesInGoodOrderIsNotUnclean(t *testing.T) {
 	}
 	w.log = nil
 	w.status("b", membership.Left)
-	if st := w.state("b"); settings.True(st.InCCM, false) || st.Expected != "down" {
+	if st := w.state("b"); settings.InMembership(st) || st.Expected != "down" {
 		t.Fatalf("after it left: %+v", st)
 	}
 }
@@ -633,14 +638,14 @@ func TestWithoutFencingALostNodeGetsItsLease(t *testing.T) {
 	plans := w.plans
 	w.step(Changed{Snapshot: w.snap, Why: "somebody asks for a plan"})
 	w.sleep(9 * time.Second)
-	if st := w.state("c"); !settings.True(st.InCCM, false) || st.Join != "member" {
+	if st := w.state("c"); !settings.InMembership(st) || st.Join != "member" {
 		t.Fatalf("lost before it can have stopped: %+v", st)
 	}
 	if w.plans != plans {
 		t.Fatal("planned while nobody knows what the lost node runs")
 	}
 	w.sleep(2 * time.Second)
-	if st := w.state("c"); settings.True(st.InCCM, false) {
+	if st := w.state("c"); settings.InMembership(st) {
 		t.Fatalf("never lost: %+v", st)
 	}
 	if w.plans == plans {
@@ -659,11 +664,11 @@ func TestWithoutFencingASilentNodeGetsItsLease(t *testing.T) {
 	plans := w.plans
 	w.step(Changed{Snapshot: w.snap, Why: "somebody asks for a plan"})
 	w.sleep(9 * time.Second)
-	if st := w.state("c"); !settings.True(st.InCCM, false) || st.Join != "member" || w.plans != plans {
+	if st := w.state("c"); !settings.InMembership(st) || st.Join != "member" || w.plans != plans {
 		t.Fatalf("lost before it can have stopped, or planned without it: %+v, %d plans", st, w.plans-plans)
 	}
 	w.sleep(2 * time.Second)
-	if st := w.state("c"); settings.True(st.InCCM, false) {
+	if st := w.state("c"); settings.InMembership(st) {
 		t.Fatalf("never lost: %+v", st)
 	}
 }

@@ -35,19 +35,19 @@ func TestWhoAnsweredAtTheElectionIsNotLost(t *testing.T) {
 	all := []string{"id-a", "id-b", "id-c"}
 	w := newWorld(t, "a", "b", "c")
 	w.electedAgain(all, []string{"id-b"}, "b", "c")
-	if st := w.state("b"); !settings.True(st.InCCM, false) {
+	if st := w.state("b"); !settings.InMembership(st) {
 		t.Fatalf("b is lost: %+v", st)
 	}
 	w.sleep(w.core.cfg.Timing.JoinWait) // the voters have only just found each other: c may be on its way, too
-	if st := w.state("c"); settings.True(st.InCCM, false) {
+	if st := w.state("c"); settings.InMembership(st) {
 		t.Fatalf("c, which did not answer, is not lost: %+v", st)
 	}
 	w.sleep(2 * time.Second)
-	if st := w.state("b"); !settings.True(st.InCCM, false) {
+	if st := w.state("b"); !settings.InMembership(st) {
 		t.Fatalf("b is lost before its lease is over: %+v", st)
 	}
 	w.sleep(2 * time.Second)
-	if st := w.state("b"); settings.True(st.InCCM, false) {
+	if st := w.state("b"); settings.InMembership(st) {
 		t.Fatalf("b is never lost: %+v", st)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
@@ -16,7 +17,7 @@ import (
 // reconcileGuest removes a guest whose container has stopped or that is no longer configured. It reports whether the guest is fully
 // handled.
 func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
-	there := st != nil && settings.True(st.InCCM, false)
+	there := settings.InMembership(st)
 	if r.Former && len(r.Via) == 0 && !there && c.isUnreferenced(r.Name) && !c.mayRunResources(r.Name) {
 		c.nodeCommit(r.ID, "guest node "+r.Name+" is no longer configured", []cib.Change{{DropNode: &cib.DropNode{Uname: r.Name}}})
 		return true
@@ -58,11 +59,10 @@ func (c *Core) mayRunResources(node string) bool {
 
 // containerChange returns the change that records a remote node's container, or its absence.
 func containerChange(r settings.RemoteNode) cib.Change {
-	note := &cib.SetTransient{NodeID: r.ID, Name: settings.ContainerAttribute}
-	if r.Guest != nil {
-		note.Value = &r.Guest.Container
+	if r.Guest == nil {
+		return facts.Container.Clear(r.ID)
 	}
-	return cib.Change{SetTransient: note}
+	return facts.Container.Set(r.ID, r.Guest.Container)
 }
 
 // isMigrating reports whether a guest is being live-migrated. It may be paused meanwhile, so it does not time out.

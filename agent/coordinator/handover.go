@@ -56,31 +56,15 @@ func ownsAddress(h *cib.ResourceHistory) (digest string, owns bool) {
 	return op.OpDigest, op.OpStatus == "0" && (op.Operation == takes && op.RC == "0" || op.Operation == resources.Monitor && op.RC == found)
 }
 
-func (c *Core) noteHandover(resource string, h handover) {
-	if c.handovers == nil {
-		c.handovers = map[string]handover{}
-	}
-	c.handovers[resource] = h
-}
-
-// poweredOff records that a node was powered off. It must be called before the history is cleared. st may be nil.
+// poweredOff records that a node was powered off. It must be called before the history is cleared.
 func (c *Core) poweredOff(now time.Time, st *cib.NodeState) {
-	if st == nil {
-		return
-	}
+
 	for _, h := range st.Resources {
 		if digest, owns := ownsAddress(h); owns {
-			c.noteHandover(h.ID, handover{digest: digest, until: now.Add(handoverMax)})
+			c.handovers[h.ID] = handover{digest: digest, until: now.Add(handoverMax)}
 		} else if known := c.handovers[h.ID]; known.stopping == st.Uname { // its stop failed
-			c.noteHandover(h.ID, handover{digest: known.digest, until: now.Add(handoverMax)})
+			c.handovers[h.ID] = handover{digest: known.digest, until: now.Add(handoverMax)}
 		}
-	}
-}
-
-// fencedOff is poweredOff for a confirmed fencing. A node that has only lost its access to storage keeps its addresses.
-func (c *Core) fencedOff(now time.Time, ev cib.FenceEvent) {
-	if !allRevokeAccess(c.snap.CIB, ev.Device) {
-		c.poweredOff(now, c.stateByName(ev.Target))
 	}
 }
 
@@ -98,7 +82,7 @@ func (c *Core) trackHandover(a *transition.Action) {
 	case a.Operation == resources.Stop || a.Operation == resources.Demote:
 		if h := instance.History(c.stateByName(a.Node), a.Resource); h != nil {
 			if digest, owns := ownsAddress(h); owns {
-				c.noteHandover(a.Resource, handover{digest: digest, stopping: a.Node})
+				c.handovers[a.Resource] = handover{digest: digest, stopping: a.Node}
 			}
 		}
 	}

@@ -8,8 +8,10 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/transition"
 	"paceline/resources"
 )
 
@@ -18,7 +20,7 @@ import (
 
 // inherit records the operations that a node reports when its session opens.
 func (c *Core) inherit(now time.Time, s *session, e SessionUp) {
-	s.inFlight, s.tasks, s.repeats = map[string]int{}, e.Tasks, slices.Clone(e.Unacked)
+	s.inFlight, s.repeats = map[string]int{}, slices.Clone(e.Unacked)
 	for _, r := range slices.Concat(e.Running, e.Unacked) {
 		s.inFlight[r]++
 	}
@@ -62,7 +64,7 @@ func (c *Core) inherited() []scheduler.Operation {
 	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
 		if s := c.sessions[name]; s.up {
 			for _, resource := range slices.Sorted(maps.Keys(s.inFlight)) {
-				out = append(out, scheduler.Operation{Node: name, Resource: resource, Task: s.tasks[resource], Peer: pendingPeer(c.stateOf(name), resource)})
+				out = append(out, scheduler.Operation{Node: name, Resource: resource, Task: s.Tasks[resource], Peer: pendingPeer(c.stateOf(name), resource)})
 			}
 		}
 	}
@@ -102,8 +104,7 @@ func (c *Core) sessionsSettled(now time.Time) bool {
 		if !settings.FencingEnabled(c.snap.CIB) {
 			return false
 		}
-		if until := c.sessionDue(st.Uname); now.Before(until) {
-			c.wakeAt(until)
+		if c.before(now, c.sessionDue(st.Uname)) {
 			return false
 		}
 	}
@@ -111,7 +112,7 @@ func (c *Core) sessionsSettled(now time.Time) bool {
 }
 
 func (c *Core) sessionDue(node string) time.Time {
-	return maxOf(c.tied[node], c.started).Add(c.cfg.Timing.JoinWait)
+	return lifecycle.Latest(c.tied[node], c.cluster.Elected).Add(c.cfg.Timing.JoinWait)
 }
 
 // isUnreachable reports whether a member has no session, and will either return or be fenced. What depends on its resources keeps running.
@@ -129,4 +130,41 @@ func (c *Core) unreachable() []scheduler.Operation {
 		}
 	}
 	return out
+}
+
+// landed takes in the result of an operation that a node had from a coordinator before.
+func (s *session) landed(r transition.Result) {
+	if r.IntervalMS != 0 || s.inFlight[r.Resource] == 0 {
+		return
+	}
+	if at := slices.Index(s.repeats, r.Resource); at >= 0 {
+		s.repeats = slices.Delete(s.repeats, at, at+1)
+	} else if r.Unasked && r.Operation == resources.Monitor {
+		return // a restarted daemon's own check is not listed as in flight, and a stop may be waiting behind it
+	}
+	if s.inFlight[r.Resource]--; s.inFlight[r.Resource] == 0 {
+		delete(s.inFlight, r.Resource)
+	}
+}
+
+// dropStalePending forgets intents that were committed and whose order never reached the node, or whose result is lost:
+// the node would say that they run. The resource is probed again.
+func (c *Core) dropStalePending(e SessionUp) {
+	st := c.snap.CIB.NodeState(e.ID)
+	if st == nil || st.Boot != e.Boot {
+		return
+	}
+	running := map[string]bool{}
+	for _, r := range e.Running {
+		running[r] = true
+	}
+	var batch []cib.Change
+	for _, h := range st.Resources {
+		if !running[h.ID] {
+			batch = append(batch, outcome.Abandon(c.snap.CIB, st, h)...)
+		}
+	}
+	if len(batch) > 0 {
+		c.nodeCommit(e.ID+":pending", e.Node+" has no record of operations that were sent to it: their resources are probed again", batch)
+	}
 }

@@ -21,35 +21,35 @@ func (Inventoried) event() {}
 
 // unsettle excludes a resource from the pending inventory, because the status is newer.
 func (s *session) unsettle(resource string) {
-	if s.inventory == nil {
+	if s.Inventory == nil {
 		return
 	}
-	if s.inventory.Unsettled == nil {
-		s.inventory.Unsettled = map[string]bool{}
+	if s.Inventory.Unsettled == nil {
+		s.Inventory.Unsettled = map[string]bool{}
 	}
-	s.inventory.Unsettled[resource] = true
+	s.Inventory.Unsettled[resource] = true
 }
 
 // reconcileInventories triggers a probe wherever a node and the status disagree.
 func (c *Core) reconcileInventories(now time.Time) {
-	if c.snap.CIB == nil || len(c.commits) > 0 {
+	if len(c.commits) > 0 {
 		return
 	}
 	var batch []cib.Change
 	for _, st := range c.snap.CIB.Status.Nodes {
 		s := c.sessions[st.Uname]
-		if s == nil || s.inventory == nil || !c.isServing(st) {
+		if s == nil || s.Inventory == nil || !c.isServing(st) {
 			continue
 		}
-		for _, m := range outcome.Reconcile(c.snap.CIB, st, s.inventory) {
+		for _, m := range outcome.Reconcile(c.snap.CIB, st, s.Inventory) {
 			text := m.Resource + " is probed again on " + st.Uname + ": " + m.Why
 			c.say("warn", text, "node", st.Uname, "res", m.Resource)
 			c.happened(HappenedMembership, now, st.Uname, m.Resource, text)
 			c.replan(text)
 			batch = append(batch, m.Changes...)
 		}
-		c.convertProbes(st, s.inventory)
-		s.inventory = nil
+		c.convertProbes(st, s.Inventory)
+		s.Inventory = nil
 	}
 	if len(batch) > 0 {
 		c.commit(cib.Change{Batch: batch}, nil)
@@ -59,5 +59,5 @@ func (c *Core) reconcileInventories(now time.Time) {
 // isServing reports whether a member or remote node has a session, and is committed as joined with that session's boot and incarnation.
 func (c *Core) isServing(st *cib.NodeState) bool {
 	s := c.sessions[st.Uname]
-	return s != nil && s.up && s.id == st.ID && s.boot == st.Boot && s.incarnation == st.Incarnation && st.InCCM == "true"
+	return s != nil && s.up && s.ID == st.ID && s.Boot == st.Boot && s.Incarnation == st.Incarnation && st.InCCM == "true"
 }

@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/jobs"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
 )
@@ -21,13 +22,6 @@ const runPause = 500 * time.Millisecond
 
 // clockCheckInterval is how often the wall clock is read while there are jobs, because it may be stepped.
 const clockCheckInterval = 30 * time.Second
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
 
 // jobTracker is the coordinator's volatile state for jobs. The next coordinator needs none of it.
 type jobTracker struct {
@@ -61,7 +55,7 @@ func (r *jobTracker) resetNode(node string) {
 
 // stepJobs opens due runs, dispatches committed ones, and ends those whose nodes are dead.
 func (c *Core) stepJobs(now time.Time) {
-	if c.snap.CIB == nil || !c.ready {
+	if !c.ready {
 		return
 	}
 	r := &c.jobs
@@ -82,7 +76,7 @@ func (c *Core) stepJobs(now time.Time) {
 		x := c.observeJob(now, j.ID, s)
 		next, changed, wake := j.Decide(s, x)
 		if !wake.IsZero() {
-			c.wakeAt(earlier(now.Add(wake.Sub(x.Now)), now.Add(clockCheckInterval)))
+			c.wakeAt(lifecycle.Earliest(now.Add(wake.Sub(x.Now)), now.Add(clockCheckInterval)))
 		}
 		if changed {
 			c.commitJob(j.ID, next)
@@ -158,7 +152,7 @@ func (c *Core) whereStarted(id string) (node, why string) {
 		if p.Resource != id || !c.isUp(p.Node) {
 			continue
 		}
-		if !c.sessions[p.Node].works {
+		if !c.sessions[p.Node].Works {
 			return "", p.Node + " runs a version of paceline that does not support jobs"
 		}
 		return p.Node, ""
@@ -174,7 +168,7 @@ func (c *Core) commitJob(id string, s jobs.State) {
 
 // dispatchRun sends the committed run to its node, once per session.
 func (c *Core) dispatchRun(id string, s jobs.State) {
-	if s.Open == nil || !c.isUp(s.Open.Node) || !c.sessions[s.Open.Node].works {
+	if s.Open == nil || !c.isUp(s.Open.Node) || !c.sessions[s.Open.Node].Works {
 		return
 	}
 	at, key := s.Open.Node+"/"+id, s.Open.Key
@@ -182,7 +176,7 @@ func (c *Core) dispatchRun(id string, s jobs.State) {
 		return
 	}
 	c.jobs.dispatched[at] = key
-	c.effects = append(c.effects, AskRun{Node: s.Open.Node, Resource: id, Key: key, Due: s.Open.Slot})
+	c.emit(AskRun{Node: s.Open.Node, Resource: id, Key: key, Due: s.Open.Slot})
 }
 
 func (c *Core) job(id string) *jobs.Job {
@@ -213,7 +207,7 @@ func (c *Core) runReported(now time.Time, e RunReported) {
 
 // jobAsked opens a run that an operator requested.
 func (c *Core) jobAsked(now time.Time, e JobAsked) {
-	answer := func(run jobs.Run, err error) { c.effects = append(c.effects, Answered{To: e.To, Run: run, Err: err}) }
+	answer := func(run jobs.Run, err error) { c.emit(Answered{To: e.To, Run: run, Err: err}) }
 	j := c.job(e.Resource)
 	switch {
 	case j == nil || !c.ready:

@@ -28,7 +28,7 @@ func jobWorld(t *testing.T) *world {
 
 func (w *world) works(nodes ...string) {
 	for _, n := range nodes {
-		w.core.session(n).works = true
+		w.core.session(n).Works = true
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -21,11 +22,6 @@ const (
 	lingerVoters = 3
 )
 
-func shuttingDown(c *cib.CIB, st *cib.NodeState) bool {
-	since := attribute(c, st, "shutdown")
-	return since != "" && since != "0"
-}
-
 func stoppedGracefully(st *cib.NodeState) bool {
 	return st != nil && st.Expected == "down" && st.Fenced == "" && st.Incarnation != ""
 }
@@ -38,7 +34,7 @@ func Lingers(c *cib.CIB, st *cib.NodeState, voters int, now time.Time) time.Time
 		return time.Time{}
 	}
 	limit := lingerMax
-	if slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return onlineMember(other) && !shuttingDown(c, other) }) {
+	if slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return onlineMember(other) && !facts.ShuttingDown(other) }) {
 		limit = lingerBriefly
 	}
 	if since := time.UnixMilli(st.Since); now.Sub(since).Abs() < limit { // an earlier coordinator's clock may have been ahead

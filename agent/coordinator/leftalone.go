@@ -2,15 +2,15 @@ package coordinator
 
 import (
 	"fmt"
-	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
 // A partitioned node keeps running the resources that its last policy listed as unmanaged, whatever the configuration says by then. Without
 // fencing, they would run twice once they are managed again. So the status records for each node what its policy may list
-// (cib.LeftAloneAttribute), and the scheduler treats those resources as active there. The record grows before anything can stop them, and
+// (facts.LeftAlone), and the scheduler treats those resources as active there. The record grows before anything can stop them, and
 // shrinks only when the node has acknowledged a policy without them; it does not change while the node has no session. It is committed, so
 // the next coordinator knows it.
 
@@ -29,13 +29,13 @@ func (c *Core) broadcastPolicy() {
 	s := settings.Of(&c.snap.CIB.Configuration)
 	for _, st := range c.snap.CIB.Status.Nodes {
 		c.withdraw(st)
-		if settings.Releasing(c.snap.CIB, st) {
+		if settings.Releasing(st) {
 			modes += st.Uname + "! "
 		}
 		if s.NodeTrue(nil, st, "maintenance") {
 			modes += st.Uname + " "
 		}
-		if grace := settings.GraceOf(c.snap.CIB, st).Granted; grace > 0 {
+		if grace := settings.GraceOf(st).Granted; grace > 0 {
 			modes += fmt.Sprintf("%s+%v ", st.Uname, grace)
 		}
 	}
@@ -52,7 +52,7 @@ func (c *Core) broadcastPolicy() {
 	p.number, p.config, p.modes, p.alone = p.number+1, c.snap.ConfigRevision, modes, map[string]string{}
 	p.since = c.snap.Revision
 	c.recallUnwatched()
-	c.effects = append(c.effects, Inform{Number: p.number, CIB: c.snap.CIB})
+	c.emit(Inform{Number: p.number, CIB: c.snap.CIB})
 }
 
 // leftAlone returns the resources that the latest policy leaves alone on a node.
@@ -65,36 +65,21 @@ func (c *Core) leftAlone(node string) string {
 	return v
 }
 
-// leftAloneChange returns the change that records what a member's policy may list, or nil if the status is current.
-func (c *Core) leftAloneChange(st *cib.NodeState, exact bool) *cib.Change {
-	have, want := attribute(c.snap.CIB, st, cib.LeftAloneAttribute), c.leftAlone(st.Uname)
+// leftAloneChanges records what a member's policy may list, unless the status is current.
+func (c *Core) leftAloneChanges(st *cib.NodeState, exact bool) []cib.Change {
+	want := c.leftAlone(st.Uname)
 	if !exact {
-		want = settings.BothLeftAlone(have, want)
+		want = settings.BothLeftAlone(facts.LeftAlone.Of(st), want)
 	}
-	if have == want {
-		return nil
-	}
-	ch := cib.SetTransient{NodeID: st.ID, Name: cib.LeftAloneAttribute}
-	if want != "" {
-		ch.Value = &want
-	}
-	return &cib.Change{SetTransient: &ch}
+	return facts.LeftAlone.Update(st, want)
 }
 
 // recordLeftAlone keeps the status in line with the nodes' policies.
 func (c *Core) recordLeftAlone() {
-	if c.snap.CIB == nil {
-		return
-	}
 	c.broadcastPolicy()
 	for _, st := range c.snap.CIB.Status.Nodes {
-		s, key := c.sessions[st.Uname], "alone:"+st.ID
-		if s == nil || !s.up || s.id != st.ID || !settings.Online(st) && (!s.remote || !c.isServing(st)) || c.busy[key] {
-			continue
-		}
-		if ch := c.leftAloneChange(st, s.told == c.policies.number && c.planned >= c.policies.since); ch != nil {
-			c.busy[key] = true
-			c.commit(*ch, func(time.Time, error) { delete(c.busy, key) })
+		if s := c.sessions[st.Uname]; s != nil && s.up && s.ID == st.ID && (settings.Online(st) || s.remote && c.isServing(st)) {
+			c.commitOnce("alone:"+st.ID, c.leftAloneChanges(st, s.told == c.policies.number && c.planned >= c.policies.since)...)
 		}
 	}
 }
@@ -104,10 +89,8 @@ func (c *Core) inheritLeftAlone() []cib.Change {
 	c.broadcastPolicy()
 	var out []cib.Change
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if settings.True(st.InCCM, false) {
-			if ch := c.leftAloneChange(st, false); ch != nil {
-				out = append(out, *ch)
-			}
+		if settings.InMembership(st) {
+			out = append(out, c.leftAloneChanges(st, false)...)
 		}
 	}
 	return out

@@ -31,7 +31,7 @@ func namesake(c *cib.CIB, v membership.View, m membership.Member) *cib.NodeState
 		if o, ok := v.ByID(st.ID); ok && o.Status == membership.Alive {
 			continue // it has been renamed too, and keeps its state
 		}
-		if settings.True(st.InCCM, false) || st.CRMD == "online" || st.Expected == "member" && settings.FencingEnabled(c) {
+		if isPresent(st) || st.Expected == "member" && settings.FencingEnabled(c) {
 			return st
 		}
 	}
@@ -51,36 +51,13 @@ func KeptOut(c *cib.CIB, v membership.View, id string) string {
 	return ""
 }
 
-// holdForNamesake keeps a member out while its name belongs to a machine that may still run resources.
-func (c *Core) holdForNamesake(now time.Time, m membership.Member, st, other *cib.NodeState) bool {
-	if until := c.restartingUntil(now, other); !until.IsZero() {
-		c.wakeAt(until) // it may come back under another name
-		return true
-	}
-	why := KeptOut(c.snap.CIB, c.view, m.ID)
-	if c.keptOut[m.ID] != other.ID {
-		c.keptOut[m.ID] = other.ID
-		c.say("warn", "node not admitted", "node", m.Name, "id", m.ID, "cause", why)
-	}
-	if settings.FencingEnabled(c.snap.CIB) && (settings.True(other.InCCM, false) || other.CRMD == "online") {
-		c.tendGone(now, other.ID, other.Uname, "another machine has its name")
-	}
-	if st != nil && settings.True(st.InCCM, false) {
-		return c.tendMissing(now, maxOf(m.Since, c.started), m.ID, st.Uname, st, c.cfg.Timing.NodeLease, why)
-	}
-	return true
-}
-
 // releaseName drops the fencing and session under a member's former name, unless another node now has that name.
 func (c *Core) releaseName(now time.Time, m membership.Member, old string) {
 	if o, ok := c.view.Member(old); ok && o.Status == membership.Alive && o.ID != m.ID {
 		return
 	}
-	if f := c.fences[old]; f != nil {
-		f.cancel("it rejoined as " + m.Name)
-	}
+	c.fencer.Admit(old, "it rejoined as "+m.Name)
 	c.dropSession(now, old, "it was renamed to "+m.Name)
-	delete(c.fencedAt, old)
 }
 
 // namingChanges returns the changes that give a member its name in the configuration and the status, and a message for the operator. based

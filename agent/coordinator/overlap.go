@@ -147,7 +147,7 @@ func (c *Core) settling(now time.Time) bool {
 		return false
 	}
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if st.InCCM == "false" && st.Expected == "member" && c.fences[st.Uname] == nil {
+		if st.InCCM == "false" && st.Expected == "member" && !c.fencer.Due(st.Uname) {
 			return false
 		}
 	}
@@ -171,8 +171,7 @@ func (c *Core) lookAhead(now time.Time) {
 	if !due && (c.looked == c.snap.Revision || c.onlyFencing()) || len(c.commits) > 0 {
 		return
 	}
-	if until := c.quietAt(lookAheadAfter); now.Before(until) {
-		c.wakeAt(until)
+	if c.before(now, c.quietAt(lookAheadAfter)) {
 		return
 	}
 	c.looked = c.snap.Revision

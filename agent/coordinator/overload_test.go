@@ -50,7 +50,7 @@ func TestADeadRelayIsNotOverload(t *testing.T) {
 			heard[name] = w.now.Add(-time.Second)
 		}
 		if i > 6 {
-			w.core.sessions[name].via = router
+			w.core.sessions[name].Via = router
 		}
 	}
 	w.core.Hear(heard)

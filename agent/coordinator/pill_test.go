@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/fencing"
 )
@@ -32,7 +33,7 @@ func poisoned(t *testing.T, wait time.Duration) *world {
 // The pill is for the very boot that the target announced, and it is not tied to a coordinator meanwhile.
 func TestAPillIsAimedAtTheBootThatWasAnnounced(t *testing.T) {
 	w := poisoned(t, 16*time.Second)
-	if got := attribute(w.snap.CIB, w.state("c"), cib.PillAttribute); got != "boot1 16000" {
+	if got := facts.Text(cib.PillAttribute).Of(w.state("c")); got != "boot1 16000" {
 		t.Fatalf("the status says %q", got)
 	}
 	w.fenceC()
@@ -65,7 +66,7 @@ func TestAPillThatNobodyReadsIsNotAimed(t *testing.T) {
 	w := poisoned(t, 16*time.Second)
 	w.step(SessionUp{Node: "c", ID: "id-c", Boot: "boot1", Incarnation: "inc1"})
 	w.sleep(time.Second)
-	if got := attribute(w.snap.CIB, w.state("c"), cib.PillAttribute); got != "" {
+	if got := facts.Text(cib.PillAttribute).Of(w.state("c")); got != "" {
 		t.Errorf("the status says %q", got)
 	}
 	w.fenceC()

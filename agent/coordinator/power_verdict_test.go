@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
@@ -29,7 +30,7 @@ func TestTheSurveyAndTheFenceTestShareOneVerdict(t *testing.T) {
 			for _, words := range []string{second, saysNothing} { // a failed query changes no verdict
 				w.step(FenceRehearsed{Target: "c"})
 				w.answerPower(words)
-				if w.usableAfterHeartbeat() != afterTest || (len(trustedDevices(w.snap.CIB, w.state("c"))) == 1) != afterTest {
+				if w.usableAfterHeartbeat() != afterTest || (len(facts.Trusted.Of(w.state("c"))) == 1) != afterTest {
 					t.Errorf("after %q and a test with %q: want usable and trusted %v", first, words, afterTest)
 				}
 			}
@@ -42,7 +43,7 @@ func TestADeviceIsRightAboutANodeThatHasJustDied(t *testing.T) {
 	w.core.Hear(map[string]time.Time{"c": w.now})
 	w.sleep(2 * time.Second)
 	w.status("c", membership.Failed)
-	if w.rejoinC(); !w.usableAfterHeartbeat() || len(w.core.silences.survey.verdicts) > 0 {
+	if w.rejoinC(); !w.usableAfterHeartbeat() {
 		t.Error("the verdict outlived the boot")
 	}
 	w = surveyed(t, saysOff)
@@ -60,7 +61,7 @@ func TestAWithdrawnWatchdogCountsOnlyAfterANewSession(t *testing.T) {
 	}
 	expect := func(when, node string, counts, releasing bool) {
 		t.Helper()
-		if st := w.state(node); (attribute(w.snap.CIB, st, cib.PresumedDeadAttribute) != "") != counts || settings.Releasing(w.snap.CIB, st) != releasing {
+		if st := w.state(node); (facts.Text(cib.PresumedDeadAttribute).Of(st) != "") != counts || settings.Releasing(st) != releasing {
 			t.Fatalf("%s: %+v", when, st.Attributes)
 		}
 	}

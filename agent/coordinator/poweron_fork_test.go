@@ -49,7 +49,7 @@ func TestForcedQuorumCancelsAPowerOn(t *testing.T) {
 	w.forceQuorum()
 	w.sleep(time.Minute)
 	w.noOrder("after the forced quorum")
-	if _, pending := settings.PendingPowerOn(w.state("c")); pending {
+	if _, pending := w.owed(); pending {
 		t.Error("the power-on is still recorded")
 	}
 }

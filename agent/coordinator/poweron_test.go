@@ -1,11 +1,13 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -90,7 +92,9 @@ func (w *world) reelect(fenced ...cib.FenceEvent) {
 	w.up("b", "boot1", "inc1")
 }
 
-func (w *world) owed() (settings.PowerOn, bool) { return settings.PendingPowerOn(w.state("c")) }
+func (w *world) owed() (facts.PendingOn, bool) {
+	return facts.PowerOn.Of(w.state("c")), facts.PowerOn.Has(w.state("c"))
+}
 
 func TestPowerOnIsRetriedAndReported(t *testing.T) {
 	w := switched(t, "bmc")
@@ -107,7 +111,7 @@ func TestPowerOnIsRetriedAndReported(t *testing.T) {
 	w.orderEnds(w.ordered("bmc", fencing.On), "")
 	w.sleep(time.Hour)
 	w.noOrder("after the success")
-	if st := w.state("c"); len(st.Attributes) > 0 && len(st.Attributes[0].Pairs) > 0 || len(onOrders(w.now, w.snap.CIB)) > 0 {
+	if st := w.state("c"); len(st.Attributes) > 0 && len(st.Attributes[0].Pairs) > 0 || len(slices.Collect(facts.PoweringOn.All(w.snap.CIB))) > 0 {
 		t.Errorf("records are left: %+v", w.snap.CIB.Status.Nodes)
 	}
 }
@@ -179,6 +183,7 @@ func TestNoPowerOnAfter(t *testing.T) {
 			w.step(off)
 			for range 3 {
 				w.orderEnds(w.ordered("bmc", fencing.Off), "busy")
+				w.sleep(2 * time.Second)
 			}
 		},
 		"an operator's off during the reboot": func(w *world) {
@@ -233,7 +238,7 @@ func TestPowerOnOfTwoSupplies(t *testing.T) {
 	w.status("c", membership.Failed)
 	w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
 	w.noOrder("off could be overtaken")
-	if poweringUntil(w.now, w.snap.CIB, "c", fencing.Reboot).IsZero() {
+	if fencer.UndoneUntil(w.now, w.snap.CIB, fencer.Status{Target: "c", Action: fencing.Reboot}).IsZero() {
 		t.Error("a takeover would not wait")
 	}
 	w.orderEnds(on, "")

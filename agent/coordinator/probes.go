@@ -25,7 +25,7 @@ type Probed struct {
 func (SendProbes) effect() {}
 func (Probed) event()      {}
 
-func (c *Core) acceptsBatches(node string) bool { return c.isUp(node) && c.sessions[node].batches }
+func (c *Core) acceptsBatches(node string) bool { return c.isUp(node) && c.sessions[node].Batches }
 
 // shareSlots makes the gates of a batch's probes take only the slots of that batch. There is one gate for each flight.
 func shareSlots(gates []transition.Gate, flights []flight) {
@@ -51,7 +51,7 @@ func (c *Core) sendBatches(now time.Time, orders []transition.Order) (single []t
 		}
 		o.Numbers.Action = 0
 		order := transition.ProbeOrder{Numbers: o.Numbers, Width: o.Batch.Width, Window: transition.ProbeWindow, Actions: actions}
-		c.effects = append(c.effects, SendProbes{Node: o.Action.Node, Order: order})
+		c.emit(SendProbes{Node: o.Action.Node, Order: order})
 		c.issued, actions = now, nil
 	}
 	return single
@@ -76,7 +76,7 @@ func (c *Core) probed(now time.Time, e Probed) {
 	for _, p := range e.Answer.Stopped {
 		if n, _, a := inFlight(p.Action); a != nil {
 			results = append(results, transition.Result{
-				Numbers: n, Node: e.Node, Incarnation: c.session(e.Node).incarnation, Resource: outcome.HistoryName(a), Operation: a.Operation,
+				Numbers: n, Node: e.Node, Incarnation: c.session(e.Node).Incarnation, Resource: outcome.HistoryName(a), Operation: a.Operation,
 				CallID: p.CallID, RC: int(resources.NotRunning), Status: cib.OpDone, ExitReason: p.ExitReason, StartedMS: p.StartedMS, TookMS: p.TookMS,
 				Agent: a.Agent, Digest: a.Digest, RestartDigest: a.RestartDigest, TargetRC: a.TargetRC,
 				StopTimeoutMS: a.StopTimeoutMS, DemoteTimeoutMS: a.DemoteTimeoutMS,

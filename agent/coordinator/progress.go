@@ -2,10 +2,11 @@ package coordinator
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
+	"paceline/agent/coordinator/fencer"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
 )
@@ -23,16 +24,14 @@ type Progress struct {
 	Total    int
 	InFlight []*transition.Action
 	Waiting  []*transition.Action
-	Fences   []Fencing
+	Fences   []fencer.Status
 	Sessions map[string]bool
 	Trouble  map[string]string // why there is no session, where one was tried
 	Awaits   []string          // nodes for which a cluster that comes up waits before it does anything (wait-for-all)
 	Unseen   []Unseen
 	// Regrouping says that the set of voters is being changed: until it is done, who counts is not what everybody knows.
 	Regrouping bool
-	// Restarting are the members that are waited for because their daemons announced that they start anew; the
-	// time of one may be just over.
-	Restarting []Restart
+	Awaited    []Awaited         // the time of one may be just over
 	Plan       *scheduler.Result // the newest plan; may be nil
 	Unsafe     UnsafePlan
 	// Unchecked has, by target, the fencing devices that have yet to be tried from another node.
@@ -49,27 +48,23 @@ type Unseen struct {
 	Powered bool // a fence device reports that it has power
 }
 
-// Fencing is the state of one fencing, for status.
-type Fencing struct {
-	Target, Action, Origin string
-	Since                  time.Time
-	Attempt                int
-	Detail                 string // why the last attempt failed
-	Blocked                string // why no attempt can succeed
-	Running                bool
-}
-
-func (f *fence) report() Fencing {
-	return Fencing{
-		Target: f.target, Action: f.action, Origin: f.origin, Since: f.since, Attempt: f.attempt,
-		Detail: f.detail, Blocked: f.blocked, Running: f.running(),
-	}
+// Awaited is an unreachable member, and the verdict on it.
+type Awaited struct {
+	Node  string
+	Since time.Time // without a session, if it sends heartbeats
+	lifecycle.Verdict
 }
 
 // Progress reports what is being done.
 func (c *Core) Progress() Progress {
 	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
-	p.Restarting, p.Kept, p.Unsafe = c.awaited(), c.cycle.keptIDs(), c.unsafe
+	for _, n := range c.members {
+		if n.State == lifecycle.Unreachable {
+			p.Awaited = append(p.Awaited, Awaited{n.Record.Uname, n.DownSince, n.Verdict})
+		}
+	}
+	slices.SortFunc(p.Awaited, func(a, b Awaited) int { return cmp.Compare(a.Node, b.Node) })
+	p.Fences, p.Kept, p.Unsafe = c.fencer.Pending(), c.cycle.keptIDs(), c.unsafe
 	releasing := false
 	for name, s := range c.sessions {
 		releasing = releasing || s.withdrawn
@@ -78,10 +73,7 @@ func (c *Core) Progress() Progress {
 			p.Trouble[name] = s.why
 		}
 	}
-	for _, target := range slices.Sorted(maps.Keys(c.fences)) {
-		p.Fences = append(p.Fences, c.fences[target].report())
-	}
-	p.Regrouping, p.Unchecked = c.changingVoters, c.unchecked()
+	p.Regrouping, p.Unchecked = c.changingVoters, c.fencer.Unchecked()
 	p.Seen, p.Current = c.snap.Revision, c.ready && c.dirty == "" && len(c.commits) == 0
 	p.InFlight, p.Waiting = c.pending()
 	machines := c.machines()

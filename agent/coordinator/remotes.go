@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
-	"paceline/fencing"
 	"paceline/resources"
 )
 
@@ -31,10 +31,6 @@ type pendingConnect struct {
 	action  int
 }
 
-func newRemoteTracker() remoteTracker {
-	return remoteTracker{idle: map[string]time.Time{}, waiting: map[string][]pendingConnect{}}
-}
-
 func (c *Core) remoteNodes() []settings.RemoteNode {
 	if r := &c.remotes; r.seen != c.snap.CIB {
 		r.seen, r.list = c.snap.CIB, settings.RemoteNodes(c.snap.CIB)
@@ -48,11 +44,8 @@ func (c *Core) isRemote(name string) bool {
 
 // reconcileRemotes brings the sessions and the committed states of remote nodes in line with their connections.
 func (c *Core) reconcileRemotes(now time.Time) {
-	if c.snap.CIB == nil {
-		return
-	}
 	for _, r := range c.remoteNodes() {
-		if f := c.fences[r.Name]; f != nil && f.running() && !f.unfences() {
+		if c.fencer.Runs(r.Name) {
 			continue // it may die any moment
 		}
 		st := c.snap.CIB.NodeState(r.ID)
@@ -82,26 +75,18 @@ func (c *Core) reconcileRemotes(now time.Time) {
 // remoteJoined reports whether a remote node's committed state matches its session.
 func (c *Core) remoteJoined(r settings.RemoteNode, s *session) bool {
 	st := c.snap.CIB.NodeState(r.ID)
-	return st != nil && settings.True(st.InCCM, false) && st.Boot == s.boot && st.Incarnation == s.incarnation &&
+	return settings.InMembership(st) && st.Boot == s.Boot && st.Incarnation == s.Incarnation &&
 		c.snap.CIB.NodeByName(r.Name) != nil
 }
 
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
 func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
 	s.remote = true
-	if s.downSince.IsZero() || c.isMigrating(r) {
+	if c.isMigrating(r) {
 		s.downSince = now
 	}
-	if !s.opening {
-		if now.Before(s.retryAt) {
-			c.wakeAt(s.retryAt)
-		} else {
-			s.opening = true
-			c.effects = append(c.effects, OpenSession{Node: r.Name, Addr: r.Address})
-		}
-	}
-	if lost := s.downSince.Add(max(c.cfg.Timing.NodeLease, settings.NodeTimeout(c.snap.CIB))); now.Before(lost) {
-		c.wakeAt(lost)
+	c.open(now, r.Name, r.Address)
+	if c.before(now, s.downSince.Add(max(c.cfg.Timing.NodeLease, settings.NodeTimeout(c.snap.CIB)))) {
 		return
 	}
 	why := fmt.Sprintf("remote node %s does not accept operations: %s", r.Name, s.why)
@@ -135,7 +120,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 	if c.busy["node:"+r.ID] {
 		return
 	}
-	if st != nil && st.Fenced != "" && st.Boot == s.boot {
+	if st != nil && st.Fenced != "" && st.Boot == s.Boot {
 		c.reportFalseFencing(now, r)
 		return
 	}
@@ -144,20 +129,20 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 	if c.snap.CIB.NodeByName(r.Name) == nil {
 		batch = append(batch, cib.Change{PutNode: &cib.PutNode{ID: r.ID, Uname: r.Name, Type: cib.NodeRemote}})
 	}
-	if st != nil && st.Boot != "" && st.Boot != s.boot {
+	if st != nil && st.Boot != "" && st.Boot != s.Boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
 		cause, fresh = "connected after a reboot", len(st.Resources) == 0
 	}
 	batch = append(batch,
 		cib.Change{NodeStatus: &cib.NodeStatus{
-			ID: r.ID, Uname: r.Name, InCCM: "true", CRMD: "-", Join: "-", Expected: "-", Boot: s.boot, Incarnation: s.incarnation,
+			ID: r.ID, Uname: r.Name, InCCM: "true", CRMD: "-", Join: "-", Expected: "-", Boot: s.Boot, Incarnation: s.Incarnation,
 			Since: now.UnixMilli(), Cause: cause, Fenced: "-",
 		}},
-		cib.Change{SetTransient: &cib.SetTransient{NodeID: r.ID, Name: "shutdown"}},
-		cib.Change{SetTransient: &cib.SetTransient{NodeID: r.ID, Name: settings.AddressAttribute, Value: &r.Address}},
+		facts.Shutdown.Clear(r.ID),
+		facts.Address.Set(r.ID, r.Address),
 		containerChange(r),
 	)
-	delete(c.fencedAt, r.Name)
+	c.fencer.Admit(r.Name, "")
 	why := r.Name + " " + cause
 	if len(c.remotes.waiting[r.Name]) == 0 || !fresh {
 		c.nodeCommit(r.ID, why, batch)
@@ -173,20 +158,16 @@ func (c *Core) commitExpected(r settings.RemoteNode, why string, batch []cib.Cha
 	c.commit(cib.Change{Batch: batch}, func(now time.Time, err error) {
 		delete(c.busy, key)
 		if err == nil {
-			c.say("info", why)
-			c.happened(HappenedMembership, now, r.Name, "", why)
+			c.tell("info", now, r.Name, why)
 		}
 	})
 }
 
 // reportFalseFencing handles a remote node that is reachable in the boot that was confirmed fenced (safety rule 9). It is fenced again.
 func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
-	why := r.Name + " was reported as fenced, but is reachable again without a reboot: its fence device reports success without fencing it"
+	why, record := falseFencing(now, r.Name)
 	c.nodeCommit(r.ID, why, []cib.Change{
-		{RecordFence: &cib.RecordFence{Event: cib.FenceEvent{
-			Target: r.Name, Action: fencing.Off, Origin: "coordinator", State: fencing.StateFailed, Detail: why,
-			Started: now.UnixMilli(), Completed: now.UnixMilli(),
-		}}},
+		record,
 		{NodeStatus: &cib.NodeStatus{ID: r.ID, Fenced: "-", InCCM: "false", Boot: "-", Since: now.UnixMilli(), Cause: why}},
 	})
 }
@@ -195,7 +176,7 @@ func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
 // be restarted on any member while the node's resources keep running.
 func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
 	c.finishConnecting(r.Name, false)
-	s, there := c.sessions[r.Name], st != nil && settings.True(st.InCCM, false)
+	s, there := c.sessions[r.Name], settings.InMembership(st)
 	if s == nil && !there {
 		delete(c.remotes.idle, r.Name)
 		return
@@ -208,8 +189,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		since = now
 		c.remotes.idle[r.Name] = now
 	}
-	if until := since.Add(c.patience(c.cfg.Timing.NodeLease)); now.Before(until) {
-		c.wakeAt(until)
+	if c.before(now, since.Add(c.cluster.Allowance(c.cfg.Timing.NodeLease))) {
 		return
 	}
 	if s != nil {
@@ -221,7 +201,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
 	if r.Lost && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
-		batch = append(outcome.SelfStopped(c.snap.CIB, st, attribute(c.snap.CIB, st, cib.LeftAloneAttribute)), batch...)
+		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
 }
@@ -234,7 +214,7 @@ func (c *Core) remotesSettled() bool {
 		case len(r.Via) == 0:
 		case r.Guest != nil && (r.Lost || r.Guest.Failing || r.Guest.Ended): // the end of its container settles it
 		case r.Lost:
-			if st != nil && settings.True(st.InCCM, false) && !settings.FencingEnabled(c.snap.CIB) {
+			if settings.InMembership(st) && !settings.FencingEnabled(c.snap.CIB) {
 				return false // give it time to stop its resources
 			}
 		case !c.isUp(r.Name) || !c.remoteJoined(r, c.sessions[r.Name]):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 )
@@ -137,7 +138,7 @@ func TestAnAnnouncedRestart(t *testing.T) {
 			if at := time.UnixMilli(st.Since).Sub(began); c.lostAt != 0 && (at < c.lostAt || at > c.lostAt+10*time.Millisecond) {
 				t.Errorf("lost %v after the announcement, wanted %v", at, c.lostAt)
 			}
-			if !c.lost && attribute(w.snap.CIB, st, cib.RestartAttribute) != "" {
+			if !c.lost && facts.Text(cib.RestartAttribute).Of(st) != "" {
 				t.Error("the announcement outlives the return")
 			}
 			if slices.Contains(w.log, "open c") && !c.lost && !settings.Online(st) {
@@ -159,7 +160,7 @@ func TestNothingIsPlannedDuringAnAnnouncedRestart(t *testing.T) {
 	if st := w.state("c"); w.plans != 0 || !settings.Online(st) {
 		t.Fatalf("%d plans, and it is %+v", w.plans, st)
 	}
-	if got := w.core.Progress().Restarting; len(got) != 1 || got[0].Node != "c" || got[0].Until.Sub(w.now) > restartTime {
+	if got := w.core.Progress().Awaited; len(got) != 1 || got[0].Node != "c" || got[0].Until.Sub(w.now) > restartTime {
 		t.Errorf("people are told: %+v", got)
 	}
 	w.status("b", membership.Failed)
@@ -199,7 +200,7 @@ func TestAnAnnouncedRestartUnderTheNextCoordinator(t *testing.T) {
 	third := newWorld(t, "a", "b", "c")
 	third.core, third.snap, third.view = NewCore(third.core.cfg), next.snap, next.view
 	third.step(Elected{Term: 5, Snapshot: next.snap, View: next.view, Voters: []string{"id-a", "id-b", "id-c"}})
-	if got := third.core.Progress().Restarting; !third.lost("c") || len(got) != 0 {
+	if got := third.core.Progress().Awaited; !third.lost("c") || slices.ContainsFunc(got, func(a Awaited) bool { return a.Node == "c" }) {
 		t.Errorf("the next one waits for %+v", got)
 	}
 }
@@ -251,7 +252,7 @@ func TestTheOtherOfTwoIsWaitedFor(t *testing.T) {
 	}
 
 	p := pairWith("1 1")
-	if got := p.m.Restarting(); len(p.fences) != 0 || len(got) != 1 || got[0].Node != "b" || !p.wake.Equal(got[0].Until) {
+	if got := p.m.Awaited(); len(p.fences) != 0 || len(got) != 1 || got[0].Node != "b" || !p.wake.Equal(got[0].Until) {
 		t.Fatalf("fences %+v, waits for %+v, wakes at %v", p.fences, got, p.wake)
 	}
 	p.now = p.wake.Add(-time.Millisecond)
@@ -272,7 +273,7 @@ func TestTheOtherOfTwoIsWaitedFor(t *testing.T) {
 	p = pairWith("1 1") // it comes back, and its new daemon dies before it is a member
 	p.view.Members[1].Incarnation = "2"
 	p.peer(membership.Alive)
-	if len(p.fences)+len(p.m.Restarting()) != 0 {
+	if len(p.fences)+len(p.m.Awaited()) != 0 {
 		t.Fatalf("heard, and fenced %+v or waited for", p.fences)
 	}
 	p.peer(membership.Failed)

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -16,7 +17,7 @@ import (
 func (c *Core) reported(now time.Time, r transition.Result) {
 	c.session(r.Node).unsettle(r.Resource)
 	st := c.stateOf(r.Node)
-	if st == nil || st.Incarnation != "" && r.Incarnation != "" && st.Incarnation != r.Incarnation && st.Boot != c.session(r.Node).boot {
+	if st == nil || st.Incarnation != "" && r.Incarnation != "" && st.Incarnation != r.Incarnation && st.Boot != c.session(r.Node).Boot {
 		c.say("warn", "dropped a result from a node that is not a member", "node", r.Node, "res", r.Resource, "op", r.Operation)
 		return
 	}
@@ -24,7 +25,7 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 		return
 	}
 	if known(st, r) {
-		c.effects = append(c.effects, Ack{Node: r.Node, CallID: r.CallID})
+		c.emit(Ack{Node: r.Node, CallID: r.CallID})
 		return
 	}
 	var action *transition.Action
@@ -36,7 +37,7 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 		return
 	}
 	if action == nil && outdated(st, r) {
-		c.effects = append(c.effects, Ack{Node: r.Node, CallID: r.CallID})
+		c.emit(Ack{Node: r.Node, CallID: r.CallID})
 		c.replan(describe(r))
 		return
 	}
@@ -63,7 +64,7 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 	m, _ := c.findInFlight(r.Numbers)
 	done := func(_ time.Time, err error) {
 		if err == nil && r.CallID > 0 {
-			c.effects = append(c.effects, Ack{Node: r.Node, CallID: r.CallID})
+			c.emit(Ack{Node: r.Node, CallID: r.CallID})
 		}
 		if action != nil {
 			m.Fail(action.ID)
@@ -80,9 +81,9 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 
 // stateOf returns the state of who answers by that name: it may be known by another one still.
 func (c *Core) stateOf(node string) *cib.NodeState {
-	if s := c.sessions[node]; s != nil && s.id != "" {
+	if s := c.sessions[node]; s != nil && s.ID != "" {
 		for _, st := range c.snap.CIB.Status.Nodes {
-			if st.ID == s.id {
+			if st.ID == s.ID {
 				return st
 			}
 		}
@@ -90,14 +91,7 @@ func (c *Core) stateOf(node string) *cib.NodeState {
 	return c.stateByName(node)
 }
 
-func (c *Core) stateByName(node string) *cib.NodeState {
-	for _, st := range c.snap.CIB.Status.Nodes {
-		if st.Uname == node {
-			return st
-		}
-	}
-	return nil
-}
+func (c *Core) stateByName(node string) *cib.NodeState { return settings.StateOf(c.snap.CIB, node) }
 
 // known reports whether the result is recorded already, or is from before one that is recorded, or before what is committed as
 // under way: on a node one operation of a resource runs after the other, and they are reported in that order, so it was
@@ -148,7 +142,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			return
 		}
 		if r.CallID > 0 {
-			c.effects = append(c.effects, Ack{Node: r.Node, CallID: r.CallID})
+			c.emit(Ack{Node: r.Node, CallID: r.CallID})
 		}
 		text := describe(r)
 		switch {

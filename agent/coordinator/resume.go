@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
 )
@@ -15,7 +17,7 @@ import (
 // rejoined returns the changes for a node that joins again without a reboot. A node whose session was only interrupted, or whose daemon returns
 // from an announced restart in time, was never given up.
 func (c *Core) rejoined(st *cib.NodeState, s *session) []cib.Change {
-	if st == nil || st.Boot != s.boot || st.InCCM == "true" && st.Incarnation == s.incarnation || !c.restarts.until(st).IsZero() {
+	if st == nil || st.Boot != s.Boot || st.InCCM == "true" && st.Incarnation == s.Incarnation || lifecycle.Restarting(st) {
 		return nil
 	}
 	return outcome.Resumed(st, nil)
@@ -28,7 +30,7 @@ func (c *Core) recallUnwatched() {
 		if st.InCCM != "true" {
 			continue
 		}
-		alone := attribute(c.snap.CIB, st, cib.LeftAloneAttribute)
+		alone := facts.LeftAlone.Of(st)
 		names := strings.Fields(alone)
 		if alone == settings.Everything && c.leftAlone(st.Uname) != alone {
 			c.unwatched.Nodes[st.Uname], names = true, outcome.StillActive(st)

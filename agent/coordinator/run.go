@@ -49,11 +49,10 @@ func (c *Core) advance(now time.Time) {
 	if len(c.commits) > 0 || !c.sessionsSettled(now) || c.awaitsResends(now) || c.settling(now) {
 		return // what is on its way will decide about the plan
 	}
-	if !c.syncFenceAgents(now) {
+	if !c.fencer.SyncAgents(now) {
 		return
 	}
-	if now.Before(c.calmTill) {
-		c.wakeAt(c.calmTill)
+	if c.before(now, c.calmTill) {
 		return
 	}
 	if c.gathering(now) {
@@ -95,7 +94,7 @@ func (c *Core) schedule(now time.Time) {
 	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
 	c.updateDefinitions(plan)
-	c.dropUnwanted()
+	c.fencer.Retain(plan.Graph)
 	c.supersede(m, flights, overlap)
 	if m == nil && len(flights) > 0 {
 		c.plans = 0
@@ -115,7 +114,7 @@ func (c *Core) schedule(now time.Time) {
 	if c.plans > calmAfter {
 		c.calmTill = now.Add(calmPace)
 	}
-	c.effects = append(c.effects, Planned{
+	c.emit(Planned{
 		Term: c.term, Graph: c.graphs, Revision: c.snap.Revision, Now: now, Cause: why, CIB: c.planInput(), Plan: plan.Graph, Runs: overlap.Graph,
 	})
 	c.say("info", "transition started", "graph", c.graphs, "rev", c.snap.Revision, "actions", overlap.Graph.Real(), "cause", why)
@@ -187,7 +186,7 @@ func (c *Core) finish(now time.Time, m *transition.Machine) {
 	c.gates = slices.DeleteFunc(c.gates, func(g gate) bool { return g.opens == m })
 	e := Ended{Term: c.term, Graph: m.Numbers().Graph, Now: now, Aborted: m.Aborted()}
 	e.Done, e.Failed, e.Rest = m.Outcome()
-	c.effects = append(c.effects, e)
+	c.emit(e)
 	if why := m.Aborted(); why != "" {
 		c.say("debug", "transition aborted", "graph", m.Numbers().Graph, "left", m.Left(), "cause", why)
 		return
@@ -208,7 +207,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 			c.issued = now
 			switch {
 			case o.Action.Kind == transition.KindFence:
-				c.fenceOrdered(now, o.Action)
+				c.fencer.Order(now, o.Action)
 			case o.Action.Kind == transition.KindCluster:
 				c.clusterAction(now, o.Action)
 				again = true // there may have been nothing to do
@@ -240,14 +239,14 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 func (c *Core) send(o transition.Order) {
 	c.cycle.count(o.Action)
 	o.Action = c.forExecutor(o.Action)
-	c.effects = append(c.effects, Send{Node: o.Action.Node, Order: o})
+	c.emit(Send{Node: o.Action.Node, Order: o})
 }
 
 // forExecutor returns an action as it is sent, and notes that it is.
 func (c *Core) forExecutor(planned *transition.Action) *transition.Action {
 	a := *planned
-	if f := c.fences[a.Node]; f != nil && f.running() && !f.unfences() && c.intended(&a) {
-		f.void = true
+	if c.intended(&a) {
+		c.fencer.Activated(a.Node)
 	}
 	a.Resource = outcome.HistoryName(&a)
 	a.Meta, a.CloneLists = agentMeta(&a, &c.snap.CIB.Configuration), nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
 	"paceline/agent/store/quorum"
@@ -76,7 +77,7 @@ func lead(s *stage) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	view := membership.View{Seq: 1, Members: []membership.Member{member("a", "boot1", "inc1")}}
 	r := NewRunner(Config{
-		Self: "a", SelfID: "id-a", Timing: TimingFor(time.Second, 5*time.Second), Rand: rand.New(rand.NewPCG(1, 2)),
+		Self: "a", SelfID: "id-a", Timing: lifecycle.TimingFor(time.Second, 5*time.Second), Rand: rand.New(rand.NewPCG(1, 2)),
 		Plan: func(*cib.CIB, time.Time) *scheduler.Result { return &scheduler.Result{Graph: &transition.Graph{}} },
 	}, s, Supervision{Times: new(StepTimes), StepDown: func(context.Context) error { return nil }}, slog.New(slog.NewTextHandler(io.Discard, nil)), func() {})
 	done := make(chan struct{})

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -86,8 +87,8 @@ func TestTheWaitFollowsTheOptionAndNotTheFlapping(t *testing.T) {
 	w.sleep(time.Minute)
 	w.status("c", membership.Alive) // without a session
 	w.status("c", membership.Failed)
-	if p := w.core.Progress(); !w.isOnline("c") || len(p.Restarting) != 1 || !p.Restarting[0].Silent {
-		t.Fatalf("not waited for: %+v", p.Restarting)
+	if p := w.core.Progress(); !w.isOnline("c") || len(p.Awaited) != 1 || p.Awaited[0].Wait != lifecycle.Timeout {
+		t.Fatalf("not waited for: %+v", p.Awaited)
 	}
 	if w.setOption(cib.NodeTimeoutOption, "30s"); w.isOnline("c") {
 		t.Fatal("still waited for")
@@ -99,7 +100,7 @@ func TestTheGraceIsCoveredByThePresumedDeadTimeAtEveryMoment(t *testing.T) {
 	expect := func(when string, granted, covered time.Duration) {
 		t.Helper()
 		dead, why := settings.PresumedDead(w.snap.CIB, w.state("c"), 3)
-		if g := settings.GraceOf(w.snap.CIB, w.state("c")); g.Granted != granted || g.Bound != covered || dead < presumedTime+2*covered || covered == 0 && dead != presumedTime {
+		if g := settings.GraceOf(w.state("c")); g.Granted != granted || g.Bound != covered || dead < presumedTime+2*covered || covered == 0 && dead != presumedTime {
 			t.Fatalf("%s: %+v, presumed dead after %v %s", when, g, dead, why)
 		}
 	}
@@ -117,7 +118,7 @@ func TestTheGraceIsCoveredByThePresumedDeadTimeAtEveryMoment(t *testing.T) {
 	expect("confirmed", 10*time.Second, 10*time.Second)
 
 	older, err := cib.Apply(w.snap.CIB, cib.Change{SetTransient: &cib.SetTransient{NodeID: "id-c", Name: cib.PresumedDeadAttribute, Value: new("27000")}})
-	if g := settings.GraceOf(older, older.NodeState("id-c")); err != nil || g.Granted != 0 {
+	if g := settings.GraceOf(older.NodeState("id-c")); err != nil || g.Granted != 0 {
 		t.Fatalf("after an older coordinator: %+v, %v", g, err)
 	}
 
@@ -131,18 +132,11 @@ func TestTheGraceIsCoveredByThePresumedDeadTimeAtEveryMoment(t *testing.T) {
 	expect("lowered while it is unreachable", 2*time.Second, 2*time.Second)
 }
 
-func TestNoGraceWithoutFencingBesideAnOlderRelease(t *testing.T) {
+func TestGraceWithoutFencing(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.setOption("stonith-enabled", "false")
 	w.setOption(cib.NodeTimeoutOption, "1min")
-	for i := range w.view.Members {
-		if g := settings.GraceOf(w.snap.CIB, w.state("c")); g.Granted != 0 {
-			t.Fatalf("%d of 3 nodes know the option: %+v", i, g)
-		}
-		w.view.Members[i].Patient = true
-		w.step(Viewed{View: w.view})
-	}
-	if g := settings.GraceOf(w.snap.CIB, w.state("c")); g.Granted != 57*time.Second {
+	if g := settings.GraceOf(w.state("c")); g.Granted != 57*time.Second {
 		t.Fatalf("%+v", g)
 	}
 }
@@ -150,22 +144,19 @@ func TestNoGraceWithoutFencingBesideAnOlderRelease(t *testing.T) {
 // The coordinator of two fences without a delay only if the other side has waited as long, or the configured delays leave it enough of a lead.
 func TestASideThatWaitedAloneYieldsTheRace(t *testing.T) {
 	for _, c := range []struct {
-		timeout          string
-		patient, refused bool
-		param, value     string // of the device that fences this node
-		after, delay     time.Duration
+		timeout      string
+		refused      bool
+		param, value string // of the device that fences this node
+		after, delay time.Duration
 	}{
-		{timeout: "10s", patient: true, after: 9500 * time.Millisecond},
-		{timeout: "10s", patient: true, refused: true, after: 9500 * time.Millisecond},
-		{timeout: "300ms", patient: true, refused: true, after: 2500 * time.Millisecond, delay: 2 * switchTime},
-		// An older peer has begun to fence, and its delay runs out together with node-timeout.
-		{timeout: "10s", param: "pcmk_delay_base", value: "10s"},
-		{timeout: "10s", refused: true},
+		{timeout: "10s", after: 9500 * time.Millisecond},
+		{timeout: "10s", refused: true, after: 9500 * time.Millisecond},
+		{timeout: "300ms", refused: true, after: 2500 * time.Millisecond, delay: 2 * switchTime},
 		// The peer's order is 1.5 s away, and its device may take 2 s.
-		{timeout: "300ms", patient: true, refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
-		{timeout: "300ms", patient: true, refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
-		{timeout: "300ms", patient: true, refused: true, param: "pcmk_delay_base", value: "10s", after: 2500 * time.Millisecond},
-		{timeout: "10s", patient: true, param: "pcmk_delay_base", value: "4s", after: 9500 * time.Millisecond},
+		{timeout: "300ms", refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
+		{timeout: "300ms", refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
+		{timeout: "300ms", refused: true, param: "pcmk_delay_base", value: "10s", after: 2500 * time.Millisecond},
+		{timeout: "10s", param: "pcmk_delay_base", value: "4s", after: 9500 * time.Millisecond},
 	} {
 		state, err := cib.Apply(&cib.CIB{}, cib.Change{SetOption: &cib.SetOption{Name: cib.NodeTimeoutOption, Value: &c.timeout}})
 		if err != nil {
@@ -179,7 +170,7 @@ func TestASideThatWaitedAloneYieldsTheRace(t *testing.T) {
 		}
 		p := newPair(t, state)
 		m, lost := &p.view.Members[1], p.now
-		m.Patient, m.Refused, m.Since = c.patient, c.refused, lost
+		m.Refused, m.Since = c.refused, lost
 		for p.together("id-a"); len(p.fences) == 0 && !p.wake.IsZero(); p.step(Tick{}) {
 			p.now = p.wake
 		}
@@ -195,7 +186,7 @@ func TestTheWaitForARenamedNodeBeginsOnce(t *testing.T) {
 	w.view.Members = slices.Clone(w.view.Members)
 	w.view.Members[2].Name, w.view.Members[2].Status, w.view.Members[2].Since = "renamed", membership.Failed, w.now
 	w.step(Viewed{View: w.view})
-	if w.core.silences.waits["c"] == nil || w.core.isUp("c") {
-		t.Errorf("waits: %v; the old session is open: %v", w.core.silences.waits, w.core.isUp("c"))
+	if len(w.core.Progress().Awaited) != 1 || w.core.isUp("c") {
+		t.Errorf("waits: %v; the old session is open: %v", w.core.Progress().Awaited, w.core.isUp("c"))
 	}
 }

@@ -107,12 +107,12 @@ func (t *Takeover) reportLateFencing(ev cib.FenceEvent, boot string) {
 		t.reportFailedFencing(ev, "the device confirmed it, but the node is reachable and has not rebooted")
 		return
 	}
-	t.effects = append(t.effects, Unrecorded{Event: ev})
+	t.emit(Unrecorded{Event: ev})
 }
 
 func (t *Takeover) reportFailedFencing(ev cib.FenceEvent, detail string) {
 	ev.State, ev.Detail = fencing.StateFailed, outcome.Bounded(detail)
-	t.effects = append(t.effects, Unrecorded{Event: ev})
+	t.emit(Unrecorded{Event: ev})
 }
 
 func (t *Takeover) bootOf(node string) string {

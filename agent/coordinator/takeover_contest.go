@@ -6,6 +6,8 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
 	"paceline/fencing"
@@ -54,7 +56,7 @@ func (t *Takeover) rank() quorum.Rank {
 	switch {
 	case peer == "":
 		return quorum.Unable
-	case t.taking || t.fence != nil && t.fence.running() || t.adopting():
+	case t.taking || t.fence.running() || t.adopting():
 		return quorum.Fencing
 	case !t.contest.writes || t.forbidden(peer) != "" || !t.reaches(peer):
 		return quorum.Unable
@@ -128,10 +130,10 @@ func (t *Takeover) contend(now time.Time) {
 	}
 	m, reachable := t.reachablePeer()
 	opens := c.since.Add(t.detect)
-	c.open = !now.Before(opens) || reachable && t.reached(now, opens)
-	if c.open && reachable && !c.writes && !c.checking && t.MayFence() != "" && t.reached(now, c.checkAt) {
+	c.open = !now.Before(opens) || reachable && !t.before(now, opens)
+	if c.open && reachable && !c.writes && !c.checking && t.MayFence() != "" && !t.before(now, c.checkAt) {
 		c.checking = true
-		t.effects = append(t.effects, CheckDisk{})
+		t.emit(CheckDisk{})
 	}
 	says := t.peerStanding()
 	if !t.Standing().Beats(says, t.selfID, t.partner) {
@@ -141,21 +143,8 @@ func (t *Takeover) contend(now time.Time) {
 	if c.ahead.IsZero() || c.rival != m.Incarnation {
 		c.ahead, c.rival = now, m.Incarnation
 	}
-	// A failed store gets as long as a restarting daemon. An unknown cause may be transient, and both sides keep their resources meanwhile,
-	// so waiting longer costs little.
-	wait := t.grace
-	if says.Fault == "" {
-		wait *= 2
-	}
-	c.won = t.reached(now, c.ahead.Add(max(wait, settings.NodeTimeout(t.snap))))
-}
-
-// reached reports whether a time has come, and asks for a Tick at it otherwise.
-func (t *Takeover) reached(now, at time.Time) bool {
-	if now.Before(at) {
-		t.wakes = append(t.wakes, at)
-	}
-	return !now.Before(at)
+	t.peer.Outranked, t.peer.Faulty = c.ahead, says.Fault != ""
+	c.won = !t.before(now, lifecycle.Contest.End(&t.peer))
 }
 
 func (t *Takeover) diskChecked(now time.Time, e DiskChecked) {
@@ -166,7 +155,7 @@ func (t *Takeover) diskChecked(now time.Time, e DiskChecked) {
 	if e.Err != nil && c.checkAt.IsZero() {
 		t.say("error", "this node does not take over while it cannot write to its state disk", "err", e.Err)
 	}
-	c.checking, c.writes, c.checkAt = false, e.Err == nil, now.Add(t.grace)
+	c.checking, c.writes, c.checkAt = false, e.Err == nil, now.Add(t.peer.Restart)
 }
 
 // handleFenceRequest handles an operator's request to fence the peer while there is no coordinator. It is tried once, even in maintenance
@@ -174,10 +163,10 @@ func (t *Takeover) diskChecked(now time.Time, e DiskChecked) {
 func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 	switch {
 	case e.Target == "" || e.Target != t.MayFence() || e.Action != fencing.Off && e.Action != fencing.Reboot || t.taking || t.adopting():
-	case t.fence != nil && t.fence.running():
-		t.fence.person = true
+	case t.fence.running():
+		t.fence.manual = true
 	default:
-		t.fence = &fence{target: e.Target, action: e.Action, origin: e.Origin, person: true, since: now}
+		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true}
 		t.start(now, t.fence)
 	}
 }

@@ -58,7 +58,7 @@ func raceStart(t *testing.T, leader, delays, idle string, refused bool) time.Dur
 	t.Helper()
 	p := standbyPair(t, delays, idle)
 	m, lost := &p.view.Members[1], p.now
-	m.Patient, m.Refused, m.Since = true, refused, lost
+	m.Refused, m.Since = refused, lost
 	for p.together(leader); len(p.fences) == 0 && !p.wake.IsZero(); p.step(Tick{}) {
 		p.now = p.wake
 	}

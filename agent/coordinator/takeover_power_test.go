@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
@@ -35,7 +36,7 @@ func (p *pair) follows() *pair {
 
 // trusts records that all devices have reported the peer's power as on.
 func (p *pair) trusts() *pair {
-	seen := cib.NVPair{Name: powerSeenAttribute}
+	seen := cib.NVPair{Name: facts.Trusted.Name}
 	for _, d := range settings.Devices(p.cib) {
 		seen.Value += settings.Digest(d) + " "
 	}

@@ -5,24 +5,18 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
 
-// priorityFormat is the log format that the first release with activePriority announces.
-const priorityFormat = 3
-
 // priorityDelay returns how long self delays its fencing of target because target has the higher priority (priority-fencing-delay).
 //
-// Both nodes must reach the same result, or they fence each other at the same time. So a peer of an earlier release decides the method.
+// Both nodes must reach the same result, or they fence each other at the same time.
 func (t *Takeover) priorityDelay(self, target string) time.Duration {
 	delay := settings.Of(&t.snap.Configuration).Duration("priority-fencing-delay")
-	weigh := activePriority
-	if m, known := t.view.ByID(t.partner); known && m.LogFormat < priorityFormat {
-		weigh = legacyPriority
-	}
-	if delay == 0 || nodePriority(t.snap, target, weigh) <= nodePriority(t.snap, self, weigh) {
+	if delay == 0 || nodePriority(t.snap, target) <= nodePriority(t.snap, self) {
 		return 0
 	}
 	return delay
@@ -31,7 +25,7 @@ func (t *Takeover) priorityDelay(self, target string) time.Duration {
 // RunsNothing reports whether a node is in standby or is shutting down, so that no service would remain if it won the fence race.
 func RunsNothing(c *cib.CIB, node string) bool {
 	st := c.NodeState(node)
-	return st != nil && (shuttingDown(c, st) || settings.Of(&c.Configuration).NodeTrue(c.NodeByName(node), st, "standby"))
+	return st != nil && (facts.ShuttingDown(st) || settings.Of(&c.Configuration).NodeTrue(c.NodeByName(node), st, "standby"))
 }
 
 // idleWait returns how much longer a node that runs nothing delays its fencing, so that the peer's is over by then. The configured lead is
@@ -39,7 +33,7 @@ func RunsNothing(c *cib.CIB, node string) bool {
 // waits for a daemon restart, and may then yield its lead.
 func (t *Takeover) idleWait(target string) time.Duration {
 	ahead, behind := max(t.longestLead(t.self, target), 0), max(t.longestLead(target, t.self), 0)
-	late := max(t.refusedWait()-t.silenceWait(), 0)
+	late := max(t.peer.Restart-t.peer.Noticed-t.peer.Silence(), 0)
 	wait := 2*ahead + late
 	if late > behind/2 {
 		wait += yielded(t.snap, behind)
@@ -47,8 +41,8 @@ func (t *Takeover) idleWait(target string) time.Duration {
 	return wait
 }
 
-// nodePriority sums weigh over a node's resource histories. priorities is keyed by primitive.
-func nodePriority(c *cib.CIB, node string, weigh func(h *cib.ResourceHistory, priorities map[string]int) int) (sum int) {
+// nodePriority sums the priorities of a node's active instances.
+func nodePriority(c *cib.CIB, node string) (sum int) {
 	st := c.NodeState(node)
 	if st == nil {
 		return 0
@@ -59,7 +53,7 @@ func nodePriority(c *cib.CIB, node string, weigh func(h *cib.ResourceHistory, pr
 		priorities[r.ID], _ = cib.ParseScore(v)
 	})
 	for _, h := range st.Resources {
-		sum += weigh(h, priorities)
+		sum += activePriority(h, priorities)
 	}
 	return sum
 }
@@ -90,20 +84,4 @@ func activePriority(h *cib.ResourceHistory, priorities map[string]int) int {
 		return priority
 	}
 	return 0
-}
-
-// legacyPriority is the method of earlier releases. It misses every instance whose last operation is not a start.
-func legacyPriority(h *cib.ResourceHistory, priorities map[string]int) (sum int) {
-	if priorities[h.ID] == 0 {
-		return 0
-	}
-	for _, op := range h.Ops {
-		if op.Operation == resources.Start && op.RC == "0" {
-			sum += priorities[h.ID]
-		}
-		if op.RC == "8" || op.Operation == resources.Promote && op.RC == "0" {
-			sum++
-		}
-	}
-	return sum
 }

@@ -7,14 +7,13 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/outcome"
-	"paceline/agent/store"
 	"paceline/agent/transition"
 )
 
 const testPriorityDelay = 15 * time.Second
 
 // newPriorityPair returns a pair with priority-fencing-delay, and the resource db of priority 10.
-func newPriorityPair(t *testing.T, peerFormat int) *pair {
+func newPriorityPair(t *testing.T) *pair {
 	c := device(&cib.CIB{})
 	c.Configuration.Options = append(c.Configuration.Options, cib.NVSet{Pairs: []cib.NVPair{{Name: "priority-fencing-delay", Value: "15s"}}})
 	c.Configuration.Resources = append(c.Configuration.Resources, &cib.Resource{
@@ -23,7 +22,6 @@ func newPriorityPair(t *testing.T, peerFormat int) *pair {
 	})
 	p := newPair(t, c)
 	p.cib.Status.Nodes = append(p.cib.Status.Nodes, &cib.NodeState{ID: "id-b", Uname: "b"})
-	p.view.Members[1].LogFormat = peerFormat
 	return p
 }
 
@@ -58,7 +56,7 @@ func TestPriorityDecidesTheFenceRace(t *testing.T) {
 		{"unique clone", "db:1", "start", "stopped"},
 	} {
 		for winner, loser := range map[string]string{"id-a": "id-b", "id-b": "id-a"} {
-			p := newPriorityPair(t, store.Format)
+			p := newPriorityPair(t)
 			p.record(winner, c.instance, c.winner)
 			p.record(loser, c.instance, c.loser)
 			p.together(loser)
@@ -67,16 +65,5 @@ func TestPriorityDecidesTheFenceRace(t *testing.T) {
 				t.Errorf("%s on %s: id-a delays its fencing by %v, want %v", c.name, winner, got, want)
 			}
 		}
-	}
-}
-
-// An earlier release prefers the replica. If the nodes disagreed, they would fence each other at the same time.
-func TestPriorityAgreesWithAnEarlierRelease(t *testing.T) {
-	p := newPriorityPair(t, 2)
-	p.record("id-a", "db", "start promote")
-	p.record("id-b", "db", "start")
-	p.together("id-b")
-	if got := p.fences[0].Order.Delay; got != testPriorityDelay {
-		t.Errorf("the primary delays its fencing by %v, want %v", got, testPriorityDelay)
 	}
 }

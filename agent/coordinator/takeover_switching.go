@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
 	"paceline/fencing"
@@ -29,21 +30,29 @@ func releaseOf(now time.Time, o fencing.Order) release {
 }
 
 func (t *Takeover) trackRelease(now time.Time) {
-	if r := &t.release; !r.passed && r.number != 0 && t.Due() == r.number {
-		r.passed = t.reached(now, r.at)
+	if f := t.fence; t.Due() != 0 && f.release.number == f.number && !f.release.passed {
+		f.release.passed = !t.before(now, f.release.at)
 	}
 }
 
 // switching reports whether a device is working on an order of this node.
 func (t *Takeover) switching() bool {
-	return t.release.passed && t.fence != nil && t.fence.running() && t.fence.number == t.release.number
+	return t.fence.running() && t.fence.release.passed && t.fence.number == t.fence.release.number
 }
 
-// switchingWait returns how long an order against self that the lost peer has announced may still take; 0 if it announced none. A device's
-// own timeout may exceed the cluster's.
+// switchingWait returns how long an order against self may still take at a failed peer: one that the peer has announced, or one of the last
+// coordinator. A device's own timeout may exceed the cluster's.
 func switchingWait(c *cib.CIB, self string, peer membership.Member) time.Duration {
-	if quorum.ParseStanding(peer.Standing).Rank != quorum.Switching {
+	if peer.Status != membership.Failed {
 		return 0
+	}
+	var elapsed time.Duration
+	if quorum.ParseStanding(peer.Standing).Rank != quorum.Switching {
+		since, st := fencer.PendingSince(c, self), c.NodeState(self)
+		if st == nil || since.UnixMilli() < st.Since { // none since this node has joined
+			return 0
+		}
+		elapsed = max(peer.Since.Sub(since), 0)
 	}
 	wait := settings.FencingTimeout(c)
 	for _, d := range settings.Devices(c) {
@@ -53,5 +62,5 @@ func switchingWait(c *cib.CIB, self string, peer membership.Member) time.Duratio
 			wait = max(wait, off, reboot)
 		}
 	}
-	return wait
+	return max(wait-elapsed, 0)
 }

@@ -13,7 +13,7 @@ import (
 func comesUp(c *cib.CIB, v membership.View) bool {
 	return c != nil && !slices.ContainsFunc(v.Members, func(m membership.Member) bool {
 		st := c.NodeState(m.ID)
-		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot && (settings.True(st.InCCM, false) && st.Expected == "member" || st.Incarnation == m.Incarnation)
+		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot && (settings.InMembership(st) && st.Expected == "member" || st.Incarnation == m.Incarnation)
 	})
 }
 
@@ -26,7 +26,7 @@ func awaited(c *cib.CIB, v membership.View) []string {
 	var out []string
 	for _, n := range c.Configuration.Nodes {
 		st := c.NodeState(n.ID)
-		if n.Type != "" && n.Type != cib.NodeMember || st == nil || !settings.True(st.InCCM, false) {
+		if !isMemberType(n) || !settings.InMembership(st) {
 			continue
 		}
 		heard := slices.ContainsFunc(v.Members, func(m membership.Member) bool { return m.ID == n.ID && m.Status == membership.Alive })

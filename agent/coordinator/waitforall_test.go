@@ -86,7 +86,7 @@ func TestUnseenMembersAreTold(t *testing.T) {
 	w.snap = Snapshot{Revision: 100, CIB: c}
 	w.view.Members = []membership.Member{member("a", "new", "2")}
 	w.step(Elected{Term: 9, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b"}})
-	want := []Unseen{{Node: "b", Lost: w.core.started.Add(w.core.patience(w.core.cfg.Timing.Unseen))}}
+	want := []Unseen{{Node: "b", Lost: w.core.cluster.Elected.Add(w.core.cluster.Allowance(w.core.cfg.Timing.Unseen))}}
 	if got := w.core.Progress().Unseen; !slices.Equal(got, want) {
 		t.Errorf("unseen are %v, want %v", got, want)
 	}

@@ -135,14 +135,14 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	}
 	l.Quorum = api.Quorum{Quorate: v.Quorate, Reason: v.Reason, Votes: v.Votes, Total: v.Total, Needed: v.Needed}
 	sessions := map[string]bool{}
-	fences, restarts := v.Fencing, v.Restart
+	fences, awaited := v.Fencing, v.Awaited
 	if p, ok := n.leadership.Progress(ctx); ok {
 		sessions = p.Sessions
 		if len(p.Awaits) > 0 {
 			l.Quorum.Quorate = false
 			l.Quorum.Reason = "the cluster is starting and waits for " + strings.Join(p.Awaits, ", ") + " (wait-for-all), or for confirmation that it is powered off (paceline node fence --confirmed)"
 		}
-		fences, restarts = p.Fences, p.Restarting
+		fences, awaited = p.Fences, p.Awaited
 		if l.Quorum.Changing = p.Regrouping; p.Regrouping {
 			l.Quorum.Reason += ", and the voter set is changing"
 		}
@@ -157,11 +157,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		}
 	}
 	l.GatherSamples, l.NodeSamples = n.overview.Samples, n.overview.NodeSamples
-	for _, r := range restarts {
-		if left := time.Until(r.Until); left > 0 {
-			l.Restarting = append(l.Restarting, status.Restarting{Node: r.Node, Left: left, Silent: r.Silent})
-		}
-	}
+	l.Awaited = awaitedOf(awaited)
 	for _, f := range fences {
 		l.Fencing = append(l.Fencing, api.FencePending{
 			Target: f.Target, Action: f.Action, Since: f.Since, Attempt: f.Attempt, Detail: f.Detail, Blocked: f.Blocked,
@@ -243,7 +239,7 @@ func transitionOf(p coordinator.Progress) api.Transition {
 
 // Apply commits a change.
 func (n member) Apply(ctx context.Context, cmd server.Command) (server.Applied, error) {
-	a, err := n.Commit(ctx, store.Command{Change: cmd.Change, BaseRevision: cmd.BaseRevision, User: cmd.User, Message: cmd.Message})
+	a, err := n.leadership.CommitDerived(ctx, store.Command{Change: cmd.Change, BaseRevision: cmd.BaseRevision, User: cmd.User, Message: cmd.Message}, cmd.Derive)
 	var conflict *store.Conflict
 	switch {
 	case errors.As(err, &conflict):

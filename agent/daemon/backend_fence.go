@@ -22,6 +22,9 @@ import (
 
 // Fence runs an operator's fencing request and waits for its result.
 func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply, error) {
+	if req.Login != nil {
+		return n.testLogin(ctx, req), nil
+	}
 	_, here := n.leadership.Coordinator()
 	action := req.Action
 	c := n.State()
@@ -62,6 +65,21 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		n.leadership.Post(ctx, coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
 	}
 	return n.waitFence(ctx, req, action, began)
+}
+
+// loginMax bounds the test of a login. Usable BMCs respond within a few seconds.
+const loginMax = 8 * time.Second
+
+func (n *node) testLogin(ctx context.Context, req api.FenceRequest) api.FenceReply {
+	ctx, cancel := context.WithTimeout(ctx, loginMax)
+	defer cancel()
+	ev := api.FenceEvent{Target: req.Node, Action: fencing.Test, Executor: n.file.Node, OK: true, Started: time.Now()}
+	device := fencing.Device{ID: "login-" + req.Node, Agent: req.Login.Agent, Params: req.Login.Params}
+	if err := n.devices.CarryOut(ctx, fencing.Order{Device: device, Action: fencing.Monitor, Target: req.Node, Budget: loginMax}); err != nil {
+		ev.OK, ev.Detail = false, err.Error()
+	}
+	ev.Completed = time.Now()
+	return api.FenceReply{Event: ev}
 }
 
 // whyConfirmationFails says why an operator's confirmation has no effect without a coordinator; "" if it has.

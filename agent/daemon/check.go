@@ -54,6 +54,13 @@ const notReloadable = "not-reloadable"
 
 const checkRunningMax = 2 * time.Second
 
+// oldestPeer is the oldest release that may share a cluster with this one.
+const oldestPeer = "0~202612270738.852a561"
+
+func isBeforeOldestPeer(version string) bool {
+	return strings.Contains(version, "218265a") || strings.Contains(version, "0a3b7da")
+}
+
 // checkRunning asks the running daemon, if one responds, whether it would refuse a reload with the files.
 func (o *Options) checkRunning(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkRunningMax)
@@ -61,6 +68,9 @@ func (o *Options) checkRunning(ctx context.Context) error {
 	client := api.NewClient(o.socketPath())
 	defer client.Close()
 	if h, err := client.Health(ctx); err == nil {
+		if h.Cluster != "" && isBeforeOldestPeer(h.Version) {
+			return fmt.Errorf("the running daemon (%s) is too old for a rolling upgrade to this release: upgrade all nodes to %s first, or stop them all", h.Version, oldestPeer)
+		}
 		for _, p := range h.Problems {
 			if p.Name == notReloadable && p.Object == h.Node {
 				return errors.New(p.What)

@@ -70,7 +70,7 @@ func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cl
 		members = append(members, cluster.Member{
 			ID: st.ID, Number: number.Number, Address: address, Boot: st.Boot, Attribute: extension.Transient(st, attribute),
 			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "",
-			Lost: !known || seen.Status != membership.Alive || !down && (doomed || !settings.True(st.InCCM, false)),
+			Lost: !known || seen.Status != membership.Alive || !down && (doomed || !settings.InMembership(st)),
 		})
 	}
 	return members

@@ -71,6 +71,7 @@ type node struct {
 	asked      *nodeapi.Server // answers the other nodes
 	store      *store.Store
 	exec       *executor.Executor
+	devices    *stonith.Fencer
 	guard      *selffencing.Guard
 	registry   *resources.Registry
 	logs       *diagnostics.Logs
@@ -301,6 +302,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 		})
 	}
 	n.logs = diagnostics.NewLogs(n.registry, n.secrets.Lookup)
+	n.devices = fencer
 	n.registry.RegisterClass("stonith", fencer)
 	n.registry.Register(connection.Agent, connection.New(connection.Config{
 		RunDir: opt.RunDir, Connections: n.remotes, ConnectGuest: n.remotes.ConnectGuest,

@@ -3,7 +3,7 @@ package daemon
 import (
 	"time"
 
-	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/services/config"
 	"paceline/agent/store"
@@ -14,7 +14,7 @@ type profile struct {
 	gossip membership.Profile
 	raft   store.Timings
 	lease  time.Duration // node lease: see safety rule 6
-	timing coordinator.Timing
+	timing lifecycle.Timing
 }
 
 // profileFor returns a named profile: lan, fast or wan.
@@ -31,5 +31,5 @@ func profileFor(name string) (profile, error) {
 	if err != nil {
 		return profile{}, err
 	}
-	return profile{gossip: gossip, raft: raft, lease: lease, timing: coordinator.TimingFor(gossip.Detect(3), lease)}, nil
+	return profile{gossip: gossip, raft: raft, lease: lease, timing: lifecycle.TimingFor(gossip.Detect(3), lease)}, nil
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib/settings"
-	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/nodeapi"
 )
 
@@ -28,7 +28,7 @@ func (d *Daemon) announceRestart(ctx context.Context) {
 		d.log.Warn("cannot announce the daemon restart: this node is fenced if it stays down long enough for the other nodes to detect it", "err", err)
 		return
 	}
-	d.log.Info("the other nodes are waiting for this daemon to restart", "most", coordinator.ReloadMax)
+	d.log.Info("the other nodes are waiting for this daemon to restart", "most", lifecycle.ReloadMax)
 }
 
 // sayRestart has the restart committed by whoever coordinates, and returns when that is done. Between two coordinators it waits.

@@ -148,7 +148,7 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 func (n siteNode) BlockedStop(ctx context.Context, ticket string) string {
 	snap := n.store.Snapshot()
 	p, ok := n.leadership.Progress(ctx)
-	if !ok || !p.Current || p.Plan == nil || len(p.Plan.Blocked) == 0 || p.Seen < snap.Revision || len(p.Fences)+len(p.Restarting) > 0 {
+	if !ok || !p.Current || p.Plan == nil || len(p.Plan.Blocked) == 0 || p.Seen < snap.Revision || len(p.Fences)+len(p.Awaited) > 0 {
 		return ""
 	}
 	deps := settings.CoveredBy(snap.CIB, ticket)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/store"
 )
 
 // callAPI sends a request of root to the coordinator's API, and returns the error that it answers with.
@@ -245,6 +247,24 @@ func TestAConnectedRemoteNodeIsAuditedAndCannotBeConfirmedOff(t *testing.T) {
 		at := slices.IndexFunc(audit.Nodes, func(n api.AuditNode) bool { return n.Name == "far" && n.Facts > 0 })
 		if err != nil || !audit.OK || at < 0 || !audit.From.Before(audit.Nodes[at].From) {
 			w.violate("the audit: %+v, %v", audit, err)
+		}
+	})
+}
+
+// A cleanup that was derived from an older state would overwrite the results since.
+func TestNoResultIsCommittedWhileAChangeIsDerived(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		n := w.coordinator().current()
+		w.apply("stop g2", setMeta("g2", "target-role", "Stopped"))
+		_, err := n.leadership.CommitDerived(context.Background(), store.Command{User: "root"}, func(c *cib.CIB) []cib.Change {
+			w.must(time.Minute, "stop g2", w.runsNowhere("g2"))
+			if time.Sleep(time.Second); n.State() != c {
+				w.violate("the state changed meanwhile")
+			}
+			return w.forgetting("g2")
+		})
+		if err != nil {
+			w.violate("commit: %v", err)
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/services/config"
 )
 
@@ -77,7 +77,7 @@ func TestASlowStartThatFails(t *testing.T) {
 		fault    func(w *whole, victim *wholeNode)
 		from, to time.Duration // after the fault, which comes 10 s into the reload
 	}{
-		"it never ends": {func(*whole, *wholeNode) {}, coordinator.ReloadMax - 11*time.Second, coordinator.ReloadMax - 8*time.Second},
+		"it never ends": {func(*whole, *wholeNode) {}, lifecycle.ReloadMax - 11*time.Second, lifecycle.ReloadMax - 8*time.Second},
 		"a power cut":   {func(_ *whole, n *wholeNode) { n.off(true, "a power cut") }, time.Second, 4500 * time.Millisecond},
 		"a partition":   {func(w *whole, n *wholeNode) { w.partition([]*wholeNode{n}, w.nodes, true) }, time.Second, 4500 * time.Millisecond},
 	} {

@@ -62,7 +62,7 @@ type Policy struct {
 	// Unmanaged names all resources (instances, or primitives with all their instances) that are to be left alone; null says nothing about it, and then the meta attributes of
 	// each resource's last order count.
 	Unmanaged []string `json:"unmanaged"`
-	// Grace is how long the node keeps its resources running after its lease has expired (settings.Grace). A Hello grants none: one that
+	// Grace is how long the node keeps its resources running after its lease has expired (facts.GracePeriod). A Hello grants none: one that
 	// arrives late could bring back a longer grace than the others wait for.
 	Grace time.Duration `json:"grace,omitempty"`
 	// NodeTimeout is the cluster option, for nodes that hold no log; 0 if it is not set.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
 )
 
 // Remote nodes have no daemon of their own: a cluster node runs their operations through a connection, which is a
@@ -20,10 +20,10 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 	if s != nil {
 		n.unseen = false
 	}
-	if in := w.byRsc[n.attrs[settings.ContainerAttribute]]; in != nil && c.removed && c.container == nil {
+	if in := w.byRsc[n.attrs[facts.Container.Name]]; in != nil && c.removed && c.container == nil {
 		n.kind, c.container, c.containerRemoved = kindGuest, in, true // a guest that is configured no more still ends with its container
 	}
-	if in := c.container; in != nil && in.migratable && !in.failed && n.attrs[settings.ContainerAttribute] != "" {
+	if in := c.container; in != nil && in.migratable && !in.failed && n.attrs[facts.Container.Name] != "" {
 		// A guest that runs our daemon stops its services when it is without a connection for long: that migrates with the machine.
 		c.migratable = w.flag(c, "allow-migrate", true)
 	}

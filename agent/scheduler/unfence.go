@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/transition"
 )
 
@@ -33,7 +34,7 @@ func (w *world) takesAccess(a cib.Agent) bool {
 
 // hasAccess tells whether a node was given its access since it came up.
 func (n *node) hasAccess() bool {
-	v := n.attrs["#node-unfenced"]
+	v := n.attrs[facts.Unfenced.Name]
 	return v != "" && v != "0"
 }
 

@@ -181,7 +181,9 @@ type Route struct {
 
 // Command is a change to commit.
 type Command struct {
-	Change       cib.Change
+	Change cib.Change
+	// Derive, if set, replaces Change by what it returns for the state that the command applies to.
+	Derive       func(*cib.CIB) []cib.Change
 	BaseRevision uint64 // configuration revision the change was made against; 0 = whatever is current
 	User         string // "root", "alice (via node2)"
 	Message      string

@@ -16,6 +16,7 @@ import (
 // edit is a change of the configuration on its way to a commit.
 type edit struct {
 	change  cib.Change
+	derive  func(*cib.CIB) []cib.Change // see Command.Derive
 	base    uint64
 	message string
 	dryRun  bool
@@ -155,7 +156,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if ids := commit.NotOptedIn(); len(ids) > 0 {
 		reply.Notes = append(reply.Notes, status.List(ids)+" will not start without a location constraint, because symmetric-cluster is false")
 	}
-	cmd := Command{Change: change, BaseRevision: e.base, User: q.who.user, Message: e.message}
+	cmd := Command{Change: change, Derive: e.derive, BaseRevision: e.base, User: q.who.user, Message: e.message}
 	if e.change.Configure != nil || !q.may.Unlimited() {
 		// A whole configuration was judged against this one: another commit in between must not be overwritten.
 		// So were the rights of who may not change everything.

@@ -90,6 +90,9 @@ func (s *handler) fence(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Login != nil {
+		return s.testLogin(ctx, q, snap.CIB, r)
+	}
 	if err := q.may.MayWrite(snap.CIB, "node", "uname", node.Uname); err != nil {
 		return nil, forbidden(q, err)
 	}

@@ -24,6 +24,7 @@ func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 		}, nil
 	}
 	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: true, statusOnly: true, wait: time.Duration(r.Wait)}
+	e.derive = func(c *cib.CIB) []cib.Change { batch, _ := status.ForgetAll(c, r.Node, wanted); return batch }
 	reply, err := s.commit(ctx, q, e)
 	if err != nil {
 		return nil, err

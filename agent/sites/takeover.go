@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -121,7 +122,7 @@ func (f siteFacts) leftBehind(hangs []settings.TicketDependency) string {
 		if _, answered := f.nodes[st.Uname]; answered {
 			continue
 		}
-		record, _ := s.Value(st.Attributes, cib.LeftAloneAttribute)
+		record := facts.LeftAlone.Of(st)
 		for _, h := range hangs {
 			if settings.IsLeftAlone(record, h.Resource) {
 				return fmt.Sprintf("%s may still run on %s, which left while it was unmanaged (start the daemon there, or fence the node)",

@@ -182,6 +182,11 @@ func (in *invocation) commitTemplate(t *templates.Template, r *templates.Result,
 		return err
 	}
 	if !preview {
+		notes, err := r.TestLogins(in.ctx, in.api.Fence)
+		if err != nil {
+			return err
+		}
+		in.printNotes(notes)
 		if err := r.StoreSecrets(in.ctx, in.api); err != nil {
 			return err
 		}

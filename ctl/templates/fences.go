@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -105,7 +106,14 @@ func (b *builder) bmcs(agent string, more ...string) error {
 			b.Secrets = append(b.Secrets, Secret{Name: secret, Value: password})
 		}
 		first := []string{"ip", address, "username", b.values["username"], "password", cib.SecretReference(secret)}
-		b.primitive(id, "stonith:"+agent, params(slices.Concat(first, more, []string{"pcmk_host_list", node})...), "op monitor interval=60s")
+		all, login := slices.Concat(first, more, []string{"pcmk_host_list", node}), map[string]string{}
+		b.primitive(id, "stonith:"+agent, params(all...), "op monitor interval=60s")
+		for pair := range slices.Chunk(append(all, "password", password), 2) {
+			if pair[1] != "" {
+				login[pair[0]] = pair[1]
+			}
+		}
+		b.needs.logins = append(b.needs.logins, api.FenceRequest{Node: node, Action: "test", Login: &api.BMCLogin{Agent: agent, Params: login}})
 	}
 	b.Message = strings.Join(b.Devices, " ")
 	return nil
@@ -145,7 +153,7 @@ func writeWatchdog(b *builder) error {
 	b.object("property stonith-watchdog-timeout=-1")
 	b.needs.node = func(c *cib.CIB, n *cib.NodeState, voters int) (what, hint string) {
 		if _, why := settings.PresumedDead(c, n, voters); why != "" {
-			if _, armed := settings.Of(&c.Configuration).Value(n.Attributes, cib.PresumedDeadAttribute); armed {
+			if facts.PresumedDead.Has(n) {
 				return why, ""
 			}
 			return "the watchdog is not armed", watchdogHint
@@ -178,7 +186,7 @@ func writeSBD(b *builder) error {
 	}
 	b.primitive("fence-sbd", "stonith:"+settings.PillAgent, "op monitor interval=60s")
 	b.needs.node = func(c *cib.CIB, n *cib.NodeState, _ int) (what, hint string) {
-		if text, _ := settings.Of(&c.Configuration).Value(n.Attributes, cib.PillAttribute); text == "" {
+		if !facts.Pill.Has(n) {
 			return "no shared disk is read, or the watchdog is not armed",
 				"set `watchdog` and `sbd` in /etc/paceline/paceline.json on that node, and run `systemctl restart pacelined`, which moves its resources"
 		}

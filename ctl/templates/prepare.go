@@ -33,8 +33,9 @@ type needs struct {
 	agents    []string
 	unit      string // which the cluster will disable
 	files     []needed
-	addresses []string // virtual IPs, which need a subnet
-	secrets   []string // which must exist already
+	addresses []string           // virtual IPs, which need a subnet
+	secrets   []string           // which must exist already
+	logins    []api.FenceRequest // see TestLogins
 	// node says what a node's state lacks; c has the new configuration.
 	node func(c *cib.CIB, n *cib.NodeState, voters int) (what, hint string)
 }

@@ -3,11 +3,12 @@
 // locks, the processes and the committed writes. It ends with a report as text and HTML, and with exit status 1 if a promise did
 // not hold.
 //
-// Usage: chaos -bin DIR [-minutes 30] [-seed N] [-first N] [-rounds N] [-scale 1] [-nodes 5] [-out DIR] [-previous REVISION] [-plan]. It needs
+// Usage: chaos -bin DIR [-minutes 30] [-seed N] [-first N] [-rounds N] [-scale 1] [-nodes N] [-out DIR] [-previous REVISION] [-plan]. It needs
 // root. The seed fixes which faults are drawn; when exactly they meet the cluster hangs on the machine.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -32,7 +33,7 @@ func main() {
 	flag.IntVar(&o.first, "first", 0, "number of the first round")
 	flag.IntVar(&o.rounds, "rounds", 0, "how many rounds, instead of a time")
 	flag.Float64Var(&o.scale, "scale", 1, "stretches the faults' times")
-	flag.IntVar(&o.nodes, "nodes", 5, "nodes")
+	flag.IntVar(&o.nodes, "nodes", 0, "how many nodes; 0: four, five or six, by the seed")
 	flag.StringVar(&o.name, "name", "chaos", "of the lab")
 	flag.BoolVar(&o.keep, "keep", true, "leave the last run's logs and journals behind")
 	out := flag.String("out", "bin/chaos-report", "directory for the report")
@@ -43,6 +44,7 @@ func main() {
 	if o.seed == 0 {
 		o.seed = uint64(time.Now().UnixNano()) % 1_000_000
 	}
+	o.nodes = cmp.Or(o.nodes, 4+int(o.seed%3))
 	if *show {
 		fmt.Print(plan(o))
 		return

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/server"
 	"paceline/resources"
 )
 
@@ -321,7 +322,7 @@ func (op *operation) setScore(score string, tries int, done func()) {
 	if score != "" {
 		set.Value = &score
 	}
-	w.commit(cib.Change{SetTransient: set}, 0, "a promotion score", func(_ coordinator.Snapshot, err error) {
+	w.commit(server.Command{Change: cib.Change{SetTransient: set}}, "a promotion score", func(_ coordinator.Snapshot, err error) {
 		if err == nil {
 			w.lastCause = w.revision()
 			done()

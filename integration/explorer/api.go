@@ -90,7 +90,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 func (b backend) Apply(ctx context.Context, c server.Command) (applied server.Applied, err error) {
 	w, done := b.w, make(chan struct{})
 	w.post(sourceOf(ctx), func() {
-		w.commit(c.Change, c.BaseRevision, "an operator: "+c.Message, func(s coordinator.Snapshot, refusal error) {
+		w.commit(c, "an operator: "+c.Message, func(s coordinator.Snapshot, refusal error) {
 			applied, err = server.Applied{Revision: s.Revision, ConfigRevision: s.ConfigRevision}, refusal
 			w.noteCause()
 			close(done)

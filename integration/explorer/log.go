@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
+	"paceline/agent/server"
 )
 
 // The replicated log is one shared list of states, and gossip is one shared view. The log accepts commits whenever some member coordinates:
@@ -43,9 +44,12 @@ func (w *world) apply(change cib.Change, base uint64) (coordinator.Snapshot, err
 }
 
 // commit applies a change by an operator, an agent or a daemon, and notifies the coordinator.
-func (w *world) commit(change cib.Change, base uint64, why string, done func(coordinator.Snapshot, error)) {
+func (w *world) commit(c server.Command, why string, done func(coordinator.Snapshot, error)) {
 	w.after(commitTime, func() {
-		s, err := w.apply(change, base)
+		if c.Derive != nil {
+			c.Change = cib.Change{Batch: c.Derive(w.state())}
+		}
+		s, err := w.apply(c.Change, c.BaseRevision)
 		if err == nil {
 			w.term.notify(coordinator.Changed{Snapshot: s, Why: why})
 		}
@@ -62,7 +66,7 @@ func (m *machine) gossip(delay time.Duration, status membership.Status) {
 	m.rumors++
 	rumor, next := m.rumors, membership.Member{
 		Name: m.name, ID: m.name, Incarnation: m.incarnation(), Boot: m.bootID(), Addr: "10.0.0.1", Port: 7946, PeerPort: 7947,
-		Role: membership.RoleVoter, Status: status, Patient: true, LogFormat: 4,
+		Role: membership.RoleVoter, Status: status, LogFormat: 4,
 	}
 	w.after(delay, func() {
 		if known, _ := w.view.ByID(m.name); m.rumors != rumor || known.Status == status && known.Incarnation == next.Incarnation {

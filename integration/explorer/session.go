@@ -130,7 +130,7 @@ func (t *term) closeSession(node string) {
 func (t *term) inform(s *executor.Session, node string, e coordinator.Inform) error {
 	policy := t.policies.of(e.CIB, node)
 	if n := e.CIB.NodeByName(node); n != nil {
-		policy.Grace = settings.GraceOf(e.CIB, e.CIB.NodeState(n.ID)).Granted
+		policy.Grace = settings.GraceOf(e.CIB.NodeState(n.ID)).Granted
 	}
 	s.SetEpoch(e.CIB.Header.Epoch)
 	return s.SetPolicy(policy, e.Number)

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
+	"paceline/agent/server"
 )
 
 // This file has the steps that happen to machines and their daemons.
@@ -111,7 +112,7 @@ func (m *machine) reload(Step) error {
 
 func (w *world) commitNow(change cib.Change, why string) (err error) {
 	done := false
-	w.commit(change, 0, why, func(_ coordinator.Snapshot, refusal error) { done, err = true, refusal })
+	w.commit(server.Command{Change: change}, why, func(_ coordinator.Snapshot, refusal error) { done, err = true, refusal })
 	w.await(time.Second, func() bool { return done })
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/executor"
 	"paceline/agent/scheduler"
 	"paceline/agent/store/quorum"
@@ -35,7 +36,7 @@ func newTerm(leader *machine, number uint64) *term {
 	w := leader.w
 	t := &term{w: w, leader: leader, number: number, sessions: map[string]*session{}}
 	t.core = coordinator.NewCore(coordinator.Config{
-		Self: leader.name, SelfID: leader.name, Timing: coordinator.TimingFor(detectTime, nodeLease), Rand: rand.New(rand.NewPCG(w.seed, number)),
+		Self: leader.name, SelfID: leader.name, Timing: lifecycle.TimingFor(detectTime, nodeLease), Rand: rand.New(rand.NewPCG(w.seed, number)),
 		Compacts: func(*cib.CIB) bool { return w.seed%4 == 0 },
 		Plan: func(c *cib.CIB, now time.Time) *scheduler.Result {
 			plan := scheduler.Plan(c, now)

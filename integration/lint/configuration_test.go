@@ -14,6 +14,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/executor"
 	"paceline/agent/network/links"
 	"paceline/agent/network/membership"
@@ -43,6 +44,7 @@ func TestConfigurationReference(t *testing.T) {
 		table   []string
 	}{
 		{"## Time profiles", profileTable(t)},
+		{"### Waits for a node", waitsTable()},
 		{"## Cluster options", knownTable("Option", cib.ClusterOptions())},
 		{"### Options without effect", idleTable(cib.ClusterOptions())},
 		{"## Meta attributes of resources", knownTable("Attribute", cib.MetaAttributes())},
@@ -243,6 +245,14 @@ func fieldsOf(typ reflect.Type, path string) []string {
 			continue
 		}
 		out = append(out, path+name)
+	}
+	return out
+}
+
+func waitsTable() []string {
+	out := tableOf("Situation", "Delays", "For", "Ended by *off*")
+	for _, w := range lifecycle.Waits {
+		out = append(out, row(w.When, w.Delays, w.Length, map[bool]string{true: "yes", false: "no"}[w.Polls]))
 	}
 	return out
 }

@@ -82,16 +82,17 @@ var importRules = []importRule{
 	{from: "agent/scheduler/verify", only: "agent/transition resources", reason: "the verifier shares no code with the planner"},
 	{from: "agent/transition agent/timeline", only: "agent/cib agent/transition", reason: "executing or recording a graph does not depend on how it was planned"},
 	{
-		from: "agent/scheduler/...", only: "agent/scheduler/... agent/cib agent/cib/instance agent/cib/settings agent/transition resources fencing",
+		from: "agent/scheduler/...", only: "agent/scheduler/... agent/cib agent/cib/facts agent/cib/instance agent/cib/settings agent/transition resources fencing",
 		reason: "a plan is a function of the CIB and the time, never of the store or the network",
 	},
 	{
 		from: "agent/executor", never: "agent/scheduler/... agent/store/... agent/network/...",
 		reason: "an executor carries out orders, also on a node that has no log and no cluster",
 	},
+	{from: "agent/coordinator/lifecycle", only: "agent/cib/... agent/network/membership", reason: "the verdict on a node can be read in one place"},
 	{from: "agent/invariants", only: "agent/cib agent/cib/settings resources", reason: "the rules judge facts, independently of the code that they check"},
 	{
-		from: "agent/coordinator agent/coordinator/jobs", never: "agent/executor agent/store agent/network/peer agent/coordinator/leadership",
+		from: "agent/coordinator agent/coordinator/jobs agent/coordinator/fencer", never: "agent/executor agent/store agent/network/peer agent/coordinator/leadership",
 		reason: "the control loop decides; the simulator replaces everything through which it acts",
 	},
 	{

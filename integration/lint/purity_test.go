@@ -22,6 +22,9 @@ type core struct {
 
 var cores = []core{
 	{pkg: "agent/coordinator", shells: []string{"runner.go", "stall.go"}, reason: "the simulator and the cluster run the same code"},
+	{pkg: "agent/coordinator/lifecycle", reason: "the model checker and the cluster run the same code"},
+	{pkg: "agent/coordinator/fencer", reason: "the simulator and the cluster run the same code"},
+	{pkg: "agent/cib/facts", reason: "a record means the same to every node"},
 	{pkg: "fencing", reason: "a fencing can be replayed step by step"},
 	{pkg: "agent/sys/encoding", reason: "the same bytes say the same on every machine"},
 	{pkg: "agent/cib", reason: "applying a change gives the same CIB on every node"},

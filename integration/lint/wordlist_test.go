@@ -166,8 +166,7 @@ func TestWordListInMessages(t *testing.T) {
 
 // shipped is false for packages that only tests and benchmarks use.
 func shipped(pkg string) bool {
-	return !strings.HasSuffix(pkg, "test") && !slices.ContainsFunc([]string{"integration", "agent/store/quorum/model"},
-		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
+	return !strings.HasSuffix(pkg, "test") && !strings.HasPrefix(pkg, "integration")
 }
 
 // constantText returns the value of a string literal, or of a sum of string literals.

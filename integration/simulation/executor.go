@@ -38,7 +38,7 @@ type executor struct {
 	policy   string
 	leased   time.Duration // when the lease was last prolonged
 	held     time.Duration // until when the takeover of two holds the lease
-	grace    time.Duration // see settings.Grace
+	grace    time.Duration // see facts.GracePeriod
 	config   *cib.CIB      // the newest that a coordinator sent
 	stopping *selfStop
 	cut      bool

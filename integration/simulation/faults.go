@@ -305,10 +305,7 @@ var faults = []fault{
 		case 3:
 			return w.operator("start r1", cib.Change{SetMeta: &cib.SetMeta{Resource: "r1", Name: "target-role"}})
 		}
-		if ch := w.cleanup(); len(ch) > 0 {
-			return w.operator("cleanup", cib.Change{Batch: ch})
-		}
-		return false
+		return len(w.cleanup()) > 0 && w.submit(entry{why: "cleanup", change: &cib.Change{}, cleans: true})
 	}},
 }
 
@@ -385,12 +382,17 @@ func located(resource, node, score string) cib.Change {
 
 // operator has a change committed by whoever leads.
 func (w *world) operator(why string, ch cib.Change) bool {
+	return w.submit(entry{change: &ch, why: why})
+}
+
+func (w *world) submit(e entry) bool {
 	for _, n := range w.nodes {
 		if n.core != nil && n.log.ready && n.paused <= w.now {
-			w.say("an operator: %s", why)
+			w.say("an operator: %s", e.why)
 			w.busy()
 			w.news()
-			n.propose(&entry{term: n.log.term, change: &ch, why: why})
+			e.term = n.log.term
+			n.propose(&e)
 			return true
 		}
 	}
@@ -453,7 +455,7 @@ func (w *world) settle() {
 	clear, healed, kept := w.now, w.now, ""
 	for w.out.Violation == nil {
 		if w.now >= clear { // a person looks after what failed for good: a stop on the only node, a start everywhere
-			if w.operator("all clear", w.allClear()) {
+			if w.submit(entry{why: "all clear", change: new(w.allClear()), cleans: !w.profile.unaided}) {
 				clear, w.cleared = w.now+clearEvery, w.now
 			}
 		}
@@ -488,9 +490,7 @@ func (w *world) settle() {
 func (w *world) allClear() cib.Change {
 	off := "false"
 	out := cib.Change{}
-	if !w.profile.unaided {
-		out.Batch = w.cleanup()
-	}
+
 	if w.profile.changes {
 		out.Batch = append(out.Batch, w.restored())
 	}

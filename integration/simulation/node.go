@@ -183,7 +183,7 @@ func (n *node) rand() *rand.Rand { return rand.New(rand.NewPCG(n.w.rng.Uint64(),
 func (n *node) member(m *node, s membership.Status) membership.Member {
 	return membership.Member{
 		Name: m.name, ID: m.id, Incarnation: m.incarnation(), Boot: m.bootID(), Addr: "10.0.0.1", Port: 7946, PeerPort: 7947,
-		Role: membership.RoleVoter, Status: s, Since: n.w.clock(), Patient: true, Standing: m.standing(),
+		Role: membership.RoleVoter, Status: s, Since: n.w.clock(), Standing: m.standing(),
 	}
 }
 

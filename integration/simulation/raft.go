@@ -14,6 +14,7 @@ import (
 type entry struct {
 	term   uint64
 	change *cib.Change
+	cleans bool // the change begins with a cleanup, which is derived from the state that it applies to
 	voters []string
 	grows  string // with voters: who is on its way to be one, and receives the log (store.Admit)
 	seq    uint64 // of the Core that asked for it; 0: an operator's
@@ -414,6 +415,9 @@ func (w *world) commitNew(e *entry) {
 	s := w.states[len(w.states)-1]
 	var err error
 	if e.change != nil {
+		if e.cleans {
+			e.change = &cib.Change{Batch: append(w.cleanup(), e.change.Batch...)}
+		}
 		var next *cib.CIB
 		if next, err = cib.Apply(s.CIB, *e.change); err == nil {
 			w.told(s.CIB, e.change)

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // restartTime is how long such a node is to be waited for after its announcement, and after each response of its machine.
-var restartTime = coordinator.TimingFor(detectMax, nodeLease).Restart
+var restartTime = lifecycle.TimingFor(detectMax, nodeLease).Restart
 
 // reload is the newest announced restart of a node.
 type reload struct {
@@ -85,7 +86,7 @@ func (w *world) probeReload(n *node, r *reload) {
 			by.tellTakeover(coordinator.Responded{ID: n.id})
 			by.tellCore(coordinator.Responded{ID: n.id})
 		}
-		if w.now < r.ended+2*coordinator.ReloadMax {
+		if w.now < r.ended+2*lifecycle.ReloadMax {
 			w.probeReload(n, r)
 		}
 	})
@@ -104,7 +105,7 @@ func (w *world) reloadInOperation() {
 	w.after(w.between(0, time.Second), func() {
 		n.leaving = w.announce(n, func() {
 			if w.opt.Broken.ReloadLingers && len(n.executor.runs) > 0 {
-				away += coordinator.ReloadMax + 5*time.Second
+				away += lifecycle.ReloadMax + 5*time.Second
 			}
 			w.revive(n, away)
 		})
@@ -166,7 +167,7 @@ func (w *world) lossOf(n *node, by *node) {
 		return
 	}
 	w.judgedLive(restartAwaited)
-	if left := min(max(r.said, r.responded[by.core])+restartTime, r.said+coordinator.ReloadMax) - w.now; left > 0 && w.now > r.ended {
+	if left := min(max(r.said, r.responded[by.core])+restartTime, r.said+lifecycle.ReloadMax) - w.now; left > 0 && w.now > r.ended {
 		w.violate(restartAwaited, "%s takes %s for lost %v before its time is over", by.name, n.name, left)
 	}
 }
@@ -187,7 +188,7 @@ func (w *world) boundRestart(n, lead *node) {
 	r, core, inc := w.reloads[n.id], lead.core, n.inc
 	var judge func()
 	judge = func() {
-		if due := min(r.probed+restartTime, r.ended+coordinator.ReloadMax) + w.timeoutMax + lossSlack; w.now < due {
+		if due := min(r.probed+restartTime, r.ended+lifecycle.ReloadMax) + w.timeoutMax + lossSlack; w.now < due {
 			w.after(due-w.now, judge)
 			return
 		}

@@ -150,7 +150,7 @@ func (s *session) ack(call int64) { s.toNode(func() { s.to.executor.acked(call) 
 func (s *session) inform(c *cib.CIB, number uint64) {
 	s.toNode(func() {
 		s.to.executor.told(c)
-		s.to.executor.grace = settings.GraceOf(c, c.NodeState(s.to.id)).Granted
+		s.to.executor.grace = settings.GraceOf(c.NodeState(s.to.id)).Granted
 		s.toCore(func() { s.from.tellCore(coordinator.Told{Node: s.to.name, Number: number}) })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/invariants"
 )
 
@@ -230,8 +231,8 @@ func (w *world) after(d time.Duration, do func()) {
 }
 
 // timing is that of all coordinators.
-func (w *world) timing() coordinator.Timing {
-	t := coordinator.TimingFor(detectMax, nodeLease)
+func (w *world) timing() lifecycle.Timing {
+	t := lifecycle.TimingFor(detectMax, nodeLease)
 	if w.opt.Broken.WaitsForEver {
 		t.Restart = time.Hour
 	}

@@ -21,7 +21,7 @@ const labPackages = "paceline/integration/e2e/"
 
 // slowest lists the packages that start before the other unit tests, so that none of them is left running alone at the end.
 var slowest = []string{
-	"paceline/agent/daemon", "paceline/resources/agents/postgres", "paceline/resources/agents/vm", "paceline/agent/store/quorum/model", "paceline/integration/simulation",
+	"paceline/agent/daemon", "paceline/resources/agents/postgres", "paceline/resources/agents/vm", "paceline/integration/model", "paceline/integration/simulation",
 }
 
 // A lane is a list of go test commands. Lanes run side by side.

@@ -9,12 +9,9 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/fencing"
 )
-
-// CheckAttribute begins the name of the transient attribute in which the coordinator records, on the node that ran it, the result of a
-// Check: "#fence-check:DEVICE:TARGET". The value is the Digest of the device, and after a space the error, if there was one.
-const CheckAttribute = "#fence-check:"
 
 // listedMax is the size of the largest cluster in which a device without a host list is asked for each node: every answer is a commit.
 const listedMax = 32
@@ -31,10 +28,11 @@ type Check struct {
 	Errors  map[string]string // by online node where it has failed
 }
 
-// Attribute returns the name of the attribute that records the check.
-func (k Check) Attribute() string { return checkAttribute(k.Device.ID, k.Target) }
+// Key selects the facts.Check that records the result.
+func (k Check) Key() string { return k.Device.ID + ":" + k.Target }
 
-func checkAttribute(device, target string) string { return CheckAttribute + device + ":" + target }
+// CheckTarget returns the target in a Key.
+func CheckTarget(key string) string { return key[strings.LastIndex(key, ":")+1:] }
 
 // Digest identifies the configuration of a device: a result holds for that one only.
 func Digest(d fencing.Device) string {
@@ -72,7 +70,7 @@ func Checks(c *cib.CIB) []Check {
 				k.Actions = append(k.Actions, fencing.List)
 			}
 			if len(k.Actions) > 0 && d.Unsafe[target] == "" && slices.Contains(members, target) {
-				k.WorksOn, k.Errors = results(recorded[k.Attribute()], d)
+				k.WorksOn, k.Errors = results(recorded[k.Key()], d)
 				out = append(out, k)
 			}
 		}
@@ -85,26 +83,21 @@ func Checks(c *cib.CIB) []Check {
 func DevicesFor(c *cib.CIB, target string) []fencing.Device {
 	out, recorded := Devices(c), recordedChecks(c)
 	for i, d := range out {
-		works, errs := results(recorded[checkAttribute(d.ID, target)], d)
+		works, errs := results(recorded[Check{Device: d, Target: target}.Key()], d)
 		out[i].ActiveOn = append(works, d.ActiveOn...)
 		out[i].FailsOn = slices.DeleteFunc(append(d.FailsOn, slices.Sorted(maps.Keys(errs))...), func(n string) bool { return slices.Contains(works, n) })
 	}
 	return out
 }
 
-// record is the value of a check's attribute on one node.
-type record struct{ node, value string }
+type record = facts.Entry[facts.CheckResult]
 
-// recordedChecks returns the records of the online nodes, by attribute.
+// recordedChecks returns the records of the online nodes, by key.
 func recordedChecks(c *cib.CIB) map[string][]record {
 	out := map[string][]record{}
-	for _, st := range c.Status.Nodes {
-		for _, set := range st.Attributes {
-			for _, p := range set.Pairs {
-				if strings.HasPrefix(p.Name, CheckAttribute) && Online(st) {
-					out[p.Name] = append(out[p.Name], record{st.Uname, p.Value})
-				}
-			}
+	for r := range facts.Check.All(c) {
+		if Online(r.Node) {
+			out[r.Key] = append(out[r.Key], r)
 		}
 	}
 	return out
@@ -117,12 +110,12 @@ func results(records []record, d fencing.Device) (worksOn []string, errs map[str
 	errs = map[string]string{}
 	current := Digest(d)
 	for _, r := range records {
-		switch digest, why, failed := strings.Cut(r.value, " "); {
-		case digest != current || slices.Contains(d.Banned, r.node):
-		case failed:
-			errs[r.node] = why
+		switch node := r.Node.Uname; {
+		case r.Value.Digest != current || slices.Contains(d.Banned, node):
+		case r.Value.Failure != "":
+			errs[node] = r.Value.Failure
 		default:
-			worksOn = append(worksOn, r.node)
+			worksOn = append(worksOn, node)
 		}
 	}
 	return worksOn, errs

@@ -81,7 +81,7 @@ func unfencing(how, provides string) fencing.Unfencing {
 
 // Online reports whether a node is online in the committed state. st may be nil.
 func Online(st *cib.NodeState) bool {
-	return st != nil && True(st.InCCM, false) && st.CRMD == "online" && st.Join == "member"
+	return InMembership(st) && st.CRMD == "online" && st.Join == "member"
 }
 
 // ActiveOn returns the nodes on which the history has a primitive active in any role, sorted.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 )
 
 // Guest is the committed state of the resource that contains a guest node.
@@ -43,14 +44,11 @@ func (s *Settings) guests(r *cib.Resource, ancestors []*cib.Resource) []RemoteNo
 // then counts as no longer configured, so that its resources are stopped, and not taken for lost with a container that has yet to start.
 func InFormerContainer(c *cib.CIB, guest, container string) bool {
 	st := c.NodeState(guest)
-	if st == nil {
+	former := facts.Container.Of(st)
+	if former == "" || former == container {
 		return false
 	}
-	former, ok := Of(&c.Configuration).Value(st.Attributes, ContainerAttribute)
-	if !ok || former == container {
-		return false
-	}
-	if !True(st.InCCM, false) && !slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool { return !Inactive(h) }) {
+	if !InMembership(st) && !slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool { return !Inactive(h) }) {
 		return false
 	}
 	return slices.ContainsFunc(c.Status.Nodes, func(host *cib.NodeState) bool {
@@ -116,7 +114,7 @@ func fillContainerStates(c *cib.CIB, nodes []RemoteNode) {
 	}
 	members, told := 0, map[*Guest]int{} // members that may run resources, and how many have a history of the container
 	for _, st := range c.Status.Nodes {
-		there := True(st.InCCM, false)
+		there := InMembership(st)
 		member := !remote[st.Uname] && (there || st.Expected == "member")
 		if member {
 			members++

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 )
 
@@ -22,12 +23,6 @@ type RemoteNode struct {
 	// Guest is set for a node inside a resource: a virtual machine, or a container of a bundle.
 	Guest *Guest
 }
-
-// Transient attributes that identify a remote node after its removal from the configuration.
-const (
-	AddressAttribute   = "#address"   // RemoteNode.Address
-	ContainerAttribute = "#container" // Guest.Container
-)
 
 // remotePort is the default port of remote nodes, as in Pacemaker.
 const remotePort = "3121"
@@ -91,9 +86,8 @@ func RemoteNodeByName(c *cib.CIB, name string) (RemoteNode, bool) {
 
 // formerRemote recovers a remote node from its transient attributes.
 func (s *Settings) formerRemote(st *cib.NodeState) (RemoteNode, bool) {
-	r := RemoteNode{Name: st.Uname, Former: true}
-	r.Address, _ = s.Value(st.Attributes, AddressAttribute)
-	if id, ok := s.Value(st.Attributes, ContainerAttribute); ok {
+	r := RemoteNode{Name: st.Uname, Former: true, Address: facts.Address.Of(st)}
+	if id := facts.Container.Of(st); id != "" {
 		r.Guest = &Guest{Container: id}
 	}
 	return r, r.Address != "" || r.Guest != nil

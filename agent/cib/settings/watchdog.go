@@ -3,11 +3,11 @@ package settings
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/fencing"
 )
 
@@ -26,21 +26,8 @@ func NetworkMaintenance(c *cib.CIB) bool {
 // SelfFencing reports whether isolated nodes are to reset themselves.
 func SelfFencing(c *cib.CIB) bool { return WatchdogFencing(c) && !NetworkMaintenance(c) }
 
-// ReleasingAttribute replaces cib.PresumedDeadAttribute when self-fencing is switched off, until the node has confirmed that.
-const ReleasingAttribute = "#watchdog-releasing"
-
-// Transient returns a transient attribute of a node; st may be nil.
-func Transient(c *cib.CIB, st *cib.NodeState, name string) (value string) {
-	if st != nil {
-		value, _ = Of(&c.Configuration).Value(st.Attributes, name)
-	}
-	return value
-}
-
 // Releasing reports whether a node may be told to stop self-fencing, because no coordinator relies on it any more.
-func Releasing(c *cib.CIB, st *cib.NodeState) bool {
-	return Transient(c, st, ReleasingAttribute) != "" && Transient(c, st, cib.PresumedDeadAttribute) == ""
-}
+func Releasing(st *cib.NodeState) bool { return facts.Releasing.Of(st) && !facts.PresumedDead.Has(st) }
 
 // watchdogTimeout returns when a lost node counts as dead: 0 for never, negative if the time is derived automatically.
 func watchdogTimeout(c *cib.CIB) time.Duration {
@@ -68,14 +55,13 @@ func PresumedDead(c *cib.CIB, st *cib.NodeState, voters int) (time.Duration, str
 	if st == nil {
 		return 0, "its watchdog is unknown: the node has never joined"
 	}
-	ms, err := strconv.ParseInt(Transient(c, st, cib.PresumedDeadAttribute), 10, 64)
-	announced := time.Duration(ms) * time.Millisecond
+	announced := facts.PresumedDead.Of(st)
 	switch {
 	case st.Expected == "down" && st.Fenced == "" && st.Incarnation != "":
 		return 0, "its watchdog was disarmed when it left"
-	case err != nil && NetworkMaintenance(c):
+	case announced == 0 && NetworkMaintenance(c):
 		return 0, "self-fencing is suspended for network maintenance"
-	case err != nil || announced <= 0:
+	case announced <= 0:
 		return 0, "its watchdog was not armed when it was last online"
 	case !watchdogFor(c, st.Uname):
 		return 0, "the configured watchdog fence device does not list it"

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"paceline/agent/cib"
 	"paceline/agent/coordinator"
 	"paceline/agent/store"
 )
@@ -116,11 +117,45 @@ func (m *Monitor) Post(ctx context.Context, ev coordinator.Event) bool {
 // Commit commits a command on the coordinator and notifies its loop.
 func (m *Monitor) Commit(ctx context.Context, cmd store.Command) (store.Applied, error) {
 	a, err := m.c.Store.Apply(ctx, cmd)
-	if err != nil {
-		return a, err
+	if err == nil {
+		m.notify(ctx, cmd)
 	}
+	return a, err
+}
+
+// CommitDerived is Commit for changes of operation records. They are derived from the very state that they apply to, because on an older
+// one they would overwrite the results that were committed since. derive may be nil.
+func (m *Monitor) CommitDerived(ctx context.Context, cmd store.Command, derive func(*cib.CIB) []cib.Change) (store.Applied, error) {
+	if derive == nil {
+		return m.Commit(ctx, cmd)
+	}
+	release, err := m.holdRecords(ctx)
+	if err != nil {
+		return store.Applied{}, err
+	}
+	cmd.Term = m.Term()
+	now := m.snapshot()
+	a := store.Applied{Revision: now.Revision, ConfigRevision: now.ConfigRevision}
+	if cmd.Change = (cib.Change{Batch: derive(now.CIB)}); len(cmd.Change.Batch) > 0 {
+		a, err = m.c.Store.Apply(ctx, cmd)
+	}
+	if release(); err == nil {
+		m.notify(ctx, cmd)
+	}
+	return a, err
+}
+
+func (m *Monitor) holdRecords(ctx context.Context) (release func(), err error) {
+	select {
+	case m.writer <- struct{}{}:
+		return func() { <-m.writer }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (m *Monitor) notify(ctx context.Context, cmd store.Command) {
 	why := cmp.Or(cmd.Message, "a change by "+cmd.User)
 	_, node, _ := strings.Cut(cmd.User, " on ") // see api.ProgramOn
 	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why, Node: node})
-	return a, nil
 }

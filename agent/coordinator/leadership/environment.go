@@ -26,6 +26,11 @@ type environment struct {
 }
 
 func (e *environment) Apply(ctx context.Context, ch cib.Change, base uint64) (coordinator.Snapshot, error) {
+	release, err := e.m.holdRecords(ctx)
+	if err != nil {
+		return coordinator.Snapshot{}, err
+	}
+	defer release()
 	if _, err := e.m.c.Store.Apply(ctx, store.Command{Change: ch, BaseRevision: base, User: "coordinator", Term: e.term}); err != nil {
 		return coordinator.Snapshot{}, err
 	}
@@ -164,7 +169,7 @@ func (s *session) Inform(c *cib.CIB, number uint64) error {
 	s.SetEpoch(c.Header.Epoch)
 	policy := s.m.policyOf(c, s.node)
 	if n := c.NodeByName(s.node); n != nil {
-		policy.Grace = settings.GraceOf(c, c.NodeState(n.ID)).Granted
+		policy.Grace = settings.GraceOf(c.NodeState(n.ID)).Granted
 	}
 	return s.SetPolicy(policy, number)
 }
@@ -214,7 +219,7 @@ func runOf(node string, r *executor.RunResult) coordinator.RunReported {
 
 func (m *Monitor) policyOf(c *cib.CIB, node string) executor.Policy {
 	web, tokens := settings.RemoteAccess(c)
-	release, noQuorum := settings.Releasing(c, c.NodeState(node)), settings.NoQuorumPolicy(c)
+	release, noQuorum := settings.Releasing(c.NodeState(node)), settings.NoQuorumPolicy(c)
 	if settings.NetworkMaintenance(c) {
 		noQuorum = executor.PolicyStop // which leaves unmanaged resources running
 	}

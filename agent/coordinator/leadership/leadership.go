@@ -16,6 +16,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/executor"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
@@ -39,7 +40,7 @@ type Config struct {
 	Name, Cluster   string // of this node, and of its cluster
 	ID, Incarnation string // of this node
 	Lease           time.Duration
-	Timing          coordinator.Timing
+	Timing          lifecycle.Timing
 	Detect          time.Duration // gossip's failure detection time with two nodes
 	Store           *store.Store
 	Exec            *executor.Executor
@@ -80,6 +81,7 @@ type Monitor struct {
 	wg  sync.WaitGroup
 
 	takeover chan func() coordinator.Event // unbuffered; evaluated in the takeover loop, so observations stay in order
+	writer   chan struct{}                 // held during a commit that may change operation records
 
 	mu      sync.Mutex
 	leader  store.Leadership
@@ -114,7 +116,7 @@ func (m *Monitor) Tally() Tally {
 
 // New returns a monitor that is idle until Run is called, and stops with ctx.
 func New(ctx context.Context, c Config) *Monitor {
-	return &Monitor{c: c, log: c.Logger, ctx: ctx, takeover: make(chan func() coordinator.Event)}
+	return &Monitor{c: c, log: c.Logger, ctx: ctx, takeover: make(chan func() coordinator.Event), writer: make(chan struct{}, 1)}
 }
 
 // Run tracks elections until the monitor's context ends, and waits for its goroutines.

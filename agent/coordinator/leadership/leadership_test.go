@@ -14,6 +14,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/executor"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
@@ -95,7 +96,7 @@ func TestElectedNodeCoordinates(t *testing.T) {
 		}}}
 		m := New(ctx, Config{
 			Name: "alpha", Cluster: "test", ID: "1", Incarnation: "i",
-			Lease: 2 * time.Second, Timing: coordinator.TimingFor(time.Second, 2*time.Second), Detect: time.Second,
+			Lease: 2 * time.Second, Timing: lifecycle.TimingFor(time.Second, 2*time.Second), Detect: time.Second,
 			Store: st, Exec: exec, View: func() membership.View { return here },
 			Viewed: func(context.Context) <-chan struct{} { return make(chan struct{}) },
 			Dial: func(context.Context, string) (*peer.Conn, bool, error) {

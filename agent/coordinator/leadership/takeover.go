@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
 	"paceline/agent/sys/beat"
@@ -16,8 +17,8 @@ import (
 // Verdict is the quorum's state and the fencing of a takeover.
 type Verdict struct {
 	quorum.Verdict
-	Fencing []coordinator.Fencing
-	Restart []coordinator.Restart // the peer, if it is waited for because its daemon starts anew
+	Fencing []fencer.Status
+	Awaited []coordinator.Awaited // the peer, if it is waited for
 	due     uint64                // number of the fencing that is still called for
 	// MayFence names the peer that this node can fence although there is no coordinator; "" if there is none.
 	MayFence string
@@ -84,12 +85,12 @@ func (m *Monitor) takeoverLoop() {
 		if _, fresh := ev.(coordinator.LeaderIs); fresh && machine.HoldsLease() {
 			m.c.Exec.HoldLease()
 		}
-		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Restart: machine.Restarting(), MayFence: machine.MayFence(), standing: machine.Standing()}
+		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Awaited: machine.Awaited(), MayFence: machine.MayFence(), standing: machine.Standing()}
 		if f, ok := machine.Fencing(); ok {
 			now.Fencing = append(now.Fencing, f)
 		}
 		m.mu.Lock()
-		changed := m.verdict.Verdict != now.Verdict || len(m.verdict.Fencing) != len(now.Fencing) || len(m.verdict.Restart) != len(now.Restart)
+		changed := m.verdict.Verdict != now.Verdict || len(m.verdict.Fencing) != len(now.Fencing) || len(m.verdict.Awaited) != len(now.Awaited)
 		news := m.verdict.standing != now.standing
 		m.verdict = now
 		m.mu.Unlock()

@@ -117,7 +117,7 @@ func TestThreeMeet(t *testing.T) {
 		ms := w.cluster(3, LAN)
 		v := ms[1].View()
 		want := Member{Name: "n3", ID: "id3", Incarnation: "inc3.3", Boot: "boot3", Addr: "10.0.0.3", Port: 7946, PeerPort: 7947,
-			Role: RoleVoter, Version: "0.1", Patient: true, Status: Alive}
+			Role: RoleVoter, Version: "0.1", Status: Alive}
 		got, _ := v.Member("n3")
 		got.Since = time.Time{}
 		if got != want {

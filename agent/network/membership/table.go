@@ -21,7 +21,7 @@ const (
 	tagLogFormat   = "fmt"
 	tagLineage     = "lin"
 	tagLinks       = "links"
-	tagPatient     = "nt"
+	tagPatient     = "nt" // tells 852a561 that this node knows node-timeout
 	// tagLeaving is set by a member that is about to leave. Serf alone would take an old leave message of an earlier
 	// incarnation for the reason of a crash; tags belong to one incarnation.
 	tagLeaving = "leaving"
@@ -193,7 +193,7 @@ func fromSerf(m serf.Member) entry {
 			Name: m.Name, ID: m.Tags[tagID], Incarnation: m.Tags[tagIncarnation], Boot: m.Tags[tagBoot],
 			Addr: m.Addr.String(), Port: int(m.Port), PeerPort: peerPort,
 			Links: m.Tags[tagLinks], Role: m.Tags[tagRole], Version: m.Tags[tagVersion], LogFormat: logFormat, Lineage: lineage,
-			Standing: m.Tags[tagStanding], Patient: m.Tags[tagPatient] != "",
+			Standing: m.Tags[tagStanding],
 		},
 		leaving: m.Tags[tagLeaving] != "",
 	}

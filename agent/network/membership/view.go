@@ -38,7 +38,6 @@ type Member struct {
 	LogFormat   int       `json:"log_format,omitempty"`
 	Lineage     uint64    `json:"lineage,omitempty"`  // of its log: a quorum.Lineage
 	Standing    string    `json:"standing,omitempty"` // a quorum.Standing
-	Patient     bool      `json:"patient,omitempty"`  // its release knows the option node-timeout
 	Refused     bool      `json:"refused,omitempty"`  // it has failed, and its machine refused a connection just before: the daemon has exited
 	Status      Status    `json:"status"`
 	Since       time.Time `json:"since"` // of Status in this incarnation, as seen from here

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -22,7 +23,7 @@ func Fenced(c *cib.CIB, st *cib.NodeState, action string, now time.Time) []cib.C
 	}
 	at := strconv.FormatInt(now.Unix(), 10)
 	if action == fencing.On {
-		return []cib.Change{{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "#node-unfenced", Value: &at}}}
+		return []cib.Change{facts.Unfenced.Set(st.ID, at)}
 	}
 	return append(Cleared(c, st),
 		cib.Change{NodeStatus: &cib.NodeStatus{
@@ -51,7 +52,7 @@ func ClusterChanges(st *cib.NodeState, a *transition.Action, now time.Time) (cha
 	case Shutdown: // a released node disarms its watchdog, also under unmanaged resources
 		return []cib.Change{{NodeStatus: &cib.NodeStatus{
 			ID: st.ID, Uname: st.Uname, Join: "down", Expected: "down", CRMD: "offline", Since: now.UnixMilli(), Cause: "left gracefully",
-		}}, {SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.PresumedDeadAttribute}}}, true
+		}}, facts.PresumedDead.Clear(st.ID)}, true
 	case "clear_failcount":
 		return append(clearFailures(st, a.Resource), clearRecord(st, inHistory(st, a.Resource))...), true
 	case "lrm_delete":

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 )
@@ -97,17 +98,10 @@ func NewestCall(st *cib.NodeState, resource string) int64 {
 
 // newestCall is that of the records that are counted, and of those that were forgotten before.
 func newestCall(st *cib.NodeState, resource string, counts func(*cib.OpRecord) bool) int64 {
-	var newest int64
 	if st == nil {
 		return 0
 	}
-	for _, set := range st.Attributes {
-		for _, p := range set.Pairs {
-			if id, err := strconv.ParseInt(p.Value, 10, 64); err == nil && p.Name == cib.KnownCallAttribute+resource {
-				newest = max(newest, id)
-			}
-		}
-	}
+	newest := facts.KnownCall.For(resource).Of(st)
 	for _, h := range st.Resources {
 		for _, op := range h.Ops {
 			if h.ID != resource || !counts(op) {
@@ -132,11 +126,7 @@ func Forget(st *cib.NodeState, resource string) []cib.Change {
 // remove makes the changes that forget a resource for good, which is none any more: nothing of it is kept, or what is kept would
 // grow for as long as resources come and go.
 func remove(st *cib.NodeState, resource string) []cib.Change {
-	out := []cib.Change{{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: resource}}}
-	if newestCall(st, resource, func(*cib.OpRecord) bool { return false }) > 0 {
-		out = append(out, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.KnownCallAttribute + resource}})
-	}
-	return out
+	return append([]cib.Change{{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: resource}}}, facts.KnownCall.For(resource).Update(st, 0)...)
 }
 
 // keepCall makes the change that keeps the newest call's number when only some of the records stay.
@@ -145,8 +135,7 @@ func keepCall(st *cib.NodeState, resource string, stays func(*cib.OpRecord) bool
 	if newest <= newestCall(st, resource, stays) {
 		return nil
 	}
-	value := strconv.FormatInt(newest, 10)
-	return []cib.Change{{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: cib.KnownCallAttribute + resource, Value: &value}}}
+	return facts.KnownCall.For(resource).Update(st, newest)
 }
 
 // IntentKey is the transition key of an operation that is committed before its order leaves. It takes the place of what is

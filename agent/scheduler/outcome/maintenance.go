@@ -2,6 +2,7 @@ package outcome
 
 import (
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
@@ -16,8 +17,7 @@ func nodeInMaintenance(c *cib.CIB, st *cib.NodeState) bool {
 // or when the daemon starts or leaves. Its failure may be the operator's work, so it is not recorded. The end of the maintenance probes again.
 func isUnwatched(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.Result) bool {
 	s := settings.Of(&c.Configuration)
-	shutdown, _ := s.Value(st.Attributes, "shutdown")
-	leaves := f.Resumed && shutdown != "" && shutdown != "0"
+	leaves := f.Resumed && facts.ShuttingDown(st)
 	if r.Operation != resources.Monitor || r.IntervalMS > 0 || f.Last == nil || r.Agent == settings.RemoteAgent || !r.Unasked && !leaves {
 		return false
 	}

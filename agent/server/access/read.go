@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/cib/facts"
 )
 
 // ReadsAll says whether the user may read everything, past and present. A deny rules that out even while it matches nothing: it may have
@@ -169,7 +170,7 @@ var failPrefixes = []string{"fail-count-", "last-failure-", cib.KnownCallAttribu
 
 func tells(e *etree.Element, hidden func(string) bool) bool {
 	if e.Tag == "nvpair" {
-		for _, prefix := range append([]string{"master-", "#fence-check:"}, failPrefixes...) {
+		for _, prefix := range append([]string{"master-", facts.Check.Name}, failPrefixes...) {
 			if rest, ok := strings.CutPrefix(value(e, "name"), prefix); ok {
 				id, _, _ := strings.Cut(rest, "#")
 				return hidden(id) || hidden(cib.BaseID(id))

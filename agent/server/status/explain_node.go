@@ -23,7 +23,11 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 	if !n.Since.IsZero() {
 		text += " since " + stamp(n.Since)
 	}
-	if why := cmp.Or(p.NodeWhy[name], n.Cause); why != "" && n.State != api.NodeOnline {
+	why := cmp.Or(p.NodeWhy[name], n.Cause)
+	if n.State == api.NodePending || n.State == api.NodeRestarting { // its cause has the time left
+		why = cmp.Or(n.Cause, why)
+	}
+	if why != "" && n.State != api.NodeOnline {
 		text += ": " + why
 	}
 	x.Summary = append(x.Summary, text+".", stateMeaning[n.State])
@@ -82,7 +86,7 @@ var stateMeaning = map[api.NodeState]string{
 	api.NodeMaintenance: "Its resources are left as they are: the cluster does not start or stop anything on it.",
 	api.NodeRestarting: "Its resources are assumed to keep running, and no actions are scheduled. If its daemon does not return in time, the node is considered " +
 		"failed: it is fenced, and its resources fail over.",
-	api.NodePending: "It is joining, or it is unreachable and node-timeout has not expired yet: no resources start on it until it is ready.",
+	api.NodePending: "It is joining, or it is unreachable and still waited for: no resources start on it until it is ready.",
 	api.NodeLeaving: "It is shutting down: its resources move to other nodes, and then it leaves.",
 	api.NodeLeft:    "It left gracefully and runs no resources.",
 	api.NodeOffline: "It is confirmed to be down: its resources can run on other nodes.",

@@ -59,9 +59,9 @@ type Live struct {
 	// Arbitrates is set on an arbitrator.
 	Arbitrates bool
 	// Alerts is the delivery state of each receiver, on the coordinator.
-	Alerts     []api.AlertReceiver
-	Missing    []Missing    // members not seen since the cluster started
-	Restarting []Restarting // members whose return the coordinator is waiting for
+	Alerts  []api.AlertReceiver
+	Missing []Missing          // members not seen since the cluster started
+	Awaited map[string]Awaited // members whose return the coordinator is waiting for
 	// Samples are what agents measure on the nodes. The daemon leaves them out, because other nodes must be asked: GatherSamples does
 	// that for the requests that show them. It may be nil.
 	Samples       []cluster.Sample
@@ -76,12 +76,10 @@ type Live struct {
 	Validation *Validation
 }
 
-// Restarting is a member whose daemon announced a restart and has not returned yet.
-type Restarting struct {
-	Node string
-	Left time.Duration // until it counts as lost
-	// Silent is set if it announced nothing: it is unreachable, and node-timeout has not expired.
-	Silent bool
+// Awaited is the state of an unreachable member, with the reason and the time left.
+type Awaited struct {
+	State api.NodeState
+	Cause string
 }
 
 // Missing is a member that the coordinator is waiting for.

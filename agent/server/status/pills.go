@@ -2,12 +2,11 @@ package status
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -28,19 +27,17 @@ func pillsOf(c *cib.CIB, devices []string, nodes []api.Node) *api.PillFencing {
 	}
 	out := &api.PillFencing{Reached: []string{}, Unreached: []string{}, Only: others == 0}
 	for _, n := range nodes {
-		st := stateNamed(c, n.Name)
+		st := settings.StateOf(c, n.Name)
 		if n.Role == api.RoleWitness || n.Role == api.RoleRemote || st == nil || !n.Online {
 			continue
 		}
-		text, _ := settings.Of(&c.Configuration).Value(st.Attributes, cib.PillAttribute)
-		_, wait, _ := strings.Cut(text, " ")
-		ms, err := strconv.ParseInt(wait, 10, 64)
-		if err != nil || ms <= 0 {
+		wait := facts.Pill.Of(st).Wait
+		if wait <= 0 {
 			out.Unreached = append(out.Unreached, n.Name)
 			continue
 		}
 		out.Reached = append(out.Reached, n.Name)
-		out.MessageWait = max(out.MessageWait, api.Duration(time.Duration(ms)*time.Millisecond))
+		out.MessageWait = max(out.MessageWait, api.Duration(wait))
 	}
 	// A message wait is over in time only if the fencing lasts longer, with a fifth for the writing and the judging.
 	if least := time.Duration(out.MessageWait) * 6 / 5; pillTime(c, sender) < least {

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -13,8 +14,8 @@ import (
 func failedPowerOns(c *cib.CIB, now time.Time) []api.Problem {
 	var out []api.Problem
 	for _, st := range c.Status.Nodes {
-		p, ok := settings.PendingPowerOn(st)
-		if !ok || p.Failure == "" || !p.Wanted(st) {
+		p := facts.PowerOn.Of(st)
+		if p.Failure == "" || !settings.WantsPowerOn(st, p) {
 			continue
 		}
 		what := fmt.Sprintf("%s was fenced and is still off: powering it on with %s failed: %s", st.Uname, List(p.Devices), p.Failure)

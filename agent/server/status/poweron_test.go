@@ -7,7 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
 )
 
 func TestFindingsAboutPowerDevices(t *testing.T) {
@@ -42,7 +42,7 @@ func TestFindingsAboutPowerDevices(t *testing.T) {
 			}
 			node := &cib.NodeState{ID: "n1", Uname: "n1", InCCM: "true", CRMD: "online", Join: "member", Expected: "member", Attributes: []cib.NVSet{{Pairs: []cib.NVPair{
 				{Name: cib.FenceAgentsAttribute, Value: "fence_apc=power fence_apc:plugs fence_ipmilan=power fence_ipmilan:single-machine"},
-				{Name: settings.PowerOnAttribute, Value: settings.PowerOn{Since: now, Devices: []string{"bmc"}, Failure: x.failure}.String()},
+				{Name: facts.PowerOn.Name, Value: *facts.PowerOn.Set("", facts.PendingOn{Since: now, Devices: []string{"bmc"}, Failure: x.failure}).SetTransient.Value},
 			}}}}
 			if x.failure != "" {
 				node.InCCM, node.Fenced = "false", "1000"

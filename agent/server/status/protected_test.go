@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -75,7 +76,7 @@ func TestProtectedNeedsSafeDevicesAndNoOtherManager(t *testing.T) {
 			}
 			for _, k := range settings.Checks(c) {
 				if set := &c.Status.Nodes[0].Attributes[0]; k.Target == "n2" && x.failure != "" {
-					set.Pairs = append(set.Pairs, cib.NVPair{Name: k.Attribute(), Value: settings.Digest(k.Device) + " " + x.failure})
+					set.Pairs = append(set.Pairs, cib.NVPair{Name: facts.Check.For(k.Key()).Name, Value: settings.Digest(k.Device) + " " + x.failure})
 				}
 			}
 			st := Summarize(Snapshot{Revision: 1, CIB: c}, live, Plan{Nodes: map[string]string{"n1": "online", "n2": "online"}}, time.Unix(10, 0))

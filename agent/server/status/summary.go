@@ -168,13 +168,13 @@ func judgeNode(n *api.Node, s *settings.Settings, ns *cib.NodeState, m Member, k
 		}
 		return
 	}
-	switch {
+	switch awaited := live.Awaited[n.Name]; {
 	case fencePending(live, n.Name):
 		n.State = api.NodeUnclean
-	case restarting(live, n.Name) != "":
-		n.State, n.Cause, n.Since = api.NodeRestarting, restarting(live, n.Name), time.Time{}
-	case stillAwaited(live, n.Name) != "":
-		n.State, n.Cause = api.NodePending, stillAwaited(live, n.Name)
+	case awaited.State != "":
+		if n.State, n.Cause = awaited.State, awaited.Cause; n.State == api.NodeRestarting {
+			n.Since = time.Time{}
+		}
 	case ns == nil && alive, member && (!online || !joined), alive && !member && !expected, member && unseen:
 		n.State = api.NodePending
 	case ns != nil && member && known && m.State == MemberFailed, planned == string(api.NodeUnclean):
@@ -194,26 +194,6 @@ func judgeNode(n *api.Node, s *settings.Settings, ns *cib.NodeState, m Member, k
 	default:
 		n.State = api.NodeOnline
 	}
-}
-
-// restarting says how long a node is waited for whose daemon starts anew; empty for any other.
-func restarting(live Live, node string) string {
-	for _, r := range live.Restarting {
-		if r.Node == node && !r.Silent {
-			return fmt.Sprintf("its daemon announced a restart and is expected back within %v: it is not fenced until then, and a slow start gets more time", r.Left.Round(100*time.Millisecond))
-		}
-	}
-	return ""
-}
-
-// stillAwaited says how long an unreachable node is still waited for; empty for any other.
-func stillAwaited(live Live, node string) string {
-	for _, r := range live.Restarting {
-		if r.Node == node && r.Silent {
-			return fmt.Sprintf("it is unreachable, and will be fenced unless it responds within %v", r.Left.Round(100*time.Millisecond))
-		}
-	}
-	return ""
 }
 
 const notHeard = "it stopped sending heartbeats"

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -16,7 +17,7 @@ func watchdogOf(c *cib.CIB, live Live, nodes []api.Node) *api.WatchdogFencing {
 	}
 	out := &api.WatchdogFencing{Armed: []api.WatchdogNode{}, Unarmed: []string{}, Why: map[string]string{}}
 	for _, n := range nodes {
-		st := stateNamed(c, n.Name)
+		st := settings.StateOf(c, n.Name)
 		if n.Role == api.RoleWitness || n.Role == api.RoleRemote || st == nil || !n.Online {
 			continue
 		}
@@ -36,15 +37,6 @@ func watchdogOf(c *cib.CIB, live Live, nodes []api.Node) *api.WatchdogFencing {
 		}
 	}
 	return out
-}
-
-func stateNamed(c *cib.CIB, node string) *cib.NodeState {
-	for _, st := range c.Status.Nodes {
-		if st.Uname == node {
-			return st
-		}
-	}
-	return nil
 }
 
 // endsByWatchdog says whether a lost node ends by its own watchdog. Of a cluster that does not count on that it is false.
@@ -90,15 +82,15 @@ func selfFencing(c *cib.CIB) (out []api.Problem) {
 	for _, st := range c.Status.Nodes {
 		var when, hint string
 		switch {
-		case !settings.True(st.InCCM, false):
+		case !settings.InMembership(st):
 			continue
-		case settings.Transient(c, st, cib.PresumedDeadAttribute) != "" || settings.Releasing(c, st):
+		case facts.PresumedDead.Has(st) || settings.Releasing(st):
 			when, hint = "quorum", "wait for the node to confirm the change; an older release needs `systemctl reload pacelined`"
 		case !settings.NetworkMaintenance(c):
 			continue
 		case enforced:
 			when, hint = "a ticket whose resources it cannot stop", "move the ticket to another site first: its resources stop even in maintenance mode"
-		case settings.Transient(c, st, cib.PillAttribute) != "":
+		case facts.Pill.Has(st):
 			when, hint = "both quorum and its SBD disks", "keep the disks reachable during the work"
 		default:
 			continue

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
 	"paceline/integration/lab"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/testrun/suite"
@@ -292,7 +292,7 @@ func TestCoordinatorOfTwoLosesItsPower(t *testing.T) {
 		must(t, err)
 		await(t, c, "the device to be trusted", func(*api.Status) bool {
 			state, err := client.CIB(t.Context())
-			return blind || err == nil && settings.Transient(state.CIB, state.CIB.NodeState(victim), "#power-seen") != ""
+			return blind || err == nil && facts.Trusted.Has(state.CIB.NodeState(victim))
 		})
 		must(t, commit(t.Context(), c, "trusted-"+victim)) // the survivor now knows that the trust is committed
 		before, err := os.ReadFile(c.Node(survivor).Log("pacelined"))

@@ -29,7 +29,7 @@ var All = []Suite{
 	{Name: "sim-sites", About: "simulate multi-site tickets under faults from N seeds", Count: 10000,
 		Tests: "./agent/sites/register -run '^TestSeeds$' -seeds $N -seed ${SEED:-0}"},
 	{Name: "model", About: "model-check two-node mode with large bounds (several GiB)",
-		Tests: "./agent/store/quorum/model -run 'TestRulesHold|TestEveryBrokenRuleIsFound' -large"},
+		Tests: "./integration/model -run 'TestRulesHold|TestEveryBrokenRuleIsFound' -large"},
 	{Name: "properties", About: "run the property tests with new random cases, N times as many as usual", Count: 50,
 		Tests: `$(go list -f '{{range .TestImports}}{{if eq . "pgregory.net/rapid"}}{{$.ImportPath}} {{end}}{{end}}' ./...) -rapid.seed=${SEED:-0} -rapid.checks=$((100 * N))`},
 	{Name: "fuzz", About: "run each fuzzer for N seconds; failing inputs are saved in testdata", Count: 60,

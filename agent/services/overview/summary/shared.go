@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources/builtin/extensions"
@@ -101,12 +102,12 @@ func SharedOf(config extension.Config) Shared {
 		if !settings.Online(st) && st.Expected != "down" {
 			s.Lost = append(s.Lost, st.Uname)
 		}
+		if facts.Restarting(st) {
+			s.Restarting = append(s.Restarting, st.Uname)
+		}
 		for _, set := range st.Attributes {
 			for _, p := range set.Pairs {
-				switch {
-				case p.Name == cib.RestartAttribute && p.Value == st.Boot+" "+st.Incarnation:
-					s.Restarting = append(s.Restarting, st.Uname)
-				case slices.Contains(named, p.Name), slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(p.Name, prefix) }):
+				if slices.Contains(named, p.Name) || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(p.Name, prefix) }) {
 					put(s.Attributes, p.Name, st.Uname, p.Value)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/store/quorum"
 )
 
@@ -229,13 +230,13 @@ func (x *explorer) leading(s *state, i int, yield func(step)) {
 	}
 	at := n.log.active(n.log.n)
 	for j := range x.b.Nodes {
-		confirmed := x.gone(n, j)
+		confirmed := x.verdict(n, j, 0) == lifecycle.Offline
 		switch {
 		case voters>>j&1 == 1 && j != i && (confirmed || x.broken.SilenceRemoves):
 			t := *s // voters leave after confirmed fencing (quorum.Next)
 			x.entry(&t, i, newEntry(n.term, remove, j), fmt.Sprintf("%d removes %d from the voters", i, j), yield)
-		case s.nodes[j].daemon && !n.log.joined(n.log.n, j, s.nodes[j].boots) && (n.fencing == noFencing || int(n.target) != j):
-			t := *s // not while its fencing is under way (Core.tendAlive)
+		case s.nodes[j].daemon && !n.log.joined(n.log.n, j, s.nodes[j].boots) && x.verdict(n, j, reachable) == lifecycle.Online:
+			t := *s
 			x.entry(&t, i, newEntry(n.term, join, j).of(s.nodes[j].boots), fmt.Sprintf("%d takes %d in as a member", i, j), yield)
 			continue
 		case growing>>j&1 == 1: // store.Admit: when it has caught up; or its admission is taken back (store.LetGo)
@@ -388,7 +389,7 @@ func (x *explorer) mayFence(s *state, i, j int) bool {
 			in.Growing = name(k)
 		}
 		if voters>>k&1 == 1 {
-			in.Voters = append(in.Voters, quorum.Voter{ID: name(k), Name: name(k), Heard: k != j})
+			in.Voters = append(in.Voters, quorum.Voter{ID: name(k), Name: name(k), Heard: k != j || x.verdict(n, j, 0) != lifecycle.Lost})
 		}
 	}
 	return quorum.Judge(in).Takeover == name(j)

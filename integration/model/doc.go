@@ -9,7 +9,8 @@
 //   - what was committed once stays: no two leaders commit different entries in the same place;
 //   - the service is never active on two nodes.
 //
-// The right to fence is the program's own function (quorum.Judge). Where the model and the program say the same in two ways,
+// The right to fence (quorum.Judge) and the verdict on a node (lifecycle.Node) are the program's own.
+// Where the model and the program say the same in two ways,
 // the model's comments name the place in the program. Each rule can be broken (Broken), and each broken rule is found
 // out: the tests demand it.
 //

@@ -1,0 +1,64 @@
+package facts
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+func stores[T any](t *testing.T, f Fact[T], value T, name, text string) {
+	t.Helper()
+	st := &cib.NodeState{ID: "1", Attributes: []cib.NVSet{{Pairs: []cib.NVPair{{Name: name, Value: text}}}}}
+	if got := f.Of(st); !reflect.DeepEqual(got, value) {
+		t.Errorf("%s=%q reads as %+v", name, text, got)
+	}
+	if f.Update(st, value) != nil || f.Update(&cib.NodeState{}, value) == nil || f.Has(nil) {
+		t.Errorf("%+v is stored as %q, want %q", value, f.encode(value), text)
+	}
+}
+
+// Releases read each other's records.
+func TestStoredFormats(t *testing.T) {
+	stores(t, Restart, Daemon{"b1", "i2"}, "#restart", "b1 i2")
+	stores(t, Awaited, "i2", "#awaited", "i2")
+	stores(t, KnownCall.For("db"), 17, "#known-call-db", "17")
+	stores(t, PresumedDead, 27*time.Second, "#presumed-dead-ms", "27000")
+	stores(t, Releasing, true, "#watchdog-releasing", "true")
+	stores(t, Pill, PillReader{"b1", 10 * time.Second}, "#sbd", "b1 10000")
+	stores(t, Grace, GracePeriod{Bound: 7 * time.Second}, "#grace-ms", "0 7000 0")
+	stores(t, Trusted, []string{"0a", "1b"}, "#power-seen", "0a 1b")
+	stores(t, WrongDevice.For("0a"), "it is off", "#wrong-device:0a", "it is off")
+	stores(t, Check.For("bmc:n1"), CheckResult{Digest: "0a"}, "#fence-check:bmc:n1", "0a")
+	stores(t, Check.For("bmc:n1"), CheckResult{"0a", "no route"}, "#fence-check:bmc:n1", "0a no route")
+	stores(t, PowerOn, PendingOn{time.Unix(99, 0), []string{"a", "b"}, true, "no route"}, "#power-on", "99 a+b true no route")
+	stores(t, PoweringOn.For("3.4.1"), OnOrder{"n1", "bmc", time.Minute}, "#powering-on:3.4.1", "n1 bmc 1m0s")
+}
+
+// settles checks that rewriting a record comes to an end. Otherwise the coordinator would commit forever.
+func settles[T any](t *testing.T, f Fact[T], text string) {
+	t.Helper()
+	rewritten := text
+	for range len(text) + 4 {
+		before := rewritten
+		if rewritten = f.encode(f.Decode(before)); rewritten == before {
+			return
+		}
+	}
+	t.Errorf("%s=%q keeps changing", f.Name, text)
+}
+
+func FuzzDecode(f *testing.F) {
+	for _, text := range []string{"", " ", "b1 10000", "0 7000 0", "99 a+b true no route", "99 + x", "n1 bmc 1m0s"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		settles(t, Restart, text)
+		settles(t, Pill, text)
+		settles(t, Grace, text)
+		settles(t, Check, text)
+		settles(t, PowerOn, text)
+		settles(t, PoweringOn, text)
+	})
+}

@@ -1,0 +1,172 @@
+package facts
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+// Facts of a node's life cycle.
+var (
+	// Restart is the daemon that has announced its restart.
+	Restart = Fact[Daemon]{cib.RestartAttribute,
+		func(s string) Daemon { w := words(s, 2); return Daemon{w[0], w[1]} },
+		func(d Daemon) string { return join(d.Boot, d.Incarnation) }}
+
+	// Shutdown is when the node asked to shut down, in Unix seconds. See ShuttingDown.
+	Shutdown = Text("shutdown")
+
+	// Awaited is the incarnation of a member for which a cold start waits.
+	Awaited = Text("#awaited")
+
+	// LeftAlone is what the node's partition policy may list as unmanaged; see settings.LeftAlone.
+	LeftAlone = Text(cib.LeftAloneAttribute)
+
+	// KnownCall, by resource, is the newest call number of a history that was deleted.
+	KnownCall = Fact[int64]{cib.KnownCallAttribute, integer, decimal}
+
+	// Address and Container locate a remote or guest node even after its connection was removed from the configuration.
+	Address, Container = Text("#address"), Text("#container")
+)
+
+// Facts of self-fencing.
+var (
+	// PresumedDead is how long after its last session the node's watchdog has reset it.
+	PresumedDead = Fact[time.Duration]{cib.PresumedDeadAttribute, duration, func(d time.Duration) string { return decimal(d.Milliseconds()) }}
+
+	// Releasing replaces PresumedDead when self-fencing is switched off, until the node has confirmed that.
+	Releasing = Fact[bool]{"#watchdog-releasing",
+		func(string) bool { return true },
+		func(is bool) string { return when(is, "true") }}
+
+	// Pill says that the node reads its SBD disks.
+	Pill = Fact[PillReader]{cib.PillAttribute,
+		func(s string) PillReader { w := words(s, 2); return PillReader{w[0], duration(w[1])} },
+		func(p PillReader) string { return when(p.Wait > 0, join(p.Boot, decimal(p.Wait.Milliseconds()))) }}
+
+	// Grace is the node's grace period; see settings.GraceOf.
+	Grace = Fact[GracePeriod]{"#grace-ms",
+		func(s string) GracePeriod {
+			w := words(s, 3)
+			return GracePeriod{duration(w[0]), duration(w[1]), duration(w[2])}
+		},
+		func(g GracePeriod) string {
+			return when(g.Bound > 0, fmt.Sprint(g.Granted.Milliseconds(), g.Bound.Milliseconds(), g.Presumed.Milliseconds()))
+		}}
+)
+
+// Facts of fence devices. A digest is a settings.Digest.
+var (
+	// FenceAgents is a cib.FenceAgentsText.
+	FenceAgents = Text(cib.FenceAgentsAttribute)
+
+	// Unfenced is when the node got its access to storage back, in Unix seconds.
+	Unfenced = Text("#node-unfenced")
+
+	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
+	Trusted = Fact[[]string]{"#power-seen", strings.Fields, func(digests []string) string { return join(digests...) }}
+
+	// WrongDevice, by digest, says why that device controls another machine than this node.
+	WrongDevice = Text("#wrong-device:")
+
+	// Check, by "DEVICE:TARGET", is the result of a check that this node has run.
+	Check = Fact[CheckResult]{"#fence-check:",
+		func(s string) CheckResult { w := words(s, 2); return CheckResult{w[0], w[1]} },
+		func(r CheckResult) string { return join(r.Digest, r.Failure) }}
+
+	// PowerOn says that the node was switched off for a reboot, and has yet to be switched on.
+	PowerOn = Fact[PendingOn]{"#power-on",
+		func(s string) PendingOn {
+			w := words(s, 4)
+			return PendingOn{time.Unix(integer(w[0]), 0), strings.Fields(strings.ReplaceAll(w[1], "+", " ")), w[2] == "true", w[3]}
+		},
+		func(p PendingOn) string {
+			return when(len(p.Devices) > 0, join(fmt.Sprint(p.Since.Unix()), strings.Join(p.Devices, "+"), fmt.Sprint(p.Shared), p.Failure))
+		}}
+
+	// PoweringOn, by the numbers of the order, is an "on" that this node may be running.
+	PoweringOn = Fact[OnOrder]{"#powering-on:",
+		func(s string) OnOrder {
+			w := words(s, 3)
+			budget, _ := time.ParseDuration(w[2])
+			return OnOrder{w[0], w[1], budget}
+		},
+		func(o OnOrder) string { return join(o.Target, o.Device, o.Budget.String()) }}
+)
+
+// Daemon identifies one run of a node's daemon.
+type Daemon struct{ Boot, Incarnation string }
+
+// Restarting reports whether the daemon on record has announced its restart. Its successor needs an announcement of its own.
+func Restarting(st *cib.NodeState) bool {
+	return Restart.Has(st) && Restart.Of(st) == Daemon{st.Boot, st.Incarnation}
+}
+
+// ShuttingDown reports whether a node has asked to shut down.
+func ShuttingDown(st *cib.NodeState) bool { return Shutdown.Has(st) && Shutdown.Of(st) != "0" }
+
+// PillReader is the boot in which a node reads its SBD disks, and the message wait after which a poison pill has reset it.
+type PillReader struct {
+	Boot string
+	Wait time.Duration
+}
+
+// GracePeriod is how long a node keeps its resources running after its lease has expired, so that a stall shorter than node-timeout stops nothing.
+type GracePeriod struct {
+	Granted  time.Duration // what the node may be told
+	Bound    time.Duration // the most that it may still be using; whoever relies on its having stopped waits that much longer
+	Presumed time.Duration // the PresumedDead that was committed together with this record
+}
+
+// Extend returns the presumed-dead time of a node that announces the given one. The grace counts twice, as the lease does
+// (watchdog.Times.PresumedDead). A node that announces no such time has none with a grace either.
+func (g GracePeriod) Extend(announced time.Duration) time.Duration {
+	if announced == 0 {
+		return 0
+	}
+	return announced + 2*g.Bound
+}
+
+// CheckResult holds for one configuration of a device. Failure is empty for a success.
+type CheckResult struct{ Digest, Failure string }
+
+// PendingOn is the second half of a reboot.
+type PendingOn struct {
+	Since   time.Time // when the node was fenced
+	Devices []string  // IDs of the devices that are still off
+	Shared  bool      // several devices were switched off: the node may boot while one of them is still off
+	Failure string    // why the last attempt failed
+}
+
+// OnOrder is an order to switch the power on.
+type OnOrder struct {
+	Target, Device string
+	Budget         time.Duration
+}
+
+// words splits a text into n fields. The last has the rest, and missing ones are empty.
+func words(text string, n int) []string {
+	return slices.Concat(strings.SplitN(text, " ", n), make([]string, n))
+}
+
+func join(fields ...string) string { return strings.TrimSpace(strings.Join(fields, " ")) }
+
+func when(present bool, text string) string {
+	if present {
+		return text
+	}
+	return ""
+}
+
+func integer(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+func decimal(n int64) string { return when(n != 0, strconv.FormatInt(n, 10)) }
+
+func duration(ms string) time.Duration { return time.Duration(integer(ms)) * time.Millisecond }

@@ -1,0 +1,277 @@
+package fencer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/scheduler/outcome"
+	"paceline/agent/transition"
+	"paceline/fencing"
+	"paceline/fencing/manual"
+)
+
+// RetryMin and RetryMax bound the pause between attempts to fence one target.
+const (
+	RetryMin = time.Second
+	RetryMax = time.Minute
+)
+
+// Status is the state of one fencing.
+type Status struct {
+	Target, Action, Origin string
+	Since                  time.Time
+	Attempt                int
+	Detail                 string // why the last attempt failed
+	Blocked                string // why no attempt can succeed
+	Running                bool
+}
+
+// Event returns the history's entry for the end of an attempt.
+func (s Status) Event(now time.Time, d fencing.Done) cib.FenceEvent {
+	ev := eventOf(d.Record(fencing.Request{Target: s.Target, Action: s.Action, Origin: s.Origin}, now))
+	ev.Attempt = s.Attempt
+	return ev
+}
+
+// Failed notes a failed attempt, and returns when the next one is due.
+func (s *Status) Failed(now time.Time, d fencing.Done) time.Time {
+	s.Detail, s.Blocked = d.Detail, d.Blocked
+	return now.Add(backoff(RetryMin, RetryMax, s.Attempt-1))
+}
+
+func eventOf(r fencing.Record) cib.FenceEvent {
+	return cib.FenceEvent{
+		Target: r.Target, Action: r.Action, Device: r.Device, Executor: r.Executor, Origin: r.Origin, State: r.State, Detail: outcome.Bounded(r.Detail),
+		Started: r.Started, Completed: r.Completed, Attempt: r.Attempt,
+	}
+}
+
+// Manual returns the history's entry for an operator's confirmation that a node is off, and why it does not count.
+func Manual(now time.Time, target, origin string, reachable bool) (cib.FenceEvent, error) {
+	c := manual.Confirmation{Node: target, User: strings.TrimPrefix(origin, "user "), At: now}
+	return eventOf(c.Record()), c.Check(reachable)
+}
+
+// fence is the fencing or unfencing of one target. It outlives transitions.
+type fence struct {
+	Status
+	attempt   *task
+	manual    bool          // only an operator has asked for it, so it is tried once
+	cause     string        // why the plan wants it
+	delay     time.Duration // priority-fencing-delay, as planned
+	notBefore time.Time
+	waited    bool // for an order that unfences the target
+	staysOff  bool
+	obsolete  bool // the target was given work during the attempt, possibly after it had rebooted
+	canceled  string
+	timedFrom time.Time // a session since then restarts the target's watchdog
+}
+
+// confirmation is a success in this term.
+type confirmation struct {
+	boot string
+	at   time.Time
+}
+
+func (x *fence) unfences() bool { return x.Action == fencing.On }
+
+// text puts the prefix for an unfencing in the place of the tilde.
+func (x *fence) text(pattern string) string {
+	if x.unfences() {
+		return strings.Replace(pattern, "~", "un", 1)
+	}
+	return strings.Replace(pattern, "~", "", 1)
+}
+
+// join returns the target's fencing, which is new unless there is one that serves the action. An unfencing serves no fencing.
+func (f *Fencer) join(now time.Time, target, action, origin string) (x *fence, isNew bool) {
+	if x = f.fences[target]; x != nil {
+		if !x.unfences() || action == fencing.On {
+			return x, false
+		}
+		x.attempt.cancel()
+	}
+	f.fences[target] = &fence{Status: Status{Target: target, Action: action, Origin: origin, Since: now}, manual: true}
+	return f.fences[target], true
+}
+
+// Order takes on a transition's fence action.
+func (f *Fencer) Order(now time.Time, a *transition.Action) {
+	x, isNew := f.join(now, a.Node, a.Operation, "coordinator")
+	if isNew {
+		f.Say("warn", x.text("~fencing node"), "node", a.Node, "action", a.Operation, "cause", a.Reason)
+	}
+	x.manual, x.canceled, x.cause, x.delay = false, "", a.Reason, time.Duration(a.StartDelayMS)*time.Millisecond
+}
+
+// Ask takes on an operator's request.
+func (f *Fencer) Ask(now time.Time, target, action, origin string) {
+	x, _ := f.join(now, target, action, origin)
+	if x.notBefore = now; action == fencing.Off {
+		x.staysOff = true
+		f.CancelPowerOn(target)
+	}
+}
+
+// Confirm takes an operator's confirmation that a node is off.
+func (f *Fencer) Confirm(now time.Time, target, origin string) {
+	ev, err := Manual(now, target, origin, f.Link(target).Reachable)
+	if err != nil {
+		ev.State, ev.Detail = fencing.StateFailed, err.Error()
+		f.Commit(nil, Record(ev))
+		f.Say("error", "manual fence confirmation rejected", "node", target, "cause", err)
+		return
+	}
+	x, _ := f.join(now, target, fencing.Off, origin)
+	x.attempt.cancel()
+	f.succeeded(now, x, ev)
+}
+
+// Admit takes in that a node joins again. With a reason, it also cancels its fencing.
+func (f *Fencer) Admit(node, why string) {
+	if x := f.fences[node]; x != nil && why != "" {
+		x.canceled = why
+	}
+	delete(f.confirmed, node)
+}
+
+// Retain cancels the fencings that a new plan does not ask for.
+func (f *Fencer) Retain(g *transition.Graph) {
+	for _, x := range f.fences {
+		if !x.manual && !x.attempt.running() && !slices.ContainsFunc(g.Actions, func(a *transition.Action) bool { return a.Kind == transition.KindFence && a.Node == x.Target }) {
+			x.canceled = "it is no longer needed"
+		}
+	}
+}
+
+// Activated notes that a node was told to start something, so that the success of a running attempt does not count.
+func (f *Fencer) Activated(node string) {
+	if f.Runs(node) {
+		f.fences[node].obsolete = true
+	}
+}
+
+// Due reports whether a node is to be fenced.
+func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fences[node].unfences() }
+
+// Runs reports whether a node may lose its power at any moment.
+func (f *Fencer) Runs(node string) bool { return f.Due(node) && f.fences[node].attempt.running() }
+
+// ConfirmedAt returns when a node was fenced in this term; the zero time if it was not, or has joined since.
+func (f *Fencer) ConfirmedAt(node string) time.Time { return f.confirmed[node].at }
+
+// Pending lists the fencings and unfencings that have not succeeded.
+func (f *Fencer) Pending() (list []Status) {
+	for _, target := range slices.Sorted(maps.Keys(f.fences)) {
+		x := f.fences[target]
+		x.Running = x.attempt.running()
+		list = append(list, x.Status)
+	}
+	return list
+}
+
+func (f *Fencer) stepFences(now time.Time) {
+	for _, s := range f.Pending() {
+		switch x := f.fences[s.Target]; {
+		case s.Running:
+		case x.canceled != "":
+			f.Say("info", "fencing canceled", "node", x.Target, "cause", x.canceled)
+			delete(f.fences, x.Target)
+			f.Replan("fencing of " + x.Target + " was canceled")
+		case f.before(now, x.notBefore), !x.manual && f.before(now, f.Link(x.Target).Spared):
+		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
+			x.Detail = "waiting for a power-on of the node to finish"
+		default:
+			f.startFence(now, x)
+		}
+	}
+}
+
+func (f *Fencer) startFence(now time.Time, x *fence) {
+	st := f.node(x.Target)
+	devices := f.devices(now, x, st)
+	if until := unfencedUntil(now, f.state(), x.Target, devices); !x.unfences() && !x.waited && f.before(now, until) {
+		x.waited, x.notBefore, x.Detail = true, until, "waiting until an earlier unfencing of the node can no longer take effect"
+		return
+	}
+	x.Attempt++
+	x.obsolete = false
+	req := f.request(x.Status, devices)
+	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
+	if st != nil {
+		req.DeferOn, req.StayOff = f.QuorateWithout(st), f.keepOff(x, st, devices)
+		// The previous coordinator's order against this boot counts, unless it proved false or relies on the passing of time.
+		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && !slices.ContainsFunc(devices, isTimed) {
+			req.Boot = st.Boot
+		}
+	}
+	f.Commit(nil, Record(cib.FenceEvent{Target: x.Target, Action: x.Action, Origin: x.Origin, State: fencing.StatePending, Started: now.UnixMilli(), Attempt: x.Attempt}))
+	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.Send, func(now time.Time, d fencing.Done) { f.attemptEnded(now, x, d) }})
+}
+
+func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
+	switch {
+	case x.unfences() && x.canceled != "": // the node has rebooted meanwhile
+		d.OK, d.Detail = false, x.canceled
+	case d.OK && x.obsolete:
+		d.OK, d.Detail = false, "confirmed, but operations were sent to the node in the meantime: its resources may have started after the fencing"
+	case d.OK && f.Link(x.Target).Tied.After(x.timedFrom) && slices.ContainsFunc(named(f.state(), d.Device), isTimed):
+		d.OK, d.Detail = false, "the node had a new session, which restarted its watchdog countdown"
+	}
+	ev := x.Event(now, d)
+	if ev.Cause = x.cause; d.OK {
+		f.succeeded(now, x, ev)
+		return
+	}
+	x.notBefore = x.Failed(now, d)
+	f.WakeAt(x.notBefore)
+	f.Commit(nil, Record(ev))
+	f.Say("error", x.text("~fencing failed"), "node", x.Target, "action", x.Action, "attempt", x.Attempt, "cause", d.Detail, "again", x.notBefore.Sub(now))
+	if x.unfences() && x.Attempt == 1 {
+		f.Replan("unfencing failed") // what was to run there need not wait
+	}
+	if x.manual {
+		delete(f.fences, x.Target)
+	}
+}
+
+func (f *Fencer) succeeded(now time.Time, x *fence, ev cib.FenceEvent) {
+	delete(f.fences, x.Target)
+	changes, committed := f.Conclude(now, ev, x.staysOff)
+	if x.unfences() && x.manual {
+		f.CancelPowerOn(x.Target)
+	}
+	f.Commit(func(_ time.Time, err error) {
+		if committed(); err == nil { // otherwise the next plan asks for the fencing again
+			f.Say("warn", x.text("node ~fenced"), "node", ev.Target, "action", ev.Action, "device", ev.Device, "executor", ev.Executor)
+			f.Fenced(ev)
+		}
+	}, changes...)
+}
+
+// Conclude returns the changes for a confirmed fencing or unfencing. committed must be called when their commit has ended.
+func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (changes []cib.Change, committed func()) {
+	c, st, action := f.state(), f.node(ev.Target), ev.Action
+	if action == fencing.Reboot && (staysOff || offRequested(now, c, ev)) {
+		action = fencing.Off
+	}
+	changes = append([]cib.Change{Record(ev)}, outcome.Fenced(c, st, action, now)...)
+	if action == fencing.On {
+		return changes, func() {}
+	}
+	if st != nil {
+		f.confirmed[ev.Target] = confirmation{st.Boot, now}
+		if action == fencing.Reboot {
+			changes = append(changes, powerOnAfter(now, st, named(c, ev.Device))...)
+		}
+		if !revokesAccess(c, ev.Device) { // a node that has only lost its storage keeps its addresses
+			f.PoweredOff(now, st)
+		}
+	}
+	committed = f.freezePowerOn(ev.Target)
+	f.Disconnect(now, ev.Target, "the node was fenced")
+	return changes, committed
+}

@@ -1,0 +1,76 @@
+package fencer
+
+import (
+	"slices"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
+	"paceline/fencing"
+)
+
+// Poll paces the queries for the power of one unreachable node. The zero value is ready.
+type Poll struct {
+	query   *task
+	next    time.Time
+	queries int
+}
+
+// Poll queries the trusted devices of a node in turn, from the live nodes, and reports an "off" to its life cycle. A query ends with the
+// wait, because many devices accept one login at a time; a zero until stops the polling. It returns when to call it again.
+func (t *Tasks) Poll(now, until time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node, live func() []string) (again time.Time) {
+	switch {
+	case !now.Before(until):
+		p.queries, p.next = 0, now.Add(min(max(p.next.Sub(now), 0), pollPauseMax))
+		return again
+	case p.query.running():
+		return again
+	case now.Before(p.next):
+		return p.next
+	}
+	target, incarnation, trusted := n.Record.Uname, n.Gossip.Incarnation, facts.Trusted.Of(n.Record)
+	if trusted == nil {
+		return again
+	}
+	devices := slices.DeleteFunc(settings.DevicesFor(c, target), func(d fencing.Device) bool {
+		return !slices.Contains(trusted, settings.Digest(d)) || !reportsPower(c, d, target) || checkers(settings.Check{Device: d, Target: target}, live()) == nil
+	})
+	if len(devices) == 0 {
+		return again
+	}
+	d, pause := devices[p.queries%len(devices)], backoff(pollPauseMin, pollPauseMax, p.queries)
+	p.queries++
+	p.query = t.query(now, checkers(settings.Check{Device: d, Target: target}, live())[0], powerQuery(d, target, min(until.Sub(now), PowerTime)),
+		func(now time.Time, r fencing.Result) {
+			if r.PowerOff() {
+				n.PoweredOff(now, incarnation)
+			} else if !r.OK { // failed logins get BMC accounts locked
+				pause *= 4
+			}
+			if r.Detail != nodeLost {
+				p.next = now.Add(pause)
+			}
+		})
+	return again
+}
+
+// AskPowered queries all devices of a member, trusted or not, and calls on for each that reports power. A member that is recorded as
+// stopped also gets a test message on the shared disks: a response shows that it has started again. It reports whether it sent a query.
+func (f *Fencer) AskPowered(now, until time.Time, st *cib.NodeState, on func()) (sent bool) {
+	live := f.Live()
+	for _, d := range settings.Devices(f.state()) {
+		by := slices.IndexFunc(live, func(node string) bool { return !slices.Contains(d.Banned, node) })
+		if by < 0 || d.Unfencing != "" || isTimed(d) && (st.Expected != "down" || !isPill(d)) || !settings.MayReach(d, st.Uname) {
+			continue
+		}
+		sent = true
+		f.query(now, live[by], powerQuery(d, st.Uname, until.Sub(now)), func(_ time.Time, r fencing.Result) {
+			if r.OK {
+				on()
+			}
+		})
+	}
+	return sent
+}

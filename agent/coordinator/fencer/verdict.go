@@ -1,0 +1,161 @@
+package fencer
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
+	"paceline/agent/scheduler/outcome"
+	"paceline/fencing"
+)
+
+// There is one verdict on each device and target: unknown, trusted (facts.Trusted) or wrong (facts.WrongDevice). A wrong device confirms
+// nothing, and only the "off" of a trusted one ends a wait: a device that addresses an empty outlet always reports "off". The verdict comes
+// from a power query with an identity check while the target is online, in the survey or in `fence test`. It is committed, because the node
+// that dies may be the coordinator.
+
+const (
+	// surveyEvery is how often a changing state is searched for devices that are not trusted yet.
+	surveyEvery = 100 * time.Millisecond
+	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
+	verdictMargin = 500 * time.Millisecond
+)
+
+// survey queries the devices that are not trusted yet, one at a time.
+type survey struct {
+	searched   *cib.CIB
+	searchedAt time.Time
+	retryAt    time.Time // when the same state is searched again; zero: never
+	query      *task
+	retries    map[subject]retry
+	verdicts   []verdict // not committed yet
+	committing bool
+}
+
+// subject is a device, as configured, and one boot of a node.
+type subject struct{ nodeID, boot, digest string }
+
+type retry struct {
+	failures int
+	at       time.Time
+}
+
+type verdict struct {
+	subject
+	wrong string // why; empty if the device is right
+	at    time.Time
+}
+
+func (f *Fencer) stepSurvey(now time.Time) {
+	c, s := f.Cluster(), &f.survey
+	f.commitVerdicts(now)
+	if !c.Ready || c.Waiting || s.query.running() || s.committing || len(f.fences)+len(f.checks.running) > 0 || !usesDevices(c.CIB) {
+		return
+	}
+	due := s.retryAt
+	if s.searched != c.CIB {
+		due = s.searchedAt.Add(surveyEvery)
+	}
+	if !due.IsZero() && !f.before(now, due) {
+		s.searched, s.searchedAt, s.retryAt = c.CIB, now, time.Time{}
+		f.searchUntrusted(now, c.CIB)
+	}
+}
+
+func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
+	s, live := &f.survey, f.online()
+	for _, d := range settings.ToVerify(c, settings.Devices(c)) {
+		if len(d.ActiveOn) == 0 { // its start will show whether the login works
+			continue
+		}
+		digest := settings.Digest(d)
+		for _, name := range live {
+			if !reportsPower(c, d, name) || slices.Contains(facts.Trusted.Of(f.node(name)), digest) {
+				continue
+			}
+			st := f.node(name)
+			key := subject{st.ID, st.Boot, digest}
+			if last := s.retries[key]; f.before(now, last.at) {
+				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
+			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
+				s.searched, s.searchedAt = nil, time.Time{}
+				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, PowerTime), func(now time.Time, r fencing.Result) {
+					if delete(s.retries, key); !f.observePower(now, st, d, r) {
+						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
+					}
+				})
+				return
+			}
+		}
+	}
+}
+
+// observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
+func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result) bool {
+	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, at: now}, d.ID+" is not used for "+st.Uname+": "
+	switch {
+	case r.PowerOff():
+		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
+	case strings.Contains(r.Detail, fencing.OtherMachine):
+		v.wrong = unused + outcome.Bounded(r.Detail)
+	case !r.OK && !strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error()):
+		return false
+	}
+	f.survey.verdicts = append(slices.DeleteFunc(f.survey.verdicts, func(old verdict) bool { return old.subject == v.subject }), v)
+	f.commitVerdicts(now)
+	return v.wrong == ""
+}
+
+// commitVerdicts commits the verdicts that are certain, and drops those whose node is gone.
+func (f *Fencer) commitVerdicts(now time.Time) {
+	s := &f.survey
+	s.verdicts = slices.DeleteFunc(s.verdicts, func(v verdict) bool {
+		st := f.state().NodeState(v.nodeID)
+		if !settings.Online(st) || st.Boot != v.boot {
+			return true
+		}
+		link := f.Link(st.Uname)
+		if !link.Up || link.Tied.After(v.at) || f.fences[st.Uname] != nil {
+			return true
+		}
+		if s.committing || v.wrong != "" && !link.Heard.After(v.at.Add(verdictMargin)) {
+			f.WakeAt(now.Add(verdictMargin))
+			return false
+		}
+		var trusted []string // devices that are gone or changed are dropped
+		for _, d := range settings.Devices(f.state()) {
+			if digest := settings.Digest(d); digest == v.digest && v.wrong == "" || digest != v.digest && slices.Contains(facts.Trusted.Of(st), digest) {
+				trusted = append(trusted, digest)
+			}
+		}
+		s.committing = true
+		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.digest).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted))
+		return true
+	})
+}
+
+// Test asks the devices of a target whether they could fence it. A test that is already running serves this request too.
+func (f *Fencer) Test(now time.Time, target, origin string) {
+	if f.tests[target].running() {
+		return
+	}
+	c, st, up := f.state(), f.node(target), f.Link(target).Up
+	s := Status{Target: target, Action: settings.FencingAction(c), Origin: origin}
+	req := f.request(s, settings.ToVerify(c, settings.DevicesFor(c, target)))
+	f.tests[target] = f.start(now, &task{fencing.NewRehearsal(req, up), func(now time.Time, ask fencing.Ask) {
+		f.Send(now, ask)
+		for _, d := range req.Devices {
+			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && reportsPower(c, d, target) {
+				f.await(now, ask, func(now time.Time, r fencing.Result) { f.observePower(now, st, d, r) }) // before the test's own result
+			}
+		}
+	}, func(now time.Time, d fencing.Done) {
+		s.Action = fencing.Test
+		f.Say("info", "fence test finished", "node", target, "ok", d.OK, "devices", d.Device, "cause", d.Detail)
+		f.Commit(nil, append(f.checkedByTest(now, target, d), Record(s.Event(now, d)))...)
+	}})
+}

@@ -1,0 +1,64 @@
+package coordinator
+
+import (
+	"paceline/agent/cib"
+	"paceline/agent/coordinator/fencer"
+	"paceline/agent/coordinator/lifecycle"
+	"paceline/agent/network/membership"
+	"paceline/agent/transition"
+	"paceline/fencing"
+)
+
+// newFencer connects a Fencer to the Core.
+func (c *Core) newFencer() *fencer.Fencer {
+	return fencer.New(fencer.Host{
+		Cluster: func() fencer.Cluster {
+			return fencer.Cluster{
+				CIB: c.snap.CIB, Self: c.cfg.Self, Voters: len(c.voters), Rand: c.cfg.Rand, Describe: c.cfg.FenceAgent,
+				Ready: c.ready, Replanning: c.dirty != "", Transition: c.machine != nil, Committing: len(c.commits) > 0, Waiting: c.polling,
+			}
+		},
+		Link: c.link, Live: c.live, Commit: c.commitAll, Say: c.say, WakeAt: c.wakeAt, Replan: c.replan, Disconnect: c.dropSession,
+		PoweredOff: c.poweredOff, Fenced: c.fenced, QuorateWithout: c.quorateWithout,
+	}, c.sendFence)
+}
+
+func (c *Core) link(node string) fencer.Link {
+	l := fencer.Link{Up: c.isUp(node), Tied: lifecycle.Latest(c.cluster.Elected, c.tied[node]), Heard: c.heard[node]}
+	l.Reachable = heard(c.view, c.snap.CIB, node) || l.Up && c.isRemote(node)
+	if st := c.stateByName(node); st != nil {
+		l.Committing, l.Spared = c.busy["node:"+st.ID], lifecycle.Reboot.End(&c.member(st.ID).Node)
+	}
+	return l
+}
+
+// fenced releases what waits for a committed fencing (safety rule 2), or plans again.
+func (c *Core) fenced(ev cib.FenceEvent) {
+	why, unfenced := ev.Target+" was fenced", ev.Action == fencing.On
+	if c.machine != nil {
+		for _, a := range c.machine.Flying(transition.KindFence) {
+			if a.Node == ev.Target && (a.Operation == fencing.On) == unfenced {
+				c.machine.Confirm(a.ID)
+				why = ""
+			}
+		}
+	}
+	if unfenced { // resources may be placed there now
+		why = ev.Target + " was unfenced"
+	}
+	if why != "" {
+		c.afresh()
+		c.replan(why)
+	}
+}
+
+// heard reports whether gossip has the node alive that is known by that name, whatever it is called now.
+func heard(v membership.View, c *cib.CIB, name string) bool {
+	m, ok := v.Member(name)
+	if c != nil {
+		if known := c.NodeByName(name); known != nil {
+			m, ok = v.ByID(known.ID)
+		}
+	}
+	return ok && m.Status == membership.Alive
+}

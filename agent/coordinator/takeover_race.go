@@ -1,0 +1,89 @@
+package coordinator
+
+import (
+	"time"
+
+	"paceline/agent/cib"
+)
+
+// Gossip cannot distinguish a dead peer from a partition, in which both sides fence. One of them therefore delays its order. A peer without
+// power cannot fence, not even after its next boot, in which it starts alone. So a trusted device's "off" ends that delay.
+
+// race is what decides which side goes first.
+type race struct {
+	led     string        // the newest leader that was known
+	ledTerm uint64        // the term in which it led
+	met     time.Time     // the last contact with the peer
+	looked  time.Time     // the last LeaderIs, which a pair gets several times in a detection time
+	resumed time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
+	late    bool          // the loss was noticed while an earlier order was out: the other side may be far ahead
+	behind  time.Duration // how much longer than the other side this one may have waited
+}
+
+func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
+	if e.Contact != t.contact {
+		t.met = now
+	}
+	if t.leader == "" && e.ID != "" { // the two have met since any stall
+		t.resumed = time.Time{}
+	} else if t.partner != "" && now.Sub(t.looked) > 2*t.detect {
+		t.resumed = now
+	}
+	if t.looked = now; e.ID != "" {
+		t.led, t.ledTerm = e.ID, e.Term
+	}
+}
+
+// ledLast says that this node coordinated until the other was lost. One that led in a term before the newest it knows of
+// may have been followed by the other, without ever having heard of that.
+func (t *Takeover) ledLast() bool { return t.led == t.selfID && t.ledTerm == t.term }
+
+// delay returns how long the fencing is held back beyond what is configured. Where that does not tell the two
+// sides apart - no delay, or the same for both, or nearly - the side that did not coordinate waits until the other side's
+// fencing is over, which may begin only when gossip has noticed the loss there too: both must never die from one cut link.
+// The price is paid only when it is the coordinator of two that died. If every device has a random delay (pcmk_delay_max),
+// those decide. The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
+// A node that may run nothing goes second, whatever the delays say.
+func (t *Takeover) delay(now time.Time, target string) time.Duration {
+	late, behind := t.late || t.behind > 0 || now.Sub(t.resumed) < 2*t.detect+t.peer.Silence(), t.behind
+	t.late, t.behind = false, 0 // what is tried again is not held back again
+	own, ownAlways := randomDelay(t.snap, target)
+	other, otherAlways := randomDelay(t.snap, t.self)
+	idle := RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, target)
+	if t.peer.IsOff() || !idle && (t.ledLast() && !late || ownAlways && otherAlways) {
+		return 0
+	}
+	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
+	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.peer.Silence()).Sub(now), 0)
+	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
+	if t.ledLast() {
+		margin *= 2
+		wait += courtesy(t.snap) + own // the other's own, and then its device
+	}
+	var held time.Duration
+	switch {
+	case idle:
+		held = wait + margin + other + t.idleWait(target)
+	case apart < wait+other && -apart < wait+own:
+		held = wait + margin + other + t.longestLead(t.self, target)
+	}
+	if behind > 0 {
+		return max(held, t.yield(target, behind+held))
+	}
+	return held
+}
+
+// yield returns how long this side delays its fencing to let the peer's finish. That applies if it starts so late that less than half of
+// its configured lead is left; the lead should be twice a device's run time. It returns 0 if there is no lead, or enough of it.
+func (t *Takeover) yield(target string, late time.Duration) time.Duration {
+	lead := t.fixedDelay(target, t.self) - t.fixedDelay(t.self, target)
+	if lead <= 0 || late <= lead/2 {
+		return 0
+	}
+	return yielded(t.snap, lead)
+}
+
+// yielded returns the delay of a side that yields its lead.
+func yielded(c *cib.CIB, lead time.Duration) time.Duration {
+	return lead + lead/2 + 3*(courtesy(c)+switchMargin(c)) // a late coordinator waits for two courtesies itself
+}

@@ -1,0 +1,37 @@
+package coordinator
+
+import (
+	"testing"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/fencing"
+)
+
+// The peer's delay may have run out while this node stood still.
+func TestAStalledCoordinatorGoesSecond(t *testing.T) {
+	for stall, waits := range map[time.Duration]bool{time.Second: false, 5 * time.Second: true} {
+		p := newPair(t, device(&cib.CIB{}))
+		p.step(Viewed{View: p.view})
+		p.leader("id-a")
+		p.now = p.now.Add(stall)
+		p.together("id-a")
+		if got := p.fences[0].Order.Delay; (got > switchTime) != waits {
+			t.Errorf("after a stall of %v, the fencing is delayed by %v", stall, got)
+		}
+	}
+}
+
+func TestANodeThatIsBeingFencedDoesNotFenceBack(t *testing.T) {
+	for age, waits := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
+		p := newPair(t, device(&cib.CIB{}))
+		p.cib.Status.Fencing = []*cib.FenceEvent{{Target: "a", Action: fencing.Off, State: fencing.StatePending, Started: p.now.Add(-age).UnixMilli()}}
+		p.view.Members[1].Since = p.now
+		if p.together("id-a"); (len(p.fences) == 0) != waits {
+			t.Errorf("its own fencing began %v ago; orders: %+v", age, p.fences)
+		}
+		if p.pass(2 * time.Minute); len(p.fences) == 0 {
+			t.Error("the wait does not end")
+		}
+	}
+}

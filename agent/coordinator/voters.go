@@ -1,0 +1,101 @@
+package coordinator
+
+import (
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+	"paceline/agent/network/membership"
+	"paceline/agent/store/quorum"
+)
+
+// reconcileVoters asks for the next change of the voter set.
+func (c *Core) reconcileVoters(now time.Time) {
+	if c.changingVoters || !c.ready && !c.cold.released {
+		return
+	}
+	known := map[string]bool{} // voters that gossip knows
+	nodes := make([]quorum.Candidate, 0, len(c.view.Members))
+	for _, m := range c.view.Members {
+		st := c.nodes().state(m.ID)
+		cand := quorum.Candidate{ID: m.ID, Name: m.Name, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
+		cand.Heard = m.Status == membership.Alive
+		cand.Alive = m.Status == membership.Alive && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
+		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
+		cand.Gone = m.Status != membership.Alive && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
+		if m.Status == membership.Alive && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
+			cand.Gone = true // let go in good order, still saying goodbye
+		}
+		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
+			cand.Gone = false
+		}
+		if st != nil {
+			cand.Since = st.Since
+		}
+		if cand.Voter {
+			known[m.ID] = true
+		}
+		nodes = append(nodes, cand)
+	}
+	for id := range c.voters {
+		if known[id] {
+			continue
+		}
+		st := c.snap.CIB.NodeState(id)
+		nodes = append(nodes, quorum.Candidate{ID: id, Voter: true, Gone: st != nil && st.Expected == "down" && !c.keepsVote(now, st, false)})
+	}
+	step := quorum.Next(c.cfg.SelfID, nodes)
+	if step.None() {
+		return
+	}
+	c.changingVoters = true
+	change := ChangeVoters{Step: step}
+	if m, ok := c.view.ByID(step.Admit); ok && step.Admit != "" {
+		change.Addr = m.PeerAddress()
+	}
+	c.emit(change)
+}
+
+func (c *Core) votersAre(e VotersAre) {
+	c.changingVoters = false
+	if e.Err != nil {
+		c.say("warn", "cannot change the voter set", "err", e.Err)
+	}
+	c.voters = setOf(e.IDs)
+}
+
+func setOf(ids []string) map[string]bool {
+	set := map[string]bool{}
+	for _, id := range ids {
+		set[id] = true
+	}
+	return set
+}
+
+// outvoices reports whether a node has responded to this coordinator, although gossip had reported it failed before the election.
+func (c *Core) outvoices(now time.Time, m membership.Member) bool {
+	return c.answered[m.ID] && m.Status != membership.Alive && !m.Since.After(c.cluster.Elected) && c.before(now, c.cluster.Elected.Add(c.cfg.Timing.NodeLease))
+}
+
+// quorateWithout reports whether a commit does not need a node's vote.
+func (c *Core) quorateWithout(st *cib.NodeState) bool {
+	others := 0
+	for _, m := range c.view.Members {
+		if c.voters[m.ID] && m.ID != st.ID && heard(c.view, c.snap.CIB, m.Name) {
+			others++
+		}
+	}
+	return !c.voters[st.ID] || 2*others > len(c.voters)
+}
+
+// reunited reports whether the current majority of voters has formed only after the given time. The other nodes may then be about to return
+// too, for example after a switch reboot or a power outage.
+func reunited(v membership.View, voters map[string]bool, self string, longer time.Time) bool {
+	known := 0
+	for _, m := range v.Members {
+		if voters[m.ID] && (m.ID == self || m.Status == membership.Alive && !m.Since.After(longer)) {
+			known++
+		}
+	}
+	return known < quorum.Majority(len(voters))
+}

@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"time"
+
+	"paceline/agent/api"
+	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
+	"paceline/agent/server/status"
+)
+
+// awaitedOf describes the members that are waited for, by name.
+func awaitedOf(list []coordinator.Awaited) map[string]status.Awaited {
+	left := func(t time.Time) string { return time.Until(t).Round(100 * time.Millisecond).String() }
+	out := map[string]status.Awaited{}
+	for _, a := range list {
+		switch {
+		case time.Until(a.Until) <= 0, time.Since(a.Since) < time.Second && a.Wait == lifecycle.Session: // sessions are reopened routinely
+		case a.Wait == lifecycle.Reload:
+			out[a.Node] = status.Awaited{State: api.NodeRestarting,
+				Cause: "its daemon announced a restart and is expected back within " + left(a.Until) + ": it is not fenced until then, and a slow start gets more time"}
+		case a.Wait.Polls:
+			out[a.Node] = status.Awaited{State: api.NodePending, Cause: a.Reason + ", and will be fenced unless it responds within " + left(a.Deadline)}
+		default:
+			out[a.Node] = status.Awaited{State: api.NodePending, Cause: a.Reason + "; it is considered failed in " + left(a.Deadline)}
+		}
+	}
+	return out
+}
