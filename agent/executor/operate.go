@@ -36,14 +36,7 @@ func (e *Executor) run(r *resource, j *job) {
 		e.forget(r, j)
 		return
 	}
-	if op == resources.Stop {
-		e.mu.Lock()
-		for key := range r.monitors {
-			e.dropMonitor(r, key)
-		}
-		e.tendWatch(r)
-		e.mu.Unlock()
-	}
+	e.endMonitors(r, j.action)
 	e.mu.Lock()
 	if j.kind == jobOrdered && op == resources.Monitor && j.action.IntervalMS == 0 {
 		j.asked = j.action

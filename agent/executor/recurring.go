@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 	"paceline/resources"
 	"paceline/resources/host/clock"
@@ -171,6 +172,28 @@ func (e *Executor) dropWatchers(r *resource) {
 		}
 	}
 	e.tendWatch(r)
+}
+
+// endMonitors ends the monitors that an operation would make fail, whether or not a plan has canceled them.
+func (e *Executor) endMonitors(r *resource, a *transition.Action) {
+	var forgotten []Entry
+	e.mu.Lock()
+	for _, key := range r.keys() {
+		if !instance.EndsMonitor(a.Operation, r.monitors[key].action.TargetRC) {
+			continue
+		}
+		e.dropMonitor(r, key)
+		if a.Operation != resources.Stop && key.intervalMS > 0 { // the entry of a stop implies it
+			forgotten = append(forgotten, Entry{Kind: KindForget, Resource: a.Resource, Operation: key.operation, IntervalMS: key.intervalMS})
+		}
+	}
+	if changes(a.Operation) {
+		e.tendWatch(r)
+	}
+	e.mu.Unlock()
+	for _, line := range forgotten {
+		e.j.note(line)
+	}
 }
 
 // recur makes a recurring monitor of an order whose first run has ended. The second run comes after half to one interval,

@@ -166,7 +166,7 @@ func interpret(n *node, h *cib.ResourceHistory) []*record {
 		}
 		k := &all[i]
 		out = append(out, k)
-		*k = record{op: op, node: n, task: canonicalTask(op.Operation), target: targetOf(op.TransitionKey)}
+		*k = record{op: op, node: n, task: canonicalTask(op.Operation), target: instance.ExpectedCode(op)}
 		k.interval, _ = strconv.ParseInt(op.IntervalMS, 10, 64)
 		k.call, _ = strconv.Atoi(op.CallID)
 		k.rc, _ = strconv.Atoi(op.RC)
@@ -205,17 +205,6 @@ func transitionOf(key string) (who string, graph int) {
 		who = parts[3]
 	}
 	return who, graph
-}
-
-// targetOf reads the expected exit code from a transition key ("action:graph:target:uuid"); -1 if there is none.
-func targetOf(key string) int {
-	_, rest, _ := strings.Cut(key, ":")
-	_, rest, _ = strings.Cut(rest, ":")
-	code, _, whole := strings.Cut(rest, ":")
-	if t, err := strconv.Atoi(code); err == nil && whole {
-		return t
-	}
-	return -1
 }
 
 func callOrder(k *record) int {

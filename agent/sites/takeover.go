@@ -117,7 +117,6 @@ func (f siteFacts) takeover() takeover {
 // leftBehind names a node without a session that was last told to leave a resource of the ticket running; "" if there is none. A daemon
 // that is stopped in maintenance disarms its watchdog, and does not learn that the maintenance has ended.
 func (f siteFacts) leftBehind(hangs []settings.TicketDependency) string {
-	s := settings.Of(&f.state.Configuration)
 	for _, st := range f.state.Status.Nodes {
 		if _, answered := f.nodes[st.Uname]; answered {
 			continue

@@ -174,6 +174,10 @@ func (op *operation) end(interrupted bool) {
 		if x := m.find(op.identity); x != nil && op.changes() {
 			x.tainted, op.service.disturbed = true, true
 		}
+		if x := m.find(op.identity); x != nil && op.Operation == resources.Promote { // it has taken effect or not, and a monitor tells which
+			x.promoting = w.hash(op.service.name, "interrupted")%2 == 0
+			x.promoted = x.promoting
+		}
 	default:
 		code, score = op.succeed(m.find(op.identity))
 	}

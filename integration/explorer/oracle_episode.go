@@ -16,6 +16,7 @@ type change struct {
 	operation string
 	service   *service
 	on        *machine
+	boot      int
 	healthy   bool     // the instance was, when the operation began
 	input     *cib.CIB // what the operation was planned from
 }
@@ -32,7 +33,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 // recordChange adds an operation to the episode.
 func (c *check) recordChange() {
 	w, s := c.w, c.service
-	w.episode = append(w.episode, change{c.Operation, s, c.m, c.x.healthy(), c.then})
+	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.x.healthy(), c.then})
 	if w.lastChange = time.Now(); w.neutral && s.name != bystander && (!c.old.limited || !c.old.rebalances) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
@@ -82,7 +83,7 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	for i, up := range w.episode {
 		for _, down := range w.episode[:i] {
 			same := up.service == x.service && down.service == x.service && up.on == down.on && down.operation == opposite[up.operation]
-			if same && down.healthy && up.on.member && (step.Verb != "reboot" || up.on.name != w.lastNode) {
+			if same && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) {
 				w.violate(RuleBounce, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
 			}
 		}

@@ -244,3 +244,21 @@ func (f Facts) Hold(next *cib.OpRecord) {
 		next.Extra = append(slices.Clip(next.Extra), heldNote(held))
 	}
 }
+
+// EndsMonitor reports whether an operation ends a recurring monitor with this expected exit code, even if the operation fails. The executor
+// and the status must agree on that.
+func EndsMonitor(operation string, expected int) bool {
+	state := observed[strconv.Itoa(expected)]
+	return operation == "stop" || operation == "promote" && state == Started || (operation == "start" || operation == "migrate_from") && state == Stopped
+}
+
+// ExpectedCode returns the exit code with which an operation was expected to end; -1 if its transition key has none.
+func ExpectedCode(op *cib.OpRecord) int {
+	_, rest, _ := strings.Cut(op.TransitionKey, ":")
+	_, rest, _ = strings.Cut(rest, ":")
+	code, _, whole := strings.Cut(rest, ":")
+	if rc, err := strconv.Atoi(code); err == nil && whole {
+		return rc
+	}
+	return -1
+}

@@ -87,8 +87,8 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	case r.Unasked && r.Operation == resources.Monitor && f.Last != nil && f.Last.OpDigest == rec.OpDigest && f.Last.ForceRestart != "":
 		rec.ForceRestart, rec.RestartDigest = f.Last.ForceRestart, f.Last.RestartDigest // without them, every change would restart the resource
 	}
-	for _, m := range f.Monitors { // the executor ends the same ones, even if the stop fails
-		if r.Operation == resources.Stop || stopped && !expects(m, resources.NotRunning) {
+	for _, m := range f.Monitors {
+		if instance.EndsMonitor(r.Operation, instance.ExpectedCode(m)) || stopped && !expects(m, resources.NotRunning) {
 			drop = append(drop, m.ID)
 		}
 	}

@@ -64,12 +64,6 @@ func activeCode(op *cib.OpRecord) resources.ExitCode {
 	return resources.OK
 }
 
-// expects reports whether an operation was ordered with this expected exit code.
-func expects(op *cib.OpRecord, rc resources.ExitCode) bool {
-	parts := strings.Split(op.TransitionKey, ":")
-	return len(parts) > 3 && parts[2] == strconv.Itoa(int(rc))
-}
-
 // assume replaces the last operation by a stale state that was not observed, with the definition in the record from. It is stored as a probe
 // that no transition has ordered.
 func assume(st *cib.NodeState, h *cib.ResourceHistory, from *cib.OpRecord, rc resources.ExitCode, drop ...string) []cib.Change {
@@ -109,4 +103,8 @@ func ConvertNotes(st *cib.NodeState) (changes []cib.Change) {
 		}
 	}
 	return changes
+}
+
+func expects(op *cib.OpRecord, rc resources.ExitCode) bool {
+	return instance.ExpectedCode(op) == int(rc)
 }
