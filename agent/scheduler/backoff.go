@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 )
 
 // pauses tells why an instance that failed on a node is not tried there again yet, and asks for a plan when it may be; empty
@@ -183,7 +184,29 @@ func (w *world) runsElsewhere(r *rsc, n *node) bool {
 			count++
 		}
 	}
+	for _, m := range w.nodes {
+		if m != n && w.isRestartingOn(r, m) {
+			count++
+		}
+	}
 	return count >= c.clone.max
+}
+
+// restartWindow is how long a cleanly stopped instance is expected to start again where it was.
+const restartWindow = 30 * time.Second
+
+// isRestartingOn reports whether an instance of r has just been stopped on a node where it worked and may still run. If it did not count as
+// running, a plan that restarts a clone would lift the very ban on which it rests.
+func (w *world) isRestartingOn(r *rsc, n *node) bool {
+	f := instance.On(n.stat, r.base)
+	if !n.usable() || r.at(n) <= banned || f.State != instance.Stopped || f.Failure != nil || f.Last == nil || f.Last.Operation != taskStop {
+		return false
+	}
+	until := unixTime((&record{op: f.Last}).changed()).Add(restartWindow)
+	if w.now.Before(until) {
+		w.recheckAt(until)
+	}
+	return w.now.Before(until)
 }
 
 // follows tells whether something is active on a node that an instance must be placed with.

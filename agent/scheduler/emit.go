@@ -166,16 +166,16 @@ func findLoop(rest []*action) []*edge {
 func (w *world) weight(e *edge, loop []*edge) int {
 	f, t := e.first, e.then
 	if w.isSpeculative(e) {
-		return -3
+		return -4
 	}
 	if w.protects(e) {
 		return 32
 	}
 	if e.awaitsOtherNodes() {
-		return -2
+		return -3
 	}
 	if e.flags == yields {
-		return -1
+		return -2
 	}
 	if t.rsc != nil && t.rsc != f.rsc && (f.rsc != nil && f.rsc.migrating && f.task == taskStop && beginning(t.task) == taskStop && !e.protectsSource(f) ||
 		f.rsc == nil && t.rsc.migrating && e.flags == 0) {

@@ -44,6 +44,8 @@ func (w *world) learnFromBlocks() {
 		case !a.isBlocked():
 		case a.restartsOthers:
 			w.futile[a.key] = true
+		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && slices.ContainsFunc(a.node.running, a.node.displaces):
+			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && len(r.util) > 0:
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node):
@@ -58,12 +60,14 @@ func (a *action) onlyBalances() bool {
 	return a.task == taskStop && a.done() && !r.failed && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) <= r.at(a.node)
 }
 
-// learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them.
+// learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them,
+// or that keep an instance promoted which must be with them.
 func (w *world) learnFromRepulsions() {
 	for _, c := range w.colocations {
 		down := false
 		c.dep.leaves(func(d *rsc) { down = down || d.assigned == nil && d.target != roleStopped })
-		if c.score > banned || !down || !w.quorum {
+		misleads := c.score <= banned && down || c.score >= infinity && c.depRole == rolePromoted && instanceRole(c.dep) == rolePromoted && !c.pri.active(false)
+		if !misleads || !w.quorum {
 			continue
 		}
 		c.pri.leaves(func(p *rsc) {
@@ -103,18 +107,20 @@ func (w *world) learnFromEvictions() {
 	}
 }
 
+// displaces reports whether a resource leaves n, where it may run, while there is no capacity left for it.
+func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
+
 // evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
 func (n *node) evictedPriority() int {
-	displaced := func(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
-	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, displaced)
+	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, n.displaces)
 	for _, r := range n.running {
 		for name := range r.util {
 			if r.keptForHandover && n.capacity[name] < 0 {
 				return infinity
 			}
 		}
-		if crowded && r.assigned == nil && r.target != roleStopped && (displaced(r) || len(r.withList()) > 0) {
+		if crowded && r.assigned == nil && r.target != roleStopped && (n.displaces(r) || len(r.withList()) > 0) {
 			priority = max(priority, r.uber().priority)
 		}
 	}

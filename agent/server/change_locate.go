@@ -22,20 +22,24 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, c *cib.CIB, p
 	if p.Before.Made == nil {
 		return nil
 	}
-	ids := p.Before.Made.Unwatched().Primitives
-	if len(ids) == 0 {
+	unwatched := p.Before.Made.Unwatched()
+	if len(unwatched.Primitives)+len(unwatched.Nodes) == 0 {
 		return nil
 	}
 	before, after, old, next := p.Old.ResourcesByID(), p.Next.ResourcesByID(), settings.Of(p.Old), settings.Of(p.Next)
-	maps.DeleteFunc(ids, func(id string, _ bool) bool {
-		a, b := before[id], after[id]
-		return a == nil || b != nil && old.Agent(a) == next.Agent(b) && maps.Equal(old.Params(a), next.Params(b))
-	})
+	ids := map[string]bool{}
+	for id, a := range before {
+		if b := after[id]; (unwatched.Primitives[id] || len(unwatched.Nodes) > 0) && a.Kind == cib.KindPrimitive &&
+			(b == nil || old.Agent(a) != next.Agent(b) || !maps.Equal(old.Params(a), next.Params(b))) {
+			ids[id] = true
+		}
+	}
 	var marks []cib.Change
 	for _, st := range c.Status.Nodes {
 		passive := *st
 		passive.Resources = slices.DeleteFunc(slices.Clone(st.Resources), func(h *cib.ResourceHistory) bool {
-			return st.InCCM != "true" || !ids[cib.BaseID(h.ID)] || instance.Of(h).MayBeActive()
+			id := cib.BaseID(h.ID)
+			return st.InCCM != "true" || !ids[id] || !unwatched.Primitives[id] && !unwatched.Nodes[st.Uname] || instance.Of(h).MayBeActive()
 		})
 		marks = append(marks, outcome.Resumed(&passive, nil)...)
 	}

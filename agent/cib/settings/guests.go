@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/instance"
 )
 
 // Guest is the committed state of the resource that contains a guest node.
@@ -129,12 +130,23 @@ func fillContainerStates(c *cib.CIB, nodes []RemoteNode) {
 	}
 	for i, n := range nodes {
 		if g := n.Guest; g != nil {
-			g.Ended = g.Ended && told[g] == members // it may be running where its history was cleaned up
+			g.Ended = g.Ended && (told[g] == members || isNeverProbed(c, g.Container)) // it may be running where it has no history
 			if n.Address == "" && g.Host != "" {
 				nodes[i].Address = hostPort(g.Host, g.Port)
 			}
 		}
 	}
+}
+
+// isNeverProbed reports whether the configuration may explain every missing history of a resource, because none was deleted.
+func isNeverProbed(c *cib.CIB, id string) bool {
+	limited := slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+		return k.Location != nil && cmp.Or(k.Location.Discovery, "always") != "always"
+	})
+	return (limited || !Of(&c.Configuration).OptionTrue("enable-startup-probes", true)) &&
+		!slices.ContainsFunc(c.Status.Nodes, func(st *cib.NodeState) bool {
+			return facts.KnownCall.For(id).Has(st) && instance.History(st, id) == nil
+		})
 }
 
 // applyHistory merges the container's history on one node.
