@@ -132,6 +132,7 @@ var metaAttributes = []Known{
 	{Name: "is-managed", Type: TypeBool, Default: "true", Text: "whether the cluster starts and stops the resource"},
 	{Name: "maintenance", Type: TypeBool, Default: "false", Text: "whether the cluster stops managing and monitoring the resource"},
 	{Name: "migration-threshold", Type: TypeScore, Default: "INFINITY", Text: "number of failures on a node after which the resource is banned from it; 0 means never"},
+	{Name: "move-delay", Type: TypeTime, Default: "0", Text: "how long another node must have a higher finite score before a healthy primitive or group moves there"},
 	{Name: "multiple-active", Type: TypeEnum, Default: "stop_start", Allowed: []string{"block", "stop_only", "stop_start", "stop_unexpected"}, Text: "what to do when the resource is found active on multiple nodes"},
 	{Name: "notify", Type: TypeBool, Default: "false", Text: "whether instances are notified before and after others start, stop or change roles"},
 	{Name: "ordered", Type: TypeBool, Default: "false", Text: "whether instances start one at a time"},
@@ -147,7 +148,7 @@ var metaAttributes = []Known{
 	{Name: "remote-port", Type: TypeInteger, Default: "3121", Min: "1", Text: "port of the guest node"},
 	{Name: "requires", Type: TypeEnum, Default: "fencing", Allowed: []string{"nothing", "quorum", "fencing", "unfencing"}, Text: "condition that must hold before the resource can start"},
 	{Name: "resource-stickiness", Type: TypeScore, Default: "0", Text: "score added for the node where the resource is already running"},
-	{Name: "safe-to-duplicate", Type: TypeBool, Default: "false", Text: "whether one of two unfenced nodes runs it without quorum; implies multiple-active=stop_unexpected"},
+	{Name: "safe-to-duplicate", Type: TypeBool, Default: "false", Text: "whether an unfenced node runs it without quorum; implies multiple-active=stop_unexpected"},
 	{Name: "target-role", Type: TypeEnum, Default: "Started", Allowed: roles, Text: "state in which the cluster keeps the resource"},
 }
 

@@ -37,6 +37,7 @@ var exempt = map[string]string{
 	"meta container":          "the scheduler sets it for guest nodes and bundles, which are drawn",
 	"meta cluster-start-only": ofUnits,
 	"meta disable-at-boot":    ofUnits,
+	"meta move-delay":         "it only postpones a move; the scheduler's tests and the comparison with keepalived cover it",
 	"meta safe-to-duplicate":  ofSimulation,
 	"op requires":             "the meta attribute of the same name replaces it, and is drawn",
 

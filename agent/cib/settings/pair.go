@@ -8,7 +8,7 @@ import (
 	"paceline/agent/cib"
 )
 
-// DuplicateMeta is the meta attribute that declares a resource harmless when it runs on both nodes of a pair.
+// DuplicateMeta is the meta attribute that declares a resource harmless when it runs on several nodes.
 const DuplicateMeta = "safe-to-duplicate"
 
 // Pair is what a configuration declares with DuplicateMeta.
@@ -50,7 +50,10 @@ func (p Pair) IDs() []string {
 
 var (
 	// duplicableAgents hold no data, by provider and type.
-	duplicableAgents = []string{"paceline:vip", "paceline:balancer", "paceline:member", "paceline:hook", "paceline:check", "paceline:ping", "heartbeat:Route"}
+	duplicableAgents = []string{
+		"paceline:vip", "paceline:balancer", "paceline:member", "paceline:hook", "paceline:check", "paceline:ping",
+		"paceline:dns", "paceline:cache", "paceline:file", "heartbeat:Route",
+	}
 	// otherUnitTypes are the systemd units that are not services.
 	otherUnitTypes = []string{".mount", ".automount", ".swap", ".target", ".timer", ".path", ".device"}
 )
@@ -78,8 +81,8 @@ func PairOf(c *cib.CIB) Pair {
 		r.Ignored = "it is not allowed on " + r.Faults[0].Resource
 	case FencingEnabled(c):
 		r.Ignored = "fencing is enabled"
-	case len(c.Configuration.Nodes) != 2 || slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool { return n.Type == cib.NodeRemote }):
-		r.Ignored = "the cluster does not consist of exactly two members"
+	case len(c.Configuration.Nodes) < 2 || slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool { return n.Type == cib.NodeRemote }):
+		r.Ignored = "the cluster has only one node, or has remote nodes"
 	case NoQuorumPolicy(c) == "suicide":
 		r.Ignored = "no-quorum-policy resets an isolated node"
 	}
@@ -125,13 +128,13 @@ func (r *pairReader) readPrimitive(p *cib.Resource, ancestors []*cib.Resource) {
 	}
 	name := ocfName(agent)
 	x := Duplicable{ID: p.ID, Cloned: top.Kind == cib.KindClone}
-	x.Address = name == "paceline:vip" || name == "paceline:balancer" && True(r.s.Params(p)["manage_ip"], true)
+	x.Address = r.s.HoldsAddress(p)
 	if !x.Cloned {
 		x.Unit = p.ID
 	}
 	r.index[p.ID], r.Resources = len(r.Resources), append(r.Resources, x)
 
-	// A service can be anything. It is allowed only in a clone that runs it on both nodes anyway.
+	// A service can be anything. It is allowed only in a clone that runs it on all nodes anyway.
 	service := name == "paceline:process" ||
 		agent.Class == "systemd" && !slices.ContainsFunc(otherUnitTypes, func(suffix string) bool { return strings.HasSuffix(agent.Type, suffix) })
 	cloneMax, _ := r.s.Meta(top, nil, "clone-max")
@@ -146,7 +149,7 @@ func (r *pairReader) readPrimitive(p *cib.Resource, ancestors []*cib.Resource) {
 		r.s.MetaTrue(top, nil, "globally-unique", false) || perNode != "" && perNode != "1"):
 		r.fault(p.ID, "the instances of a promotable, unique or notified clone depend on the coordinator", undeclareHint)
 	case service && (!x.Cloned || cloneMax == "1"):
-		r.fault(p.ID, "a service is allowed only in a clone that runs on both nodes anyway", "clone it if it is stateless; otherwise "+undeclareHint)
+		r.fault(p.ID, "a service is allowed only in a clone that runs on all nodes anyway", "clone it if it is stateless; otherwise "+undeclareHint)
 	case x.Cloned && x.Address:
 		r.fault(p.ID, "a virtual IP cannot be cloned", "take it out of the clone")
 	}

@@ -65,8 +65,8 @@ primitive db ocf:paceline:postgres; order after Mandatory: ip db; order before O
 func TestPairIsIgnored(t *testing.T) {
 	for text, want := range map[string]string{
 		"node 1: a; node 2: b":                       "fencing is enabled",
-		twoNodes + "node 3: c":                       "exactly two",
-		"node 1: a; property stonith-enabled=false":  "exactly two",
+		twoNodes + "node c:remote":                   "only one node, or has remote",
+		"node 1: a; property stonith-enabled=false":  "only one node, or has remote",
 		twoNodes + "property no-quorum-policy=fence": "no-quorum-policy",
 	} {
 		if p := pairOf(t, text); p.Active() || !strings.Contains(p.Ignored, want) {
