@@ -175,7 +175,7 @@ func (w *world) runsElsewhere(r *rsc, n *node) bool {
 	}
 	c := r.inClone()
 	if c == nil || c.clone.unique {
-		return well(r)
+		return well(r) && !w.duplicable(r) // a move costs it little, so only the pause keeps it off a node
 	}
 	count := 0
 	for _, kid := range c.kids {

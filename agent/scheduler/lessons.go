@@ -16,11 +16,12 @@ type lessons struct {
 	crowding map[[2]string]bool   // primitives, and the nodes on which their start would stop another
 	chased   map[[2]string]bool   // colocations, by ID and dependent, that must not influence their primary
 	unready  map[[2]string]string // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
+	outages  map[[2]string]string // see avoidOutages
 }
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}}
+		map[[2]string]string{}, nil}
 }
 
 func (l lessons) count() int {

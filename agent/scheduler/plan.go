@@ -82,7 +82,11 @@ type NodeStatus struct {
 
 // Plan decides what the cluster does next. It is pure: the same input gives the same result.
 func Plan(c *cib.CIB, now time.Time) *Result {
-	l := newLessons()
+	return delayMoves(avoidOutages(planFrom(newLessons(), c, now)))
+}
+
+// planFrom plans until there are no new lessons.
+func planFrom(l lessons, c *cib.CIB, now time.Time) *Result {
 	for {
 		known := l.count()
 		if res := planWith(l, c, now); l.count() == known {
@@ -170,6 +174,7 @@ func (w *world) applyConstraints() {
 	w.applyStickiness()
 	w.preferOtherNodes()
 	w.applyHealth()
+	w.applyOutages()
 	w.applyThresholds()
 	w.applyRefusals()
 	w.applyTickets()

@@ -212,8 +212,8 @@ func (w *world) unpackSettings(r *rsc) {
 	switch v := r.meta["multiple-active"]; v {
 	case "", "stop_start":
 		r.recovery = multiStopStart
-		if v == "" && !w.opts.fencing && len(w.cib.Configuration.Nodes) == 2 && w.flag(r, "safe-to-duplicate", false) {
-			r.recovery = multiStopUnexpected // after a partition of a pair, the copy that stays is not interrupted
+		if v == "" && w.duplicable(r) {
+			r.recovery = multiStopUnexpected // after a partition, the copy that stays is not interrupted
 		}
 	case "stop_only":
 		r.recovery = multiStopOnly

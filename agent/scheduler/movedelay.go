@@ -1,0 +1,71 @@
+package scheduler
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+// outscoredAttribute, followed by a resource's ID, is a transient attribute of the node that runs it: since when, in Unix milliseconds,
+// every plan has wanted it elsewhere.
+const outscoredAttribute = "#outscored-"
+
+// delayMoves plans again with the resources pinned whose move-delay has not passed. A pin does not outweigh a ban.
+func delayMoves(plan *Result) *Result {
+	w, l := plan.world, newLessons()
+	l.outages = w.outages
+	var changes []cib.Change
+	var dues []time.Time
+	wanted := map[string]*node{}
+	for _, top := range w.top {
+		r := w.outscored(top)
+		if r == nil {
+			continue
+		}
+		n, name := r.current(), outscoredAttribute+top.id
+		wanted[name] = n
+		since, err := strconv.ParseInt(n.attrs[name], 10, 64)
+		if err != nil || since > w.now.UnixMilli() {
+			since = w.now.UnixMilli()
+			changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: n.id, Name: name, Value: new(strconv.FormatInt(since, 10))}})
+		}
+		if due := time.UnixMilli(since).Add(w.span(r, "move-delay", 0)); w.now.Before(due) {
+			l.pinned[r.id], dues = "it moves to "+r.assigned.name+" at "+w.clock(due)+" (move-delay)", append(dues, due)
+		}
+	}
+	for _, st := range w.cib.Status.Nodes {
+		for _, set := range st.Attributes {
+			for _, p := range set.Pairs {
+				if strings.HasPrefix(p.Name, outscoredAttribute) && wanted[p.Name] != w.byID[st.ID] {
+					changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+				}
+			}
+		}
+	}
+	if len(dues) > 0 {
+		if next := planFrom(l, w.cib, w.now); service(next) >= service(plan) {
+			next.world.recheckAt(slices.MinFunc(dues, time.Time.Compare))
+			plan, next.Recheck = next, next.world.recheck
+		}
+	}
+	plan.definitions = append(plan.definitions, changes...)
+	return plan
+}
+
+// outscored returns the first primitive of a healthy primitive or group with a move-delay that only finite scores move; otherwise nil.
+func (w *world) outscored(top *rsc) *rsc {
+	r := firstLeaf(top)
+	if top.hasInstances() || w.span(r, "move-delay", 0) == 0 || len(r.running) != 1 {
+		return nil
+	}
+	n := r.current()
+	optional := n.usable() && r.assigned != nil && r.assigned != n && r.at(n) > banned && r.at(r.assigned) < infinity
+	top.leaves(func(l *rsc) { optional = optional && !l.failed && (l.assigned == nil || l.isRunningOn(n)) })
+	if !optional {
+		return nil
+	}
+	return r
+}
