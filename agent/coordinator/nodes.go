@@ -219,6 +219,10 @@ func (c *Core) tendFailed(now time.Time, m membership.Member) bool {
 		return true
 	}
 	c.dropSession(now, m.Name, why)
+	if c.losesEarly(now, m, st) {
+		c.tendGone(now, m.ID, m.Name, why)
+		return true
+	}
 	// A daemon that is still starting after a reload stops nothing: its lease begins when it is up.
 	c.tendMissing(now, maxOf(maxOf(m.Since, c.started), c.restarts.responded(st)), m.ID, m.Name, st, c.cfg.Timing.NodeLease, why)
 	return true
