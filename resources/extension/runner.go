@@ -61,3 +61,9 @@ type DefinitionReviewer interface {
 type ChangeReviewer interface {
 	Risks(cluster.Change) []string
 }
+
+// Maintainer has work to do on every node, even if none of its resources runs there.
+type Maintainer interface {
+	// Maintain works until ctx ends.
+	Maintain(ctx context.Context)
+}

@@ -286,3 +286,8 @@ func (r *Runner) Close() {
 	r.vip.Close()
 	r.kernel.Close()
 }
+
+// Maintain implements extension.Maintainer.
+func (r *Runner) Maintain(ctx context.Context) {
+	r.kernel.Maintain(ctx, dataplane.Holders, func(id string) bool { return r.notes.Load(id, &struct{}{}) || r.vip.Started(id) }, r.log)
+}

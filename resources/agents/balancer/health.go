@@ -90,7 +90,7 @@ func (r *Runner) keepPublishing(ctx context.Context, h *instance) {
 func (r *Runner) publish(ctx context.Context, resource, node string, faults []pool.Fault) bool {
 	state, _ := r.host.Committed()
 	text := pool.FormatFaults(faults)
-	if state.CutOff || pool.FactsOf(state, resource).Faults[node] == text {
+	if state.CutOffFor(resource) || pool.FactsOf(state, resource).Faults[node] == text {
 		return true
 	}
 	commit, done := context.WithTimeout(ctx, publishTimeout)

@@ -403,3 +403,16 @@ func TestRetrial(t *testing.T) {
 		}
 	}
 }
+
+// A server that passes its check, but lacks the virtual IP, is reported.
+func TestServerWithoutTheAddress(t *testing.T) {
+	hosts := nstest.Hosts(t, 2)
+	realServer(t, hosts[0])
+	realServer(t, hosts[1])
+	hosts[1].In(t, func() error {
+		return netlink.AddrDel(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}, onLoopback)
+	})
+	params := quick("servers", "10.66.0.1 10.66.0.2")
+	c := pooltest.New("test", params)
+	awaitFaults(t, started(t, c, params), c, "10.66.0.2 path out=false", nil)
+}

@@ -94,8 +94,10 @@ func (p *paths) update(results []result, backends []pool.Member, now time.Time) 
 			watched = append(watched, x.member.Address)
 		}
 		if s.counter.Health == probe.Down {
-			doubtful := s.cause == pool.CauseSilent && x.otherSource && (s.proven.IsZero() || x.watchable && now.Sub(s.proven) > retrial)
+			doubtful := (s.cause == pool.CauseSilent || x.member.Server) && x.otherSource && (s.proven.IsZero() || x.watchable && now.Sub(s.proven) > retrial)
 			faults = append(faults, pool.Fault{Backend: x.member.Node, Cause: s.cause, Port: x.port, Out: !doubtful})
+		} else if x.cause == pool.CauseForward { // clients have failed already
+			faults = append(faults, pool.Fault{Backend: x.member.Node, Cause: x.cause})
 		} else if x.port != 0 {
 			alive[x.member.Node] = true
 		}
@@ -110,7 +112,7 @@ func (p *paths) update(results []result, backends []pool.Member, now time.Time) 
 func spare(faults []pool.Fault, backends []pool.Member, alive map[string]bool) {
 	remains := func(fails func(pool.Fault) bool) bool {
 		return slices.ContainsFunc(backends, func(m pool.Member) bool {
-			failsCheck := m.Server && m.Out
+			failsCheck := m.Server && m.Out && !slices.ContainsFunc(faults, func(f pool.Fault) bool { return f.Backend == m.Node })
 			return !m.Sorry && m.Weight > 0 && !m.Leaving && !failsCheck &&
 				!slices.ContainsFunc(faults, func(f pool.Fault) bool { return f.Backend == m.Node && f.Out && fails(f) })
 		})

@@ -60,7 +60,8 @@ func (r *Runner) probeRound(ctx context.Context, h dataplane.Holder) ([]result, 
 	var results []result
 	var asClient, direct []dataplane.Probe
 	for _, m := range h.Members {
-		if m.Server || m.Leaving || m.Weight == 0 {
+		// With NAT, or on this node, the check of a server takes the same path as its clients.
+		if m.Server && (s.NAT || m.Sorry || h.IsHere(m)) || m.Leaving || m.Weight == 0 {
 			continue
 		}
 		for _, p := range ports {
@@ -87,6 +88,9 @@ func (r *Runner) probeRound(ctx context.Context, h dataplane.Holder) ([]result, 
 		return nil, err
 	}
 	for i, x := range results {
+		if x.member.Server && x.cause != pool.CausePath && x.cause != pool.CauseOutput {
+			results[i].cause = "" // its check decides
+		}
 		at := netip.AddrPortFrom(x.member.Address, x.port)
 		results[i].asked, results[i].answered = slices.Contains(seen.Asked, at), slices.Contains(seen.Answered, at)
 	}
@@ -112,11 +116,11 @@ func diagnose(ctx context.Context, results []result, asClient, direct []dataplan
 	var of []int
 	for i, reply := range replies {
 		switch {
-		case reply == dataplane.Refused:
+		case reply == dataplane.Refused && !results[i].member.Server:
 			results[i].cause = pool.CauseRefuses
 		case reply == dataplane.Blocked && asClient[i].Via.IsValid():
 			results[i].cause = pool.CauseOutput
-		case reply == dataplane.Silent:
+		case reply == dataplane.Silent, reply == dataplane.Refused:
 			results[i].cause = pool.CauseSilent
 			if direct[i] != asClient[i] {
 				again, of = append(again, direct[i]), append(of, i)

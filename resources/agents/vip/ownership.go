@@ -131,3 +131,6 @@ func notRunning(foreign []netlink.Addr) resources.Result {
 	}
 	return resources.Errorf(resources.NotRunning, "%s", describeForeign(foreign))
 }
+
+// Started reports whether a resource has added its address in this boot, and has not been stopped.
+func (r *Runner) Started(resource string) bool { return r.notes.Load(resource, &addressRecord{}) }

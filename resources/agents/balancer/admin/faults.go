@@ -72,8 +72,11 @@ func faultProblem(b api.Balancer, s pool.Service, m pool.Member, f pool.Fault) a
 		return problem("member-silent", api.SeverityError, fmt.Sprintf("%s has the backend %s on %s, which does not respond to probes from %s", b.ID, own, m.Node, holder),
 			"run `nft list ruleset` on "+m.Node+": its firewall must admit "+admit)
 	case pool.CausePath:
-		return problem("member-silent", api.SeverityError, fmt.Sprintf("%s responds at %s, but not to clients of %s at %s", m.Node, own, b.ID, netip.AddrPortFrom(s.Address, f.Port)),
-			"run `nft list ruleset` on "+m.Node+" and look for notrack or DNAT rules for this port; if the network filters addresses, use way=nat")
+		hint := "run `nft list ruleset` on " + m.Node + " and look for notrack or DNAT rules for this port; if the network filters addresses, use way=nat"
+		if m.Server {
+			hint = "the server must be on a directly connected network, have " + b.Address + " on its loopback interface, and listen on it; otherwise use way=nat"
+		}
+		return problem("member-silent", api.SeverityError, fmt.Sprintf("%s responds at %s, but not to clients of %s at %s", m.Node, own, b.ID, netip.AddrPortFrom(s.Address, f.Port)), hint)
 	case pool.CauseOutput:
 		return problem("balancer-blocked", api.SeverityError, fmt.Sprintf("the firewall on %s drops what %s sends to %s", holder, b.ID, m.Node),
 			fmt.Sprintf("accept packets to %s in the output chain of every node, whatever their source and connection state", s.Address))

@@ -108,7 +108,7 @@ func (f *farm) addHostRule(t *testing.T, i int, kind string) string {
 			}
 			s.rule(s.chain("masquerade", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource),
 				part{s.destination(r0), is(f.address(2).AsSlice()), &expr.Masq{}})
-		})
+		}, nil)
 	})
 	return server.Name
 }

@@ -189,6 +189,9 @@ func (f *farm) dial(t *testing.T, port int) (c talk, err error) {
 
 // lives says whether the same member still answers.
 func (c talk) lives() error {
+	if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+		return err
+	}
 	if _, err := fmt.Fprintln(c, "still there"); err != nil {
 		return err
 	}

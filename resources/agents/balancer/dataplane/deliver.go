@@ -129,6 +129,7 @@ func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 	// A copy is untracked. Assigning it to the default zone has conntrack look at it again.
 	again := s.chain("track", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw)
 	s.rule(again, part{tag(), is(native(tagAdmitted)), constant([]byte{0, 0}, r0), &expr.Ct{Key: expr.CtKeyZONE, SourceRegister: true, Register: r0}})
+	resend := s.chain("resend", "", nil, 0)
 	if local.Is6() && s.rewrite {
 		// dup decrements the hop limit, which would change the packet's sum (see rewrites). Increment it first.
 		var next []nftables.SetElement
@@ -137,12 +138,16 @@ func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 		}
 		octet := nftables.TypeInteger
 		octet.Bytes = 1
-		increment := s.set(&nftables.Set{Name: "increment", IsMap: true, KeyType: octet, DataType: octet}, next)
-		admit = part{network(hopLimit, 1, r0), lookup(increment, r0, r0), write(networkHeader, hopLimit, 1, r0, 0, 0)}
+		// nft has no name for this type, so the map is anonymous, and can serve only one rule.
+		increment := &nftables.Set{Table: s.table, Anonymous: true, Constant: true, IsMap: true, KeyType: octet, DataType: octet}
+		s.errs = append(s.errs, s.conn.AddSet(increment, next))
+		s.rule(resend, part{network(hopLimit, 1, r0), lookup(increment, r0, r0), write(networkHeader, hopLimit, 1, r0, 0, 0)})
 	}
-	return s.chain("gate", nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-10), append(admit,
+	s.rule(resend, part{
 		constant(native(tagAdmitted), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0},
-		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0}, &expr.Verdict{Kind: expr.VerdictDrop})
+		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0},
+	}, drop)
+	return s.chain("gate", nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-10), jump(resend)
 }
 
 // hopLimit is its offset in the IPv6 header.

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"paceline/resources/agents/balancer/pool"
-
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 )
@@ -18,10 +16,10 @@ const evidenceTime = time.Minute
 
 // The sets that hold the evidence.
 const (
-	askedName    = "asked"    // backend number and port: a client sent a SYN
-	answeredName = "answered" // the same: a client acknowledged the reply to such a SYN
-	enteredName  = "entered"  // backend address: a connection was translated to it
-	leftName     = "left"     // the same: such a connection passed the forward chain
+	askedName    = "ports-asked"    // backend number and port: a client sent a SYN
+	answeredName = "ports-answered" // the same: a client acknowledged the reply to such a SYN
+	enteredName  = "assigned"       // backend number: a connection was translated to it
+	leftName     = "left"           // backend address: such a connection passed the forward chain
 )
 
 // witness records whether the clients of watched members complete their handshakes. It adds no rule while none is watched.
@@ -31,15 +29,15 @@ func (s *script) witness(c *nftables.Chain, h Holder) {
 	}
 	_, connection := s.types()
 	key := nftables.MustConcatSetType(nftables.TypeMark, nftables.TypeInetService)
-	asked := s.dynamic(&nftables.Set{Name: askedName, KeyType: key, Concatenation: true})
-	answered := s.dynamic(&nftables.Set{Name: answeredName, KeyType: key, Concatenation: true})
-	opening := s.dynamic(&nftables.Set{Name: "opening", KeyType: connection, Concatenation: true})
-	load, _ := s.connection()
+	asked := s.dynamic(&nftables.Set{Name: askedName, KeyType: key})
+	answered := s.dynamic(&nftables.Set{Name: answeredName, KeyType: key})
+	opening := s.dynamic(&nftables.Set{Name: "flows-opening", KeyType: connection})
+	load := s.flowKey()
 	backend := part{mark(r0), transport(2, 2, r0+1)}
 	w := s.chain("witness", "", nil, 0)
 	s.rule(w, flags(syn|ack, expr.CmpOpEq, syn), load, part{record(opening, closing)}, backend, part{record(asked, evidenceTime)})
 	s.rule(w, flags(syn|rst|ack, expr.CmpOpEq, ack), load, part{in(opening, r0, false)}, backend, part{record(answered, evidenceTime)})
-	numbers := pool.Numbers(h.Members)
+	numbers := numbersOf(h.Members)
 	for _, a := range h.Watched {
 		if n, known := numbers[netip.AddrPortFrom(a, 0)]; known {
 			s.rule(c, marked(n), call(w))
@@ -72,10 +70,14 @@ func (k *Kernel) Evidence(h Holder) (e Evidence, err error) {
 		}
 		return out
 	}
+	backends := map[uint32]netip.Addr{}
+	for at, n := range numbersOf(h.Members) {
+		backends[n] = at.Addr()
+	}
 	if h.Service.NAT {
 		entered, left := keys(enteredName), keys(leftName)
 		for _, key := range entered {
-			if a, ok := netip.AddrFromSlice(key); ok && !slices.ContainsFunc(left, func(l []byte) bool { return slices.Equal(l, key) }) {
+			if a, ok := backends[binary.NativeEndian.Uint32(key)]; ok && !slices.ContainsFunc(left, func(l []byte) bool { return slices.Equal(l, a.AsSlice()) }) {
 				e.Dropped = append(e.Dropped, a)
 			}
 		}
@@ -83,10 +85,6 @@ func (k *Kernel) Evidence(h Holder) (e Evidence, err error) {
 	}
 	if len(h.Watched) == 0 {
 		return e, nil
-	}
-	backends := map[uint32]netip.Addr{}
-	for at, n := range pool.Numbers(h.Members) {
-		backends[n] = at.Addr()
 	}
 	endpoints := func(name string) (out []netip.AddrPort) {
 		for _, key := range keys(name) {

@@ -79,12 +79,23 @@ type chainScan struct {
 
 // scanChain decodes rules itself, because the library fails on expressions that it knows only in part.
 func scanChain(conn *netlink.Conn, t *nftables.Table, chain string) (scan chainScan, err error) {
+	rules, err := listRules(conn, t, chain)
+	for _, rule := range rules {
+		scan.rule(attribute(rule, unix.NFTA_RULE_EXPRESSIONS))
+	}
+	return scan, err
+}
+
+// listRules returns the attributes of each rule in a chain, or in the whole table if chain is empty.
+func listRules(conn *netlink.Conn, t *nftables.Table, chain string) (out [][]byte, err error) {
 	e := netlink.NewAttributeEncoder()
 	e.String(unix.NFTA_RULE_TABLE, t.Name)
-	e.String(unix.NFTA_RULE_CHAIN, chain)
+	if chain != "" {
+		e.String(unix.NFTA_RULE_CHAIN, chain)
+	}
 	filter, err := e.Encode()
 	if err != nil {
-		return scan, err
+		return nil, err
 	}
 	header := []byte{byte(t.Family), unix.NFNETLINK_V0, 0, 0}
 	rules, err := conn.Execute(netlink.Message{
@@ -93,10 +104,10 @@ func scanChain(conn *netlink.Conn, t *nftables.Table, chain string) (scan chainS
 	})
 	for _, rule := range rules {
 		if len(rule.Data) > len(header) {
-			scan.rule(attribute(rule.Data[len(header):], unix.NFTA_RULE_EXPRESSIONS))
+			out = append(out, rule.Data[len(header):])
 		}
 	}
-	return scan, err
+	return out, err
 }
 
 // The state mask of iptables' conntrack match (linux/netfilter/xt_conntrack.h), and its bit for --ctstate DNAT.
@@ -144,7 +155,7 @@ func attribute(b []byte, path ...uint16) []byte {
 func text(b []byte) string { return strings.TrimRight(string(b), "\x00") }
 
 // rulesetPause limits how often WatchRuleset reports.
-const rulesetPause = 250 * time.Millisecond
+const rulesetPause = 50 * time.Millisecond
 
 // WatchRuleset returns a channel that receives after changes of any nftables rules, until ctx ends.
 func WatchRuleset(ctx context.Context) (<-chan struct{}, error) {

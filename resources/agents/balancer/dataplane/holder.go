@@ -8,6 +8,7 @@ import (
 	"paceline/resources/agents/balancer/pool"
 
 	"github.com/google/nftables"
+	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 )
@@ -43,20 +44,29 @@ const (
 // flowsMax bounds the connection map. Further connections follow the table alone, which is stable while the pool is. Tests lower it.
 var flowsMax = uint32(1 << 20)
 
-// flowsName is the map of known connections.
-const flowsName = "connections"
+// The maps of known connections and clients. Earlier releases define the first in a way that nft cannot load a saved copy into.
+const flowsName, formerFlowsName, clientsName = "flows-known", "connections", "clients"
 
 func holderTable(balancer string) string { return "paceline-" + balancer }
 
 // SetHolder installs the holder's rules. Known connections stay on their backends as long as these are in the pool.
 func (k *Kernel) SetHolder(h Holder) error {
 	return k.change(holderTable(h.Balancer), familyOf(h.Service.Address), func(s *script) {
+		if s.replaces {
+			s.inherit(h)
+		}
 		if h.Service.NAT {
 			s.translate(h)
 		} else {
 			s.directReturn(h)
 		}
 		s.untrackTagged()
+	}, func() error {
+		_, err := k.ResetLost(h)
+		if err == nil && h.Service.NAT {
+			err = AdoptFlows(h.Service)
+		}
+		return err
 	})
 }
 
@@ -71,6 +81,7 @@ func (k *Kernel) HasHolder(balancer string, address netip.Addr) (bool, error) {
 }
 
 type holderSets struct {
+	empty   bool          // no backend takes connections
 	table   *nftables.Set // bucket -> backend number
 	address *nftables.Set // backend number -> address
 	open    *nftables.Set // the virtual IP, until the rules expire
@@ -78,7 +89,7 @@ type holderSets struct {
 
 func (s *script) sets(h Holder) holderSets {
 	address, _ := s.types()
-	numbers := pool.Numbers(h.Members)
+	numbers := numbersOf(h.Members)
 	var buckets, members []nftables.SetElement
 	for i, m := range pool.Table(h.Nodes, h.Members) {
 		buckets = append(buckets, nftables.SetElement{Key: native(uint32(i)), Val: native(numbers[h.Members[m].Endpoint()])})
@@ -87,7 +98,9 @@ func (s *script) sets(h Holder) holderSets {
 		members = append(members, nftables.SetElement{Key: native(numbers[m.Endpoint()]), Val: m.Address.AsSlice()})
 	}
 	return holderSets{
-		table:   s.set(&nftables.Set{Name: "table", IsMap: true, KeyType: nftables.TypeInteger, DataType: nftables.TypeMark, Size: pool.Buckets}, buckets),
+		empty: len(buckets) == 0,
+		table: s.set(&nftables.Set{Name: "buckets", IsMap: true, KeyType: nftables.TypeMark, DataType: nftables.TypeMark, KeyByteOrder: binaryutil.NativeEndian,
+			Size: pool.Buckets}, buckets),
 		address: s.set(&nftables.Set{Name: "members", IsMap: true, KeyType: nftables.TypeMark, DataType: address}, members),
 		open: s.set(&nftables.Set{Name: "open", HasTimeout: true, KeyType: address},
 			[]nftables.SetElement{{Key: h.Service.Address.AsSlice(), Timeout: h.Linger}}),
@@ -100,10 +113,15 @@ func (s *script) types() (address, connection nftables.SetDatatype) {
 	if s.addressRegisters() != 1 {
 		address = nftables.TypeIP6Addr
 	}
-	return address, nftables.MustConcatSetType(address, nftables.TypeInetProto, nftables.TypeInetService, nftables.TypeInetService)
+	return address, nftables.MustConcatSetType(nftables.TypeInetProto, nftables.TypeInetService, nftables.TypeInetService, address)
 }
 
-// connection loads a connection's key (client, protocol, both ports) into registers, and returns its length in bytes.
+// flowKey loads a key of the connection map. The address is last, because nft 1.0.6 aborts on an update with more after an IPv6 address.
+func (s *script) flowKey() part {
+	return part{protocolOf(r0), transport(0, 2, r0+1), transport(2, 2, r0+2), s.source(r0 + 3)}
+}
+
+// connection loads what is hashed (client, protocol, both ports) into registers, and returns its length in bytes.
 func (s *script) connection() (load part, bytes uint32) {
 	n := s.addressRegisters()
 	return part{s.source(r0), protocolOf(r0 + n), transport(0, 2, r0+n+1), transport(2, 2, r0+n+2)}, 4 * (n + 3)
@@ -113,8 +131,8 @@ func (s *script) connection() (load part, bytes uint32) {
 func (s *script) directReturn(h Holder) {
 	address, connection := s.types()
 	sets := s.sets(h)
-	numbers := pool.Numbers(h.Members)
-	flows := s.dynamic(&nftables.Set{Name: flowsName, IsMap: true, KeyType: connection, DataType: nftables.TypeMark, Concatenation: true})
+	numbers := numbersOf(h.Members)
+	flows := s.dynamic(&nftables.Set{Name: flowsName, IsMap: true, KeyType: connection, DataType: nftables.TypeMark})
 	var macs, nodes []nftables.SetElement
 	for _, m := range h.Members {
 		if m.MAC != [6]byte{} {
@@ -127,7 +145,7 @@ func (s *script) directReturn(h Holder) {
 	own := s.set(&nftables.Set{Name: "nodes", KeyType: address}, nodes)
 
 	pre := s.chain("prerouting", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityRaw)
-	tcp, udp, give, here := s.chain("tcp", "", nil, 0), s.chain("udp", "", nil, 0), s.chain("give", "", nil, 0), s.chain("here", "", nil, 0)
+	tcp, udp, give, here := s.chain("tcp-flows", "", nil, 0), s.chain("udp-flows", "", nil, 0), s.chain("give", "", nil, 0), s.chain("here", "", nil, 0)
 	// Any rule that reads the conntrack state makes the kernel reassemble fragments before ports are matched.
 	s.rule(s.chain("defragment", "", nil, 0), part{&expr.Ct{Key: expr.CtKeySTATE, Register: r0}})
 
@@ -150,7 +168,7 @@ func (s *script) directReturn(h Holder) {
 	}
 	s.broadcastICMP(pre, h)
 
-	load, _ := s.connection()
+	load := s.flowKey()
 	known := part{lookup(flows, r0, r0), setMark(r0)}
 	choose, refresh := s.chooser(h, sets)
 	keep := func(d time.Duration) part { return part{mark(value), remember(flows, r0, value, d)} }
@@ -160,7 +178,8 @@ func (s *script) directReturn(h Holder) {
 	s.rule(tcp, flags(syn|ack, expr.CmpOpEq, syn), release) // port reuse: an update would keep the old value
 	s.rule(tcp, flags(syn|ack, expr.CmpOpNeq, syn), load, known)
 	s.rule(tcp, unknown, choose)
-	s.rule(tcp, flags(syn|psh, expr.CmpOpNeq, 0), load, keep(established))
+	// Every entry begins with the longer timeout: nft cannot load one that expires later than its first timeout allows.
+	s.rule(tcp, flags(syn|psh|fin|rst, expr.CmpOpNeq, 0), load, keep(established))
 	s.rule(tcp, flags(fin|rst, expr.CmpOpNeq, 0), load, keep(closing)) // the kernel reads a large map slowly
 	if refresh != nil {
 		s.rule(tcp, refresh)
@@ -185,7 +204,7 @@ func (s *script) directReturn(h Holder) {
 			s.rule(give, marked(numbers[m.Endpoint()]), jump(here))
 		}
 	}
-	s.rule(give, part{mark(r0), lookup(sets.address, r0, r0), s.link(h.Link), &expr.Dup{RegAddr: r0, RegDev: linkRegister, IsRegDevSet: true}})
+	s.rule(give, part{mark(r0), lookup(sets.address, r0, r0)}, dup(h.Link))
 	s.rule(give, drop)
 	s.rule(here, blank, accept)
 }
@@ -194,12 +213,16 @@ func (s *script) directReturn(h Holder) {
 // takes connections, and refresh restarts the timeout; otherwise refresh is nil.
 func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 	load, bytes := s.connection()
-	byHash := slices.Concat(load, part{hashed(h.Service, s.addressRegisters(), bytes), lookup(sets.table, r0, r0), setMark(r0)})
+	// The hash passes through the mark, which gives the key a type that nft can name.
+	byHash := slices.Concat(load, part{hashed(h.Service, s.addressRegisters(), bytes), setMark(r0), mark(r0), lookup(sets.table, r0, r0), setMark(r0)})
+	if sets.empty {
+		byHash = blank
+	}
 	if h.Service.Persist == 0 {
 		return byHash, nil
 	}
 	address, _ := s.types()
-	numbers := pool.Numbers(h.Members)
+	numbers := numbersOf(h.Members)
 	var takers []nftables.SetElement
 	for _, m := range h.Members {
 		if m.Takes() {
@@ -207,9 +230,9 @@ func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 		}
 	}
 	taking := s.set(&nftables.Set{Name: "taking", KeyType: nftables.TypeMark}, takers)
-	clients := s.dynamic(&nftables.Set{Name: "clients", IsMap: true, KeyType: address, DataType: nftables.TypeMark})
+	clients := s.dynamic(&nftables.Set{Name: clientsName, IsMap: true, KeyType: address, DataType: nftables.TypeMark})
 	refresh = part{s.source(r0), mark(value), remember(clients, r0, value, max(h.Service.Persist, time.Second))} // keeps an existing value
-	c, anew := s.chain("persist", "", nil, 0), s.chain("anew", "", nil, 0)
+	c, anew := s.chain("same-backend", "", nil, 0), s.chain("anew", "", nil, 0)
 	s.rule(c, part{s.source(r0), lookup(clients, r0, r0), setMark(r0)})
 	s.rule(c, part{mark(r0), in(taking, r0, true)}, call(anew))
 	s.rule(c, refresh)
@@ -225,13 +248,6 @@ func (s *script) untrackTagged() {
 	s.rule(out, part{tag(), is(native(tagUntracked)), &expr.Notrack{}})
 }
 
-// linkRegister comes after the longest address.
-const linkRegister = r0 + 4
-
-func (s *script) link(index int) expr.Any {
-	return &expr.Immediate{Register: linkRegister, Data: native(uint32(index))}
-}
-
 // hashed computes the bucket of the connection key in the registers.
 func hashed(service pool.Service, wide, bytes uint32) expr.Any {
 	if service.Source {
@@ -242,12 +258,13 @@ func hashed(service pool.Service, wide, bytes uint32) expr.Any {
 
 // broadcastICMP copies ICMP errors for the address to every backend, since any may own the connection. Path MTU discovery needs them.
 func (s *script) broadcastICMP(c *nftables.Chain, h Holder) {
+	send := dup(h.Link)
 	for _, kind := range errorsOf(h.Service.Address) {
-		r := part{protocolOf(r0), is([]byte{kind.protocol}), transport(0, 1, r0), is([]byte{kind.message}), s.link(h.Link)}
+		r := part{protocolOf(r0), is([]byte{kind.protocol}), transport(0, 1, r0), is([]byte{kind.message})}
 		for some := range slices.Chunk(slices.DeleteFunc(slices.Clone(h.Members), h.IsHere), copiesPerRule) {
 			var copies part
 			for _, m := range some {
-				copies = append(copies, constant(m.Address.AsSlice(), r0), &expr.Dup{RegAddr: r0, RegDev: linkRegister, IsRegDevSet: true})
+				copies = slices.Concat(copies, part{constant(m.Address.AsSlice(), r0)}, send)
 			}
 			s.rule(c, r, copies)
 		}

@@ -297,7 +297,6 @@ func TestWithoutRewriting(t *testing.T) {
 // The chains of an earlier release are replaced, and its connections go on.
 func TestChainsOfAnEarlierRelease(t *testing.T) {
 	f := newFarm(t, 2, ways["IPv4"])
-	f.kernels[1].ownerless = true
 	nft(t, f.hosts[1], `table ip paceline-member-front {
 		chain prerouting { type nat hook prerouting priority dstnat; ip daddr 10.66.0.100 tcp dport { 81, 82 } dnat to 10.66.0.2:81; }
 	}`)

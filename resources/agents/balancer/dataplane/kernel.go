@@ -13,24 +13,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Flags of a table (linux/netfilter/nf_tables.h).
-const (
-	flagOwner   = 0x2 // only the owning socket may change the table
-	flagPersist = 0x4 // the table outlives the socket; the next socket to claim it becomes the owner
-)
-
 // Kernel is the one socket by which a process changes its tables. The zero value is ready.
 type Kernel struct {
 	mu   sync.Mutex
 	conn *nftables.Conn
-	raw  *netlink.Conn // the same socket, for messages that the library does not support
+	// written are the tables that this process has set and not removed.
+	written map[nftables.Table]*contents
 
 	// noRewrite lists the families in which the kernel refuses rules that change packets, as recent ones do in a user namespace.
 	noRewrite []nftables.TableFamily
-	ownerless bool // as on kernels before 6.9; for tests
 }
 
-// Close releases the tables and leaves their rules in place.
+// Close closes the socket and leaves the rules in place.
 func (k *Kernel) Close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -40,7 +34,7 @@ func (k *Kernel) Close() {
 func (k *Kernel) close() {
 	if k.conn != nil {
 		_ = k.conn.CloseLasting()
-		k.conn, k.raw = nil, nil
+		k.conn = nil
 	}
 }
 
@@ -49,7 +43,6 @@ func (k *Kernel) open() error {
 		return nil
 	}
 	conn, err := nftables.New(nftables.AsLasting(), nftables.WithSockOptions(func(c *netlink.Conn) error {
-		k.raw = c
 		return errors.Join(c.SetReadBuffer(socketBuffer), c.SetWriteBuffer(socketBuffer))
 	}))
 	if err != nil {
@@ -80,85 +73,70 @@ func familyOf(a netip.Addr) nftables.TableFamily {
 	return nftables.TableFamilyIPv6
 }
 
-// claim creates a table or takes over one that an earlier process left, as its owner where the kernel allows that.
-func (k *Kernel) claim(t *nftables.Table) error {
-	if k.ownerless {
-		return k.newTable(t, 0)
-	}
-	err := k.newTable(t, flagOwner|flagPersist)
-	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL) {
-		// An older kernel, or an existing table without an owner, which cannot be given one.
-		return k.newTable(t, 0)
-	}
-	return err
+// change replaces the contents of a table. settle corrects the connections after the table had to be restored.
+func (k *Kernel) change(name string, family nftables.TableFamily, write func(*script), settle func() error) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.install(nftables.Table{Name: name, Family: family}, &contents{write: write, settle: settle})
 }
 
-func (k *Kernel) newTable(t *nftables.Table, flags uint32) error {
-	e := netlink.NewAttributeEncoder()
-	e.ByteOrder = bigEndian
-	e.String(unix.NFTA_TABLE_NAME, t.Name)
-	e.Uint32(unix.NFTA_TABLE_FLAGS, flags)
-	data, err := e.Encode()
-	if err != nil {
-		return err
+func (k *Kernel) install(t nftables.Table, c *contents) error {
+	rewrite := !slices.Contains(k.noRewrite, t.Family)
+	err := k.transact(&t, c, rewrite, false)
+	// Another program has changed the table meanwhile, or has defined its objects differently.
+	anew := errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY)
+	if anew {
+		err = k.transact(&t, c, rewrite, anew)
 	}
-	header := func(kind netlink.HeaderType, flags netlink.HeaderFlags, family byte, subsystem uint16, data []byte) netlink.Message {
-		return netlink.Message{
-			Header: netlink.Header{Type: kind, Flags: netlink.Request | flags},
-			Data:   append([]byte{family, unix.NFNETLINK_V0, byte(subsystem >> 8), byte(subsystem)}, data...),
+	if rewrite && (errors.Is(err, unix.EPERM) || errors.Is(err, unix.EINVAL)) {
+		if err = k.transact(&t, c, false, anew); err == nil {
+			k.noRewrite = append(k.noRewrite, t.Family)
 		}
 	}
-	_, err = k.raw.SendMessages([]netlink.Message{
-		header(unix.NFNL_MSG_BATCH_BEGIN, 0, 0, unix.NFNL_SUBSYS_NFTABLES, nil),
-		header(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_NEWTABLE, netlink.Acknowledge|netlink.Create, byte(t.Family), 0, data),
-		header(unix.NFNL_MSG_BATCH_END, 0, 0, unix.NFNL_SUBSYS_NFTABLES, nil),
-	})
-	if err == nil {
-		_, err = k.raw.Receive()
-	}
 	if err != nil {
-		return fmt.Errorf("create table %s: %w", t.Name, err)
+		return fmt.Errorf("set the rules of table %s: %w", t.Name, explain(err))
 	}
+	if k.written == nil {
+		k.written = map[nftables.Table]*contents{}
+	}
+	k.written[t] = c
 	return nil
 }
 
-// change runs one transaction on a table.
-func (k *Kernel) change(name string, family nftables.TableFamily, what func(*script)) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	rewrite := !slices.Contains(k.noRewrite, family)
-	err := k.transact(name, family, rewrite, what)
-	if rewrite && (errors.Is(err, unix.EPERM) || errors.Is(err, unix.EINVAL)) {
-		if err = k.transact(name, family, false, what); err == nil {
-			k.noRewrite = append(k.noRewrite, family)
-		}
-	}
-	return err
-}
-
-func (k *Kernel) transact(name string, family nftables.TableFamily, rewrite bool, what func(*script)) error {
+// transact writes a table in one transaction. With anew, it deletes the table first.
+func (k *Kernel) transact(t *nftables.Table, c *contents, rewrite, anew bool) error {
 	if err := k.open(); err != nil {
 		return err
 	}
-	t := &nftables.Table{Name: name, Family: family}
-	var existing []*nftables.Chain
-	err := k.claim(t)
-	if err == nil {
-		existing, err = k.conn.ListChainsOfTableFamily(family)
+	s := &script{conn: k.conn, table: t, chains: map[string]bool{}, setNames: map[string]bool{}, rewrite: rewrite}
+	var chains []*nftables.Chain
+	var sets []*nftables.Set
+	old, err := k.find(t.Name, t.Family)
+	switch {
+	case old == nil:
+	case anew || old.Flags != 0: // earlier releases set flags that cannot be cleared
+		s.replaces = true
+		k.conn.DelTable(t)
+	default:
+		if chains, err = k.conn.ListChainsOfTableFamily(t.Family); err == nil {
+			sets, err = k.conn.GetSets(t)
+		}
+		if slices.ContainsFunc(sets, func(set *nftables.Set) bool { return set.Name == formerFlowsName || set.Name == "table" }) { // of an earlier release
+			return k.transact(t, c, rewrite, true)
+		}
 	}
 	if err == nil {
-		s := &script{conn: k.conn, table: t, chains: map[string]bool{}, rewrite: rewrite}
-		what(s)
-		s.dropUnused(existing)
-		if err = errors.Join(s.errs...); err == nil {
+		k.conn.AddTable(t)
+		c.write(s)
+		s.dropUnused(chains, sets)
+		if c.rules, err = s.rules, errors.Join(s.errs...); err == nil {
 			err = k.conn.Flush()
 		}
 	}
 	if err != nil {
-		k.close() // discards unread replies; the next change claims the table again
-		return fmt.Errorf("set the rules of table %s: %w", name, explain(err))
+		k.close() // discards unread replies
 	}
-	return nil
+	return err
 }
 
 // CanGate reports whether Member.Gate has an effect. It is known after the first SetMember.
@@ -188,39 +166,47 @@ func (k *Kernel) elements(h Holder, name string) (*nftables.Set, []nftables.SetE
 func (k *Kernel) remove(name string, family nftables.TableFamily) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err := k.open(); err != nil {
+	return k.drop(nftables.Table{Name: name, Family: family})
+}
+
+func (k *Kernel) drop(t nftables.Table) error {
+	delete(k.written, t)
+	old, err := k.find(t.Name, t.Family)
+	if old == nil {
 		return err
 	}
-	there, err := k.has(name, family)
-	if err == nil && there {
-		t := &nftables.Table{Name: name, Family: family}
-		if err = k.claim(t); err == nil {
-			k.conn.DelTable(t)
-			err = k.conn.Flush()
+	k.conn.DelTable(&t)
+	if err := k.conn.Flush(); err != nil {
+		if k.close(); !errors.Is(err, unix.ENOENT) {
+			return fmt.Errorf("remove table %s: %w", t.Name, explain(err))
 		}
-	}
-	if err != nil {
-		k.close()
-		return fmt.Errorf("remove table %s: %w", name, explain(err))
 	}
 	return nil
 }
 
-func (k *Kernel) has(name string, family nftables.TableFamily) (bool, error) {
+// find returns nil if the table does not exist.
+func (k *Kernel) find(name string, family nftables.TableFamily) (*nftables.Table, error) {
+	if err := k.open(); err != nil {
+		return nil, err
+	}
 	tables, err := k.conn.ListTablesOfFamily(family)
-	return slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name == name }), err
+	if err != nil {
+		k.close()
+		return nil, fmt.Errorf("look up table %s: %w", name, explain(err))
+	}
+	if i := slices.IndexFunc(tables, func(t *nftables.Table) bool { return t.Name == name }); i >= 0 {
+		return tables[i], nil
+	}
+	return nil, nil
 }
 
+// tableExists restores a missing table if this process knows its contents.
 func (k *Kernel) tableExists(name string, family nftables.TableFamily) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err := k.open(); err != nil {
-		return false, err
+	old, err := k.find(name, family)
+	if t := (nftables.Table{Name: name, Family: family}); old == nil && k.written[t] != nil {
+		return true, k.install(t, k.written[t])
 	}
-	ok, err := k.has(name, family)
-	if err != nil {
-		k.close()
-		return false, fmt.Errorf("look up table %s: %w", name, explain(err))
-	}
-	return ok, nil
+	return old != nil, err
 }

@@ -26,7 +26,7 @@ func memberTable(balancer string) string { return "paceline-member-" + balancer 
 
 // SetMember installs a backend's rules.
 func (k *Kernel) SetMember(m Member) error {
-	return k.change(memberTable(m.Balancer), familyOf(m.Service.Address), func(s *script) { s.serve(m) })
+	return k.change(memberTable(m.Balancer), familyOf(m.Service.Address), func(s *script) { s.serve(m) }, func() error { return AdoptFlows(m.Service) })
 }
 
 // RemoveMember removes a backend's rules.
@@ -46,7 +46,7 @@ func (s *script) serve(m Member) {
 	if m.Closed {
 		return
 	}
-	second := s.chain("second", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityMangle)
+	second := s.chain("second-chance", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityMangle)
 	stray := s.chain("stray", nftables.ChainTypeFilter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
 	refusal := s.chain("refusal", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityFilter)
 	called := part{s.destination(r0), is(m.Service.Address.AsSlice())}
@@ -97,13 +97,13 @@ func (s *script) secondChance(c *nftables.Chain, m Member, p pool.Port) {
 	if len(m.Draining) == 0 {
 		return
 	}
-	r := part{s.link(m.Link)}
+	var r part
 	for _, a := range m.Draining {
 		if a == m.Self {
 			r = nil
 			break
 		}
-		r = append(r, &expr.Immediate{Register: r0, Data: a.AsSlice()}, &expr.Dup{RegAddr: r0, RegDev: linkRegister, IsRegDevSet: true})
+		r = slices.Concat(r, part{constant(a.AsSlice(), r0)}, dup(m.Link))
 	}
 	s.rule(c, part{s.destination(r0), is(m.Service.Address.AsSlice())}, port(p), flags(syn, expr.CmpOpEq, 0),
 		part{&expr.Ct{Key: expr.CtKeySTATE, Register: r0}, bit(expr.CtStateBitNEW), not(noMark)}, r, drop)

@@ -24,7 +24,7 @@ func (s *script) translate(h Holder) {
 	called := part{s.destination(r0), in(sets.open, r0, false)}
 	choose, refresh := s.chooser(h, sets)
 	address, _ := s.types()
-	entered, left := s.dynamic(&nftables.Set{Name: enteredName, KeyType: address}), s.dynamic(&nftables.Set{Name: leftName, KeyType: address})
+	entered, left := s.dynamic(&nftables.Set{Name: enteredName, KeyType: nftables.TypeMark}), s.dynamic(&nftables.Set{Name: leftName, KeyType: address})
 	var gate, active *nftables.Chain
 	var admit part
 	if h.Gate {
@@ -78,19 +78,20 @@ func (s *script) translate(h Holder) {
 func (s *script) backends(h Holder, mapping pool.Port, choose part, entered *nftables.Set) *nftables.Chain {
 	c := s.chain(fmt.Sprintf("backends-%d-%d", mapping.Protocol, mapping.Target), "", nil, 0)
 	s.rule(c, blank, choose)
-	numbers := pool.Numbers(h.Members)
+	protocol := part{protocolOf(r0), is([]byte{mapping.Protocol})} // nft requires it before a port
+	numbers := numbersOf(h.Members)
 	for _, m := range h.Members {
 		chosen, target := slices.Concat(marked(numbers[m.Endpoint()]), blank), cmp.Or(m.Port, mapping.Target)
 		switch {
 		case !m.Takes():
 		case m.Address == h.Service.Address:
-			s.rule(c, chosen, s.dnat(m.Address, target))
+			s.rule(c, chosen, protocol, s.dnat(m.Address, target))
 		case h.IsHere(m):
 			here := s.chain(fmt.Sprintf("%s-%d", c.Name, numbers[m.Endpoint()]), "", nil, 0)
-			s.deliver(here, part{protocolOf(r0), is([]byte{mapping.Protocol})}, mapping.Protocol, m.Address, target)
+			s.deliver(here, protocol, mapping.Protocol, m.Address, target)
 			s.rule(c, chosen, jump(here))
 		default:
-			s.rule(c, chosen, part{constant(m.Address.AsSlice(), r0), record(entered, evidenceTime)}, s.dnat(m.Address, target))
+			s.rule(c, marked(numbers[m.Endpoint()]), part{mark(r0), record(entered, evidenceTime)}, blank, protocol, s.dnat(m.Address, target))
 		}
 	}
 	s.rule(c, drop) // without backends, clients retry: a refusal would be final

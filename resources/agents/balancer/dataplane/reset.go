@@ -55,7 +55,7 @@ func (k *Kernel) forgetLost(h Holder) ([]flow, error) {
 	if err != nil {
 		return nil, err
 	}
-	lost := lostOf(all, pool.Numbers(h.Members))
+	lost := lostOf(all, numbersOf(h.Members))
 	var flows []flow
 	for some := range slices.Chunk(lost, elementsPerMessage) {
 		forgotten, err := k.forget(set, some)
@@ -119,7 +119,7 @@ type flow struct {
 	from, to uint16 // ports
 }
 
-// readFlow parses a key of the connection map (see script.connection). Each part is padded to whole registers.
+// readFlow parses a key of the connection map (see script.flowKey). Each part is padded to whole registers.
 func readFlow(key []byte, four bool) (flow, bool) {
 	n := 16
 	if four {
@@ -128,8 +128,8 @@ func readFlow(key []byte, four bool) (flow, bool) {
 	if len(key) < n+12 {
 		return flow{}, false
 	}
-	client, _ := netip.AddrFromSlice(key[:n])
-	return flow{client, key[n], binary.BigEndian.Uint16(key[n+4:]), binary.BigEndian.Uint16(key[n+8:])}, true
+	client, _ := netip.AddrFromSlice(key[12 : 12+n])
+	return flow{client, key[0], binary.BigEndian.Uint16(key[4:]), binary.BigEndian.Uint16(key[8:])}, true
 }
 
 // provoke sends each client a bare ACK with wrong sequence numbers. The client replies with the right ones (RFC 9293, 3.10.7.4).

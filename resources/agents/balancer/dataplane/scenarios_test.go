@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
@@ -335,43 +334,6 @@ func TestDatagrams(t *testing.T) {
 	}
 }
 
-// What an administrator or Debian's nftables.service flushes is not ours; and the rules outlive the process that made them.
-func TestFlushedByOthers(t *testing.T) {
-	nft, err := exec.LookPath("nft")
-	if err != nil {
-		t.Skip("nft is not installed: nobody flushes: ", err)
-	}
-	f := newFarm(t, 2, ways["IPv4"])
-	f.join(t, 0)
-	f.join(t, 1)
-	f.hold(t, 0, f.members(100, 100))
-	all, _ := f.dials(t, 20, 80)
-	for _, k := range f.kernels {
-		k.Close() // the daemon ends
-	}
-	alive(t, all)
-	f.join(t, 0)
-	f.join(t, 1)
-	f.hold(t, 0, f.members(100, 100))
-	for _, h := range f.hosts {
-		h.In(t, func() error { return exec.CommandContext(t.Context(), nft, "flush", "ruleset").Run() })
-	}
-	if old := f.ownerless(t); old {
-		t.Skip("this kernel has no tables that stay without their owner (Linux 6.9): a flush takes them")
-	}
-	alive(t, all)
-}
-
-// ownerless says whether the kernel knows no owner that may leave.
-func (f *farm) ownerless(t *testing.T) bool {
-	there := false
-	f.hosts[0].In(t, func() (err error) {
-		there, err = f.kernels[0].HasHolder("front", f.service.Address)
-		return err
-	})
-	return !there
-}
-
 // The pool changes several times, and then the holder is gone: its successor knows the last pool alone, and finds all connections.
 func TestChangesBeforeTheHolderDies(t *testing.T) {
 	f := newFarm(t, 4, ways["IPv4"])
@@ -403,27 +365,6 @@ func TestMemoryIsFull(t *testing.T) {
 		t.Errorf("connections went to %v", by)
 	}
 	alive(t, all)
-}
-
-// Before Linux 6.9 tables cannot stay without their owner: they have none, a flush takes them, and that is seen.
-func TestTablesWithoutOwner(t *testing.T) {
-	nft, err := exec.LookPath("nft")
-	if err != nil {
-		t.Skip("nft is not installed: nobody flushes: ", err)
-	}
-	f := newFarm(t, 1, ways["IPv4"])
-	f.kernels[0].ownerless = true
-	f.join(t, 0)
-	f.hold(t, 0, f.members(100))
-	f.hold(t, 0, f.members(50))
-	f.dials(t, 3, 80)
-	f.hosts[0].In(t, func() error { return exec.CommandContext(t.Context(), nft, "flush", "ruleset").Run() })
-	if !f.ownerless(t) {
-		t.Errorf("the rules are still there after a flush")
-	}
-	f.join(t, 0)
-	f.hold(t, 0, f.members(100))
-	f.dials(t, 3, 80)
 }
 
 // With persist=source all that a client sends goes to one member.

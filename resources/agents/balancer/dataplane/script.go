@@ -2,6 +2,8 @@ package dataplane
 
 import (
 	"encoding/binary"
+	"fmt"
+	"hash/fnv"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,8 +25,12 @@ type script struct {
 	table *nftables.Table
 	errs  []error
 
-	chains  map[string]bool // those that the script has written
-	rewrite bool            // the kernel allows rules that change packets without conntrack
+	chains    map[string]bool // those that the script has written
+	setNames  map[string]bool
+	rules     int
+	inherited map[string][]nftables.SetElement // the first elements of dynamic sets
+	replaces  bool                             // the transaction has deleted the table first
+	rewrite   bool                             // the kernel allows rules that change packets without conntrack
 }
 
 // part is a piece of a rule.
@@ -52,8 +59,8 @@ func (s *script) chain(name string, kind nftables.ChainType, hook *nftables.Chai
 	return c
 }
 
-// dropUnused deletes the table's chains that the script has not written: those of other settings, or of another release.
-func (s *script) dropUnused(existing []*nftables.Chain) {
+// dropUnused deletes the table's chains and sets that the script has not written: those of other settings, or of another release.
+func (s *script) dropUnused(existing []*nftables.Chain, sets []*nftables.Set) {
 	existing = slices.DeleteFunc(existing, func(c *nftables.Chain) bool { return c.Table.Name != s.table.Name || s.chains[c.Name] })
 	for _, c := range existing { // first, since they may refer to each other
 		s.conn.FlushChain(c)
@@ -61,35 +68,53 @@ func (s *script) dropUnused(existing []*nftables.Chain) {
 	for _, c := range existing {
 		s.conn.DelChain(c)
 	}
+	for _, set := range sets {
+		if !set.Anonymous && !s.setNames[set.Name] {
+			s.conn.DelSet(set)
+		}
+	}
 }
 
 // dynamic creates a set or map that rules fill. Its elements stay, and each rule gives their timeout.
 func (s *script) dynamic(set *nftables.Set) *nftables.Set {
-	set.Table, set.Dynamic, set.HasTimeout, set.Timeout, set.Size = s.table, true, true, established, flowsMax
-	if err := s.conn.AddSet(set, nil); err != nil {
-		s.errs = append(s.errs, err)
-	}
-	return set
+	set.Dynamic, set.HasTimeout, set.Timeout, set.Size = true, true, established, flowsMax
+	return s.set(set, s.inherited[set.Name])
 }
 
 func (s *script) rule(c *nftables.Chain, parts ...part) {
-	s.conn.AddRule(&nftables.Rule{Table: s.table, Chain: c, Exprs: slices.Concat(parts...)})
+	s.rules++
+	s.conn.AddRule(&nftables.Rule{Table: s.table, Chain: c, Exprs: slices.Concat(parts...), UserData: signature})
 }
 
-// set creates a set or map, or replaces its elements.
+// set creates a set or map, or replaces its elements. A static map is named after its elements, because nft cannot load a saved copy into
+// a map that has other values by now.
 func (s *script) set(set *nftables.Set, elements []nftables.SetElement) *nftables.Set {
-	set.Table = s.table
-	if err := s.conn.AddSet(set, nil); err != nil {
-		s.errs = append(s.errs, err)
-		return set
-	}
-	s.conn.FlushSet(set)
-	for some := range slices.Chunk(elements, elementsPerMessage) {
-		if err := s.conn.SetAddElements(set, some); err != nil {
-			s.errs = append(s.errs, err)
+	if set.IsMap && !set.Dynamic {
+		sum := fnv.New32()
+		for _, e := range elements {
+			sum.Write(slices.Concat(e.Key, e.Val))
 		}
+		set.Name += fmt.Sprintf("-%x", sum.Sum32())
+	}
+	set.Table, s.setNames[set.Name] = s.table, true
+	s.errs = append(s.errs, s.conn.AddSet(set, nil))
+	if !set.Dynamic {
+		s.conn.FlushSet(set)
+	}
+	for some := range slices.Chunk(elements, elementsPerMessage) {
+		s.errs = append(s.errs, s.conn.SetAddElements(set, some))
 	}
 	return set
+}
+
+// dup sends a copy of the packet to the neighbor in the first register, by its route. It names the interface only in a VRF: a saved
+// ruleset does not load before all interfaces in it exist.
+func dup(link int) part {
+	if l, err := netlink.LinkByIndex(link); err == nil && l.Attrs().Slave != nil && l.Attrs().Slave.SlaveType() == "vrf" {
+		const device = r0 + 4 // after the longest address
+		return part{constant(native(uint32(link)), device), &expr.Dup{RegAddr: r0, RegDev: device, IsRegDevSet: true}}
+	}
+	return part{&expr.Dup{RegAddr: r0}}
 }
 
 // elementsPerMessage keeps the attribute that holds them below the 64 KiB of netlink.

@@ -526,3 +526,13 @@ func (*Runner) Risks(c cluster.Change) []string {
 	}
 	return nil
 }
+
+// Maintain implements extension.Maintainer.
+func (r *Runner) Maintain(ctx context.Context) {
+	r.kernel.Maintain(ctx, dataplane.Members, func(balancer string) bool {
+		return slices.ContainsFunc(r.notes.Resources(), func(id string) bool {
+			var n note
+			return r.notes.Load(id, &n) && n.Balancer == balancer
+		})
+	}, r.log)
+}
