@@ -18,6 +18,7 @@ import (
 	"paceline/resources/agents/dlm/lockspace"
 	"paceline/resources/agents/dns"
 	"paceline/resources/agents/dns/dnsupdate"
+	"paceline/resources/agents/file"
 	"paceline/resources/agents/filelease"
 	"paceline/resources/agents/health"
 	"paceline/resources/agents/health/check"
@@ -89,6 +90,7 @@ var native = []struct {
 	{dnsupdate.Agent, func(c Config) resources.Runner {
 		return dnsupdate.New(dnsupdate.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger})
 	}},
+	{file.Agent, func(c Config) resources.Runner { return file.New(c.StateDir) }},
 	{filelease.Agent, func(c Config) resources.Runner { return filelease.New(filelease.Config{RunDir: c.StateDir}) }},
 	{hook.Agent, func(c Config) resources.Runner {
 		return hook.New(hook.Config{RunDir: c.StateDir, Tracked: c.tracked, OneShot: c.oneShot, Logger: c.Logger})
@@ -205,6 +207,8 @@ var (
 	_ output.Reader                = (*postgres.Runner)(nil)
 	_ output.Reader                = (*systemd.Runner)(nil)
 	_ output.Reader                = ocf.Services{}
+	_ extension.Maintainer         = (*balancer.Runner)(nil)
+	_ extension.Maintainer         = (*member.Runner)(nil)
 	_ extension.Sampler            = (*balancer.Runner)(nil)
 	_ extension.ChangeReviewer     = (*member.Runner)(nil)
 	_ extension.Sampler            = (*dlm.Runner)(nil)

@@ -36,6 +36,7 @@ func TestEveryAgentStopsWithAnyParameters(t *testing.T) {
 		"cache":      {"path": t.TempDir()},
 		"dns":        {"zone": "example.com", "records": "www=x", "listen": "127.0.0.1"},
 		"dns-update": {"zone": "example.com", "records": "www=x", "server": "127.0.0.1:1"},
+		"file":       {"path": t.TempDir() + "/file", "content": "text"},
 		"member":     {"health_port": "8099", "ports": "80", "drain": "0s"},
 	}
 	// These cannot start here. The stops of dlm and vm read no parameters, and postgres runs the same check with real servers.
