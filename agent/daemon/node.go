@@ -34,6 +34,7 @@ import (
 	"paceline/agent/services/nodefiles"
 	"paceline/agent/services/overview"
 	"paceline/agent/services/pair"
+	"paceline/agent/services/reach"
 	"paceline/agent/services/secrets"
 	"paceline/agent/services/selffencing"
 	"paceline/agent/services/software"
@@ -78,6 +79,7 @@ type node struct {
 	leadership *leadership.Monitor
 	attributes *attributes.Manager
 	pair       *pair.Pair
+	reach      *reach.Service
 	units      *units.Units
 	parameters *parameters.Review
 	commits    commitChanges
@@ -193,7 +195,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		Name: f.Node, Node: n, Keys: n.keys.Current, Cache: d.opt.secretsPath(), Save: n.store.SaveCommitIndex, Plan: member{n}.Planned, Started: started, Logger: n.log,
 	}, n.asked)
 
-	n.overview = overview.New(overview.Config{Name: f.Node, Node: n, Changed: d.notify.Subscribe, Plan: n.plan, Sample: n.sample, Sites: n.otherSites, Pair: n.pairState, Logger: n.log}, n.asked)
+	n.overview = overview.New(overview.Config{Name: f.Node, Node: n, Changed: d.notify.Subscribe, Plan: n.plan, Sample: n.sample, Sites: n.otherSites, Pair: n.pairState, Alone: n.pairOverview, Logger: n.log}, n.asked)
 	n.attributes = attributes.New(n.ctx, attributes.Config{
 		Name: f.Node, ID: n.id.ID, Boot: n.id.Boot, File: filepath.Join(d.opt.RunDir, "private-attributes.json"), Node: n, Logger: n.log,
 	}, n.asked)
@@ -265,7 +267,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.wg.Go(func() { n.contact.Run(n.ctx, contacts) })
 	n.wg.Go(n.leadership.Run)
 	n.wg.Go(n.attributes.Run)
-	n.wg.Go(func() { n.pair.Run(n.ctx) })
+	n.runNetworkServices()
 	n.wg.Go(func() { n.sites.Run(n.ctx) })
 	n.wg.Go(func() { n.bulletins.Run(n.ctx) })
 	n.wg.Go(func() { n.units.Run(n.ctx) })

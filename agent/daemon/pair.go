@@ -1,27 +1,55 @@
 package daemon
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"time"
 
+	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
 	"paceline/agent/services/pair"
+	"paceline/agent/services/reach"
 	"paceline/resources"
+	"paceline/resources/builtin"
 	"paceline/resources/cluster"
+	"paceline/resources/extension"
 )
 
 func (n *node) newPair() *pair.Pair {
 	runner, _ := n.registry.Find(resources.Agent{Class: "ocf", Provider: "paceline", Type: "vip"}) // the registry of a test may lack it
 	segment, _ := runner.(cluster.Segment)
+	n.reach = reach.New(reach.Config{
+		ID: n.id.ID, Store: n.store, Segment: segment, Voter: n.Voter,
+		Connected: func() bool {
+			_, err := n.Coordinator()
+			return err == nil && n.exec.Status().Connected
+		},
+		Publish: func(ctx context.Context, value string) error {
+			change := api.AttributeChange{Scope: api.ScopeTransient, Name: settings.NetworkAttribute}
+			return n.attributes.SetForAgent(ctx, change, value, new(api.Duration(time.Millisecond)))
+		},
+		Claimed: func(ctx context.Context, resource string) { n.pair.Claimed(ctx, resource) },
+	})
 	return pair.New(pair.Config{
 		ID: n.id.ID, Boot: n.id.Boot, Node: n, Exec: n.exec, Store: n.store, Segment: segment, Attributes: n.attributes.Uncommitted,
-		Lease: n.profile.lease, Detect: n.profile.gossip.Detect(2), Changed: n.d.notify.Subscribe, Logger: n.log,
+		Lease: n.profile.lease, Detect: n.profile.gossip.Detect(2), Changed: n.d.notify.Subscribe, Logger: n.log, Peers: n.reach.Peers,
 		Notify: func() {
 			n.viewed.Notify() // for the overview
 			n.d.notify.Notify()
 		},
 	})
+}
+
+// runNetworkServices starts what looks after virtual IPs and load balancers on every node.
+func (n *node) runNetworkServices() {
+	n.wg.Go(func() { n.pair.Run(n.ctx) })
+	n.wg.Go(func() { n.reach.Run(n.ctx) })
+	for _, m := range builtin.Runners[extension.Maintainer](n.registry) {
+		n.wg.Go(func() { m.Maintain(n.ctx) })
+	}
 }
 
 // sessionAttributes implements executor.Config.Attributes.
@@ -48,13 +76,19 @@ func (n *node) pairState() (alone *cib.CIB, cutOff map[string]bool) {
 	return r.Alone, cutOff
 }
 
+// pairOverview implements overview.Config.Alone.
+func (n *node) pairOverview() (*cluster.State, []string) {
+	r := n.pair.Report()
+	return r.Overview, r.Declared
+}
+
 // alone returns status.Live.Alone.
 func (n *node) alone() *status.Alone {
 	r := n.pair.Report()
 	if r.Alone == nil {
 		return nil
 	}
-	out := &status.Alone{Declared: r.Declared, Waiting: r.Waiting, Conflicts: r.Conflicts}
+	out := &status.Alone{State: r.Alone, Declared: r.Declared, Waiting: r.Waiting, Conflicts: r.Conflicts}
 	for _, item := range n.exec.Inventory() {
 		if slices.Contains(r.Declared, item.Resource) {
 			out.Active = append(out.Active, item.Resource)

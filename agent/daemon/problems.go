@@ -2,9 +2,12 @@ package daemon
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
 )
 
@@ -34,6 +37,12 @@ func (n *node) peerProblems() []api.Problem {
 		}
 		if r.Reason == peer.HungUp && r.Last.Before(n.served.Add(backlogTime)) {
 			continue // probes and attempts that timed out while this daemon started
+		}
+		interrupted := r.Reason == peer.HungUp || strings.Contains(r.Reason, "timeout") || strings.Contains(r.Reason, "deadline") || strings.Contains(r.Reason, "broken pipe")
+		if interrupted && time.Since(r.Last) > n.profile.lease && slices.ContainsFunc(n.View().Members, func(m membership.Member) bool {
+			return m.Status == membership.Alive && slices.Contains(m.Addresses(), r.Host)
+		}) {
+			continue // the attempts of a member during a partition that is over
 		}
 		times := fmt.Sprintf("%d times", r.Count)
 		if r.Count == 1 {

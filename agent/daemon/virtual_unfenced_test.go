@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/ctl/crm"
 	"paceline/resources"
+	"paceline/resources/cluster"
 )
 
 var unfencedSeeds = flag.Int("unfenced", 2, "how many seeds of a pair without fencing to run")
@@ -49,6 +51,7 @@ type unfenced struct {
 
 	segment   sync.Mutex
 	running   map[*wholeNode]map[string]bool
+	claims    map[*wholeNode]map[string]func() // by the addresses that its daemon defends
 	noCarrier map[*wholeNode]bool
 	isolated  map[*wholeNode]bool // it has carrier, but no frame passes
 	sick      map[*wholeNode]bool // its tracker fails
@@ -66,6 +69,7 @@ func withUnfenced(t *testing.T, stickiness int, scenario func(u *unfenced)) {
 			whole: w, n1: w.nodes[0], n2: w.nodes[1], running: map[*wholeNode]map[string]bool{},
 			noCarrier: map[*wholeNode]bool{}, isolated: map[*wholeNode]bool{}, sick: map[*wholeNode]bool{},
 		}
+		u.claims = map[*wholeNode]map[string]func(){u.n1: {}, u.n2: {}}
 		defer w.end()
 		for _, n := range w.nodes {
 			u.running[n] = map[string]bool{}
@@ -158,7 +162,7 @@ func (a unfencedAgent) track(ctx context.Context, start bool) {
 	}
 }
 
-func (a unfencedAgent) ProbeAddress(_ context.Context, params map[string]string, _ []netip.Addr) (string, error) {
+func (a unfencedAgent) ProbeAddress(_ context.Context, params map[string]string, _ []netip.Addr, _ []string) (string, bool, error) {
 	time.Sleep(100 * time.Millisecond)
 	u, peer, id := a.u, a.u.peerOf(a.n), "ip4"
 	if strings.Contains(params["ip"], ":") {
@@ -167,21 +171,53 @@ func (a unfencedAgent) ProbeAddress(_ context.Context, params map[string]string,
 	u.segment.Lock()
 	defer u.segment.Unlock()
 	if !u.connected(a.n) {
-		return "", errors.New("the gateway does not respond")
+		return "", false, errors.New("the gateway does not respond")
 	}
 	if u.connected(peer) && u.running[peer][id] {
-		return peer.name, nil
+		return peer.name, u.claims[peer][params["ip"]] != nil, nil
 	}
-	return "", nil
+	return "", false, nil
 }
 
-func (a unfencedAgent) AnnounceAddress(resource string, _ map[string]string) error {
+func (a unfencedAgent) AnnounceAddress(resource string, params map[string]string) error {
 	a.u.segment.Lock()
 	defer a.u.segment.Unlock()
 	if a.u.running[a.n][resource] && a.u.connected(a.n) {
 		a.u.neighbor = a.n
+		peer := a.u.peerOf(a.n)
+		if claimed := a.u.claims[peer][params["ip"]]; claimed != nil && a.u.running[peer][resource] && a.u.connected(peer) {
+			go claimed()
+		}
 	}
 	return nil
+}
+
+func (a unfencedAgent) DefendAddress(ctx context.Context, params map[string]string, _ []string, claimed func()) error {
+	a.u.segment.Lock()
+	a.u.claims[a.n][params["ip"]] = claimed
+	a.u.segment.Unlock()
+	<-ctx.Done()
+	a.u.segment.Lock()
+	defer a.u.segment.Unlock()
+	delete(a.u.claims[a.n], params["ip"])
+	return nil
+}
+
+func (a unfencedAgent) LinkOf(map[string]string) cluster.Link { return quietLink(a.n.name) }
+
+// quietLink has no neighbors. Its MAC address is the name of its node.
+type quietLink string
+
+func (quietLink) Name() string                                     { return "eth0" }
+func (quietLink) Neighbors() []netip.Addr                          { return nil }
+func (quietLink) ReachGateway(context.Context, []netip.Addr) error { return nil }
+
+func (l quietLink) Describe([]netip.Addr) ([]string, netip.Addr, []netip.Addr) {
+	return []string{string(l)}, netip.Addr{}, nil
+}
+
+func (quietLink) Ask(context.Context, netip.Addr, []netip.Addr, net.HardwareAddr, time.Duration) cluster.Reply {
+	return cluster.Reply{}
 }
 
 func (u *unfenced) connected(n *wholeNode) bool { return !u.noCarrier[n] && !u.isolated[n] }
@@ -395,7 +431,7 @@ func TestUnfencedDuplicateEndsWithoutACoordinator(t *testing.T) {
 		u.cut(u.isolated, u.n1, true)
 		time.Sleep(20 * time.Second)
 		u.set(u.isolated, u.n1, false)
-		u.servedBy(4*time.Second, u.n1)
+		u.servedBy(10*time.Second, u.n1) // they notice it at the next announcement
 		time.Sleep(time.Minute)
 		u.expectChanges(slices.Concat(groupStarts("n2"), groupStops("n2"))...)
 	})

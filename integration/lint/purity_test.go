@@ -43,6 +43,7 @@ var cores = []core{
 	{pkg: "agent/scheduler/verify", reason: "every node holds back the same actions"},
 	{pkg: "agent/scheduler/whatif", reason: "the same question has the same answer"},
 	{pkg: "resources/cluster/purge", reason: "every cache reads the same in the orders"},
+	{pkg: "agent/services/reach", shells: []string{"reach.go"}, reason: "outages can be replayed round by round"},
 	{pkg: "agent/services/pair", shells: []string{"pair.go"}, reason: "every order of faults of two nodes can be tried"},
 	{pkg: "agent/services/purges", reason: "whoever coordinates gives the same orders"},
 	{pkg: "resources/agents/balancer/pool", reason: "every node has the same table of connections"},

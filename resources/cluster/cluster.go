@@ -30,6 +30,16 @@ type State struct {
 	Tickets   []Ticket
 	Site      string // this cluster's site name, or ""
 	Sites     []Site // the others, by name
+	// Alone has, for each resource that this node runs without a coordinator, the state in which the other nodes are offline.
+	Alone map[string]*State
+}
+
+// For returns the state on which a resource acts.
+func (s State) For(resource string) State {
+	if alone := s.Alone[Base(resource)]; alone != nil {
+		return *alone
+	}
+	return s
 }
 
 // Node is one node of the cluster.

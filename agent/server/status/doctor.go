@@ -63,7 +63,7 @@ const fenceTestMaxAge = 180 * 24 * time.Hour
 func (p DoctorInput) fencing() api.Check {
 	c := api.Check{Name: "fencing", Text: "configured, and tested on every node"}
 	f := p.Status.Fencing
-	if pair := pairOf(p.CIB, p.Status); pair.Active() && len(pair.Resources) == len(p.CIB.Primitives()) { // nothing needs fencing
+	if pair := settings.PairOf(p.CIB); pair.Active() && len(pair.Resources) == len(p.CIB.Primitives()) { // nothing needs fencing
 		c.Findings = pairProblems(pair, Live{})
 		return c
 	}
@@ -137,7 +137,7 @@ func (p DoctorInput) quorum() api.Check {
 	switch {
 	case !v.Quorate:
 		add(&c, api.SeverityError, "no-quorum", "", "paceline cluster status", "there is no quorum: %s", v.Reason)
-	case v.Total == 2 && v.Witness == "" && !pairOf(p.CIB, p.Status).Active():
+	case v.Total == 2 && v.Witness == "" && !settings.PairOf(p.CIB).Active():
 		add(&c, api.SeverityWarning, "two-voters", "",
 			"add a witness: on a third machine of any size, run the command that `paceline cluster token` prints, with --witness added",
 			"two voters and no witness: after a node failure, recovery depends entirely on the fence device, and a node that starts alone waits for its peer")
@@ -174,6 +174,7 @@ func (p DoctorInput) nodes() api.Check {
 		}
 	}
 	c.Findings = append(c.Findings, p.machines()...)
+	c.Findings = append(c.Findings, networkProblems(p.CIB, p.Status)...)
 	return c
 }
 

@@ -24,6 +24,9 @@ func extensionInput(c *cib.CIB, live Live, plan *scheduler.Result, st *api.Statu
 	}
 	in := extension.Input{Config: extension.NewConfig(c, st.Time), Status: st, Samples: live.Samples, Sites: live.OtherSites, Unheard: live.Unheard}
 	in.Committed = summary.SharedOf(in.Config).WithFailed(failed)
+	if live.Alone != nil && live.Alone.State != nil {
+		in.Committed = summary.SharedOf(extension.NewConfig(live.Alone.State, st.Time)).WithFailed(failed)
+	}
 	if plan != nil {
 		in.State = func() cluster.State { return withLiveState(summary.Of(c, plan, st.Time), live) }
 	}

@@ -11,8 +11,9 @@ import (
 	"paceline/agent/cib/settings"
 )
 
-// Alone is the state of one of two nodes that runs the resources that are safe to duplicate without a coordinator.
+// Alone is the state of a node that runs the resources that are safe to duplicate without a coordinator.
 type Alone struct {
+	State    *cib.CIB // as this node sees it
 	Declared []string
 	Active   []string // those of Declared that are active on this node
 	// Waiting says, by resource, why this node does not take it over. Conflicts says who else responds for one that it holds.
@@ -43,15 +44,6 @@ func pairFaults(c *cib.CIB) []api.Problem {
 	return out
 }
 
-// pairOf returns the declarations of a cluster. Unlike the configuration, it knows of witnesses.
-func pairOf(c *cib.CIB, st *api.Status) settings.Pair {
-	p := settings.PairOf(c)
-	if p.Active() && slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.Role == api.RoleWitness }) {
-		p.Ignored = "the cluster has a witness"
-	}
-	return p
-}
-
 // pairProblems says what a pair guarantees, and what a node does while it is alone.
 func pairProblems(p settings.Pair, live Live) []api.Problem {
 	var out []api.Problem
@@ -62,7 +54,7 @@ func pairProblems(p settings.Pair, live Live) []api.Problem {
 	case p.Active():
 		add("fencing-off", api.SeverityWarning, "", fmt.Sprintf("fencing is disabled, and a node without quorum runs %s on its own (%s). "+
 			"Not guaranteed: while the nodes cannot reach each other, both may hold an address. "+
-			"Guaranteed: one holder remains when they reconnect, and the configuration never diverges. No other resource fails over",
+			"Guaranteed: one holder remains when they reconnect, and the configuration never diverges. No other resource fails over without quorum",
 			List(p.IDs()), settings.DuplicateMeta), "")
 	case p.Ignored != "":
 		add("duplicate-ignored", api.SeverityWarning, "", settings.DuplicateMeta+" has no effect, because "+p.Ignored+": resources fail over only with quorum", "")

@@ -29,8 +29,9 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 			"and is left as it is until the next command or failure",
 			"`paceline history` shows why: check the scores and attributes that agents set, and the constraints on them; if they are stable, report a bug with the file from `paceline report`")
 	}
-	pair := pairOf(c, st)
+	pair := settings.PairOf(c)
 	out = append(out, pairProblems(pair, live)...)
+	out = append(out, networkProblems(c, st)...)
 	if !st.Fencing.Enabled && !pair.Active() {
 		add("fencing-off", api.SeverityWarning, "", "fencing is disabled: resources fail over without confirmation that the failed node is down, which risks split-brain",
 			enableFencingHint(st.Fencing))
@@ -192,7 +193,8 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 		add("the cluster is in maintenance mode")
 	}
 	for _, p := range st.Problems {
-		if p.Name == "scheduler-broken" || p.Name == "node-missing" || p.Name == api.ProblemOtherManager || p.Name == "data-unsafe" {
+		if p.Name == "scheduler-broken" || p.Name == "node-missing" || p.Name == api.ProblemOtherManager || p.Name == "data-unsafe" ||
+			p.Name == "address-unreachable" && p.Severity == api.SeverityError {
 			add("%s", p.What)
 		}
 	}

@@ -69,7 +69,9 @@ type Config struct {
 	// Sites returns the cluster's site name and the state that other sites report. It may be nil.
 	Sites func() (self string, others []cluster.Site)
 	// Pair returns the state as this node sees it while it acts alone as one of a pair, or else nil, and Committed.PairCutOff. It may be nil.
-	Pair   func() (alone *cib.CIB, cutOff map[string]bool)
+	Pair func() (alone *cib.CIB, cutOff map[string]bool)
+	// Alone returns what this node runs while it acts alone, or else nil, and the resources that may act on that. It may be nil.
+	Alone  func() (*cluster.State, []string)
 	Logger *slog.Logger
 }
 
@@ -188,10 +190,22 @@ func (o *Overview) publish() {
 	s.Tickets, s.Site, s.Sites = o.received.Tickets, o.received.Site, o.received.Sites
 	s.Coordinator, _ = o.c.Node.Coordinator() // "" where there is none
 	view := o.c.Node.View()
-	for _, n := range o.received.Nodes {
-		m, known := view.Member(n.Name)
-		n.Heard, n.Address = n.Name == o.c.Name || known && m.Status == membership.Alive, m.Addr
-		s.Nodes = append(s.Nodes, n)
+	withGossip := func(nodes []cluster.Node) (out []cluster.Node) {
+		for _, n := range nodes {
+			m, known := view.Member(n.Name)
+			n.Heard, n.Address = n.Name == o.c.Name || known && m.Status == membership.Alive, m.Addr
+			out = append(out, n)
+		}
+		return out
+	}
+	if s.Nodes = withGossip(o.received.Nodes); o.c.Alone != nil {
+		if local, ids := o.c.Alone(); local != nil {
+			alone := &cluster.State{Self: s.Self, Site: s.Site, Fresh: true, Nodes: withGossip(local.Nodes), Instances: local.Instances, Resources: local.Resources}
+			s.Alone = map[string]*cluster.State{}
+			for _, id := range ids {
+				s.Alone[id] = alone
+			}
+		}
 	}
 	o.board.Set(s)
 }

@@ -15,6 +15,8 @@ const (
 	probeValidity = time.Second
 	// yieldAfter is how long the second node keeps a duplicate address, so that the first one sees the conflict too, and announces afterwards.
 	yieldAfter = 1500 * time.Millisecond
+	// hungAfter is how long a peer must not have defended an address to count as hung.
+	hungAfter = 2 * time.Second
 	// announceWindow is how long a holder keeps announcing after a conflict or a reunion.
 	announceWindow = 5 * time.Second
 	// announceInterval separates the announcements of a holder that is alone. It may have missed a conflict.
@@ -28,10 +30,14 @@ const (
 
 // Finding is the result of probing all addresses of a unit.
 type Finding struct {
-	// Conflict says that another host responds for an address.
-	Conflict bool
+	// Conflict says that a peer defends an address, and Yield that the peer's name sorts before this node's.
+	Conflict, Yield bool
+	// Hung says that only the kernel of a silent peer responds.
+	Hung bool
 	// Obstacle says why the unit cannot be taken over: a conflict, no carrier, or a silent gateway. It is empty if the unit is free.
 	Obstacle string
+	// Foreign says, by resource, which host outside the cluster responds. Only these addresses are left out.
+	Foreign map[string]string
 }
 
 // Effect is one of the types below.
@@ -59,15 +65,15 @@ func (Stop) effect()     {}
 func (Probe) effect()    {}
 func (Announce) effect() {}
 
-// Core decides what one node of a pair does with the declared resources. It has no clock and does no I/O.
+// Core decides what one node does with the declared resources. It has no clock and does no I/O.
 type Core struct {
 	started   time.Time
-	second    bool // this node gives way to its peer
+	rank      int
 	leaving   bool
 	isolation isolation
 	units     map[string]*unit
 	attempts  map[string]*attempt // by resource
-	// watchUntil is when a node with a coordinator stops probing and announcing what it holds.
+	// watchUntil is when a node with a coordinator stops announcing what it holds.
 	watchUntil time.Time
 }
 
@@ -79,6 +85,7 @@ type unit struct {
 	conflictSince time.Time // zero if the last probe found no conflict
 	announceUntil time.Time
 	announced     time.Time
+	claimed       time.Time // when a peer last announced or defended an address
 }
 
 type attempt struct {
@@ -93,9 +100,9 @@ func NewCore(started time.Time) *Core {
 	return &Core{started: started, units: map[string]*unit{}, attempts: map[string]*attempt{}}
 }
 
-// Observe takes in the contact with the cluster. second says that this node gives way to its peer; the peer must think the opposite.
-func (c *Core) Observe(now time.Time, contact Contact, second bool) {
-	c.second, c.leaving = second, contact.Leaving
+// Observe takes in the contact with the cluster. rank is the number of nodes whose names sort before this one's.
+func (c *Core) Observe(now time.Time, contact Contact, rank int) {
+	c.rank, c.leaving = rank, contact.Leaving
 	c.isolation.step(now, contact)
 	if !c.isolation.coordinated() {
 		c.Interrupted(now)
@@ -116,9 +123,14 @@ func (c *Core) Idle(now time.Time) bool {
 // Probed takes in the result of a Probe.
 func (c *Core) Probed(now time.Time, name string, f Finding) {
 	u := c.unit(name)
+	if f.Conflict {
+		u.claimed, u.announceUntil = now, now.Add(announceWindow)
+	} else if f.Hung && now.Sub(u.claimed) < hungAfter {
+		f.Obstacle = cmp.Or(f.Obstacle, "a peer has just defended it")
+	}
 	resumed := u.began.Sub(u.probed) > probeValidity
 	if f.Obstacle != "" || resumed {
-		u.free, u.announceUntil = 0, now.Add(announceWindow)
+		u.free = 0
 	}
 	if f.Obstacle == "" {
 		u.free++
@@ -129,6 +141,14 @@ func (c *Core) Probed(now time.Time, name string, f Finding) {
 		u.conflictSince = now
 	}
 	u.probing, u.probed, u.finding = false, now, f
+}
+
+// Claimed takes in that a peer has announced an address of a unit that is on this node.
+func (c *Core) Claimed(now time.Time, name string) {
+	if u := c.unit(name); !u.probing { // with IPv6, the reply to a probe looks the same
+		u.claimed, u.announceUntil = now, now.Add(announceWindow)
+		c.Interrupted(now)
+	}
 }
 
 // Ended takes in that a Run or a Stop has ended. The next Step must see the state that it left.
@@ -171,36 +191,44 @@ func (c *Core) Step(now time.Time, plan []Resource) []Effect {
 	return out
 }
 
-// watch probes a unit, and announces it if it is here and nowhere else.
+// watch probes the addresses that this node could take over, and announces those that it holds. It probes these only after a peer's claim.
 func (c *Core) watch(now time.Time, members []Resource) (out []Effect) {
 	name := members[0].Unit
 	u, held := c.unit(name), filter(members, func(r Resource) bool { return r.Address && r.Active })
-	if len(held) == 0 && (!c.Alone() || !slices.ContainsFunc(members, func(r Resource) bool { return r.Start != nil })) {
-		return nil
+	contested := now.Sub(u.claimed) <= probeValidity
+	interval := announceInterval
+	if !c.Alone() || now.Before(u.announceUntil) {
+		interval = announceInterval / 4
 	}
-	if len(held) > 0 && u.probed.After(u.announced) && now.Sub(u.probed) <= probeValidity {
-		switch {
-		case u.finding.Conflict:
-			c.Interrupted(now)
-		case !c.Alone() || now.Before(u.announceUntil) || now.Sub(u.announced) >= announceInterval:
-			u.announced = now
-			out = append(out, Announce{held})
-		}
+	switch {
+	case len(held) == 0:
+		u.announced = now // a start announces
+	case contested && u.finding.Yield && c.Alone():
+	case now.Sub(u.announced) >= interval:
+		u.announced = now
+		out = append(out, Announce{held})
 	}
-	confirming := len(held) == 0 && u.free > 0 && u.free < c.probesNeeded()
-	if !u.probing && (confirming || now.Sub(u.probed) >= probeInterval) {
+	asked := filter(members, func(r Resource) bool { return r.Address && (r.Start != nil || r.Active && contested) })
+	pause := probeInterval
+	switch {
+	case len(held) == 0 && u.free > 0 && u.free < c.probesNeeded(u):
+		pause = 0
+	case len(held) > 0 && !contested && len(u.finding.Foreign) >= len(asked):
+		pause = announceInterval
+	}
+	if c.Alone() && len(asked) > 0 && !u.probing && now.Sub(u.probed) >= pause {
 		u.probing, u.began = true, now
-		out = append(out, Probe{name, filter(members, func(r Resource) bool { return r.Address })})
+		out = append(out, Probe{name, asked})
 	}
 	return out
 }
 
-// probesNeeded differs between the nodes, so that one is first if both begin at the same moment.
-func (c *Core) probesNeeded() int {
-	if c.second {
-		return 3
+// probesNeeded differs between the nodes, so that one is first if they begin at the same moment.
+func (c *Core) probesNeeded(u *unit) int {
+	if u.finding.Hung {
+		return 1 + 2*max(c.rank, 1)
 	}
-	return 1
+	return 1 + 2*c.rank
 }
 
 // release stops what must not stay: a whole unit, or the members that have failed or are not wanted.
@@ -243,7 +271,11 @@ func (c *Core) whyRelease(now time.Time, members []Resource) string {
 		return members[i].ID + " has failed"
 	}
 	f := c.Finding(now, members[0].Unit)
-	if !holds(members) || f.Conflict && c.second && now.Sub(c.unit(members[0].Unit).conflictSince) >= yieldAfter {
+	patience := yieldAfter
+	if !f.Yield {
+		patience = backoffMax + announceInterval // a peer that has a coordinator never gives way
+	}
+	if !holds(members) || f.Conflict && now.Sub(c.unit(members[0].Unit).conflictSince) >= patience {
 		return f.Obstacle
 	}
 	return ""
@@ -263,15 +295,16 @@ func (c *Core) next(now time.Time, r Resource, plan []Resource) *transition.Acti
 		return nil
 	}
 	a := c.attempt(r.ID)
+	foreign := c.unit(r.Unit).finding.Foreign
 	waitsFor := func(o Resource) bool {
-		return slices.Contains(r.Needs, o.ID) && (!o.Active || o.Failed || !o.Wanted || c.busy(o)) || slices.Contains(r.After, o.ID) && c.busy(o)
+		return slices.Contains(r.Needs, o.ID) && (!o.Active && foreign[o.ID] == "" || o.Failed || !o.Wanted || c.busy(o)) || slices.Contains(r.After, o.ID) && c.busy(o)
 	}
-	if r.Start == nil || now.Before(a.notBefore) || slices.ContainsFunc(plan, waitsFor) {
+	if r.Start == nil || foreign[r.ID] != "" || now.Before(a.notBefore) || slices.ContainsFunc(plan, waitsFor) {
 		return nil
 	}
 	if r.Unit != "" {
 		members, u := filter(plan, func(o Resource) bool { return o.Unit == r.Unit }), c.unit(r.Unit)
-		free := u.free >= c.probesNeeded() && now.Sub(u.probed) <= probeValidity
+		free := (u.free >= c.probesNeeded(u) || u.free > 0 && holds(members)) && now.Sub(u.probed) <= probeValidity
 		// An address that is backing off holds up its whole unit, so that a hook does not run for nothing.
 		backingOff := slices.ContainsFunc(members, func(o Resource) bool { return o.Address && (o.Failed || now.Before(c.attempt(o.ID).notBefore)) })
 		if backingOff || !free && (r.Address || !holds(members)) {

@@ -159,7 +159,7 @@ func (m *model) run(d time.Duration) {
 					p.end()
 				}
 			}
-			n.core.Observe(m.now, Contact{Session: n.coordinated, Coordinator: n.coordinated, Leaving: n.leaving}, i == 1)
+			n.core.Observe(m.now, Contact{Session: n.coordinated, Coordinator: n.coordinated, Leaving: n.leaving}, i)
 			for _, e := range n.core.Step(m.now, m.plan(n)) {
 				m.carryOut(n, e)
 			}
@@ -189,7 +189,7 @@ func (m *model) carryOut(n *modelNode, effect Effect) {
 		if peer := m.peer(n); n.cut && !n.local["ip"].Active {
 			f.Obstacle = "no gateway"
 		} else if !n.cut && !peer.cut && peer.local["ip"].Active {
-			f = Finding{Conflict: true, Obstacle: "in use"}
+			f = Finding{Conflict: true, Yield: n == m.nodes[1], Obstacle: "in use"}
 		}
 		m.later(n, func() {
 			if n.sawFree = (time.Time{}); f.Obstacle == "" {
@@ -200,6 +200,9 @@ func (m *model) carryOut(n *modelNode, effect Effect) {
 	case Announce:
 		if !n.cut && n.local["ip"].Active {
 			m.neighbor = n
+			if peer := m.peer(n); !peer.cut && peer.local["ip"].Active {
+				peer.core.Claimed(m.now, e.Addresses[0].Unit)
+			}
 		}
 	case Run:
 		m.start(n, e)

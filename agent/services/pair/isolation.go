@@ -10,8 +10,8 @@ type Contact struct {
 	Session     bool // its executor has a session
 	Coordinator bool // a coordinator is known
 	Leaving     bool // it is shutting down
-	PeerAlive   bool
-	// PeerSilent is when a peer that is not alive last responded, or should have done so if this daemon has never heard it.
+	PeerAlive   bool // enough peers for a quorum respond
+	// PeerSilent is when the last of the other peers responded, or should have done so if this daemon has never heard it.
 	PeerSilent time.Time
 	// Timeout is how long a silent peer is waited for; Lease is how long one that responds may take to form a quorum.
 	Timeout, Lease time.Duration

@@ -1,14 +1,16 @@
-// Package pair runs the resources that are declared safe-to-duplicate on one of two nodes without fencing, while it has no coordinator.
+// Package pair runs the resources that are declared safe-to-duplicate on a node without fencing, while it has no coordinator.
 // It is the only exception to safety rules 1, 2, 6 and 10.
 //
 // Guarantees: nothing is committed, and only declared resources are started. An address is started only after probes have found its link
-// up, a gateway responding and no other owner. Nothing begins once a coordinator has a session. All operations go through the executor, so
+// up, a gateway responding and no other owner but a peer that hangs.
+// Nothing begins once a coordinator has a session. All operations go through the executor, so
 // the next coordinator learns of them, and stops a second copy. The holder then announces its addresses.
 //
 // plan.go turns the last committed configuration into a plan for this node, isolation.go and core.go decide, and this file carries that out.
 package pair
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -24,7 +26,10 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler"
+	"paceline/agent/services/overview/summary"
 	"paceline/agent/store"
+	"paceline/agent/store/quorum"
 	"paceline/resources"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
@@ -44,6 +49,7 @@ type Node interface {
 	State() *cib.CIB // the latest committed state known here; may be nil
 	View() membership.View
 	Coordinator() (string, error)
+	Voter() bool
 }
 
 // Config configures a Pair.
@@ -54,6 +60,8 @@ type Config struct {
 	Store    *store.Store
 	// Segment probes and announces addresses; nil if this node has no agent for that.
 	Segment cluster.Segment
+	// Peers returns the IDs of the other nodes by MAC address.
+	Peers func() map[string]string
 	// Attributes returns this node's transient attributes that are not committed yet.
 	Attributes    func() map[string]string
 	Lease, Detect time.Duration // the node lease, and gossip's failure detection time
@@ -71,6 +79,8 @@ type Report struct {
 	Starting bool
 	// Alone is the cluster state as this node sees it while it acts without a coordinator; nil otherwise.
 	Alone *cib.CIB
+	// Overview is the same for agents.
+	Overview *cluster.State
 	// Attributes are the transient attributes that this node has set since it lost its coordinator.
 	Attributes map[string]string
 	// Waiting says, by unit, why a node that is alone does not run it. Conflicts says who else responds for one that it holds.
@@ -97,6 +107,7 @@ type Pair struct {
 	view       *cib.CIB
 	local      map[string]Local
 	plan       []Resource
+	overview   *cluster.State
 	planned    time.Time
 }
 
@@ -105,7 +116,7 @@ func New(c Config) *Pair {
 	now := time.Now()
 	p := &Pair{c: c, core: NewCore(now), started: now, ended: make(chan func())}
 	p.report.Store(&Report{})
-	if p.peer() != nil { // the executor's lease is running already
+	if p.applies() { // the executor's lease is running already
 		p.publish(&Report{Declared: p.declared.IDs(), Starting: true})
 	}
 	return p
@@ -145,12 +156,12 @@ func (p *Pair) Run(ctx context.Context) {
 func (p *Pair) step(ctx context.Context) time.Duration {
 	now := time.Now()
 	revision := p.c.Store.Snapshot().ConfigRevision
-	peer := p.peer()
-	if peer != nil && revision != p.saved || peer == nil && len(p.Report().Declared) > 0 { // also the change that ends the pair
+	applies := p.applies()
+	if applies && revision != p.saved || !applies && len(p.Report().Declared) > 0 { // also the change that ends the pair
 		p.saved = revision
 		p.saveCommit(ctx)
 	}
-	if peer == nil {
+	if !applies {
 		p.core.isolation, p.attributes = isolation{}, nil
 		p.publish(&Report{})
 		return 0
@@ -160,10 +171,11 @@ func (p *Pair) step(ctx context.Context) time.Duration {
 		p.term = status.Term
 		p.core.Interrupted(now)
 	}
-	p.core.Observe(now, p.contact(status, peer), peer.Uname < p.state.NodeByID(p.c.ID).Uname)
+	contact, rank := p.contact(status)
+	p.core.Observe(now, contact, rank)
 	switch alone := p.core.Alone(); {
 	case alone && !wasAlone:
-		p.c.Logger.Warn("there is no coordinator; this node runs the resources that are safe to duplicate on its own", "peer", peer.Uname)
+		p.c.Logger.Warn("there is no coordinator; this node runs the resources that are safe to duplicate on its own")
 		p.c.Exec.EndSession("this node has no coordinator")
 	case wasAlone && !alone:
 		p.c.Logger.Info("a coordinator is back and manages the resources that are safe to duplicate")
@@ -175,30 +187,34 @@ func (p *Pair) step(ctx context.Context) time.Duration {
 	p.replan(now)
 	p.publish(p.describe(now))
 	for _, effect := range p.core.Step(now, p.plan) {
-		p.carryOut(ctx, effect, peer)
+		p.carryOut(ctx, effect)
 	}
 	return activePoll
 }
 
-// peer returns the other node if this node is one of a pair with declared resources, or else nil.
-func (p *Pair) peer() *cib.Node {
+// applies reports whether this node would run declared resources without a coordinator.
+func (p *Pair) applies() bool {
 	c := p.c.Node.State()
-	if c == nil || len(c.Configuration.Nodes) != 2 || c.NodeByID(p.c.ID) == nil {
-		return nil
+	if c == nil || c.NodeByID(p.c.ID) == nil || settings.FencingEnabled(c) {
+		return false
 	}
 	if c != p.state {
 		p.state, p.declared, p.view = c, settings.PairOf(c), nil
 	}
-	if !p.declared.Active() {
-		return nil
+	// In a large cluster, a node without a vote has no current configuration.
+	return p.declared.Active() && (len(c.Configuration.Nodes) <= quorum.VotersMax || p.c.Node.Voter())
+}
+
+// Claimed takes in that a peer has announced the address of a resource that is on this node.
+func (p *Pair) Claimed(ctx context.Context, id string) {
+	select {
+	case <-ctx.Done():
+	case p.ended <- func() {
+		if i := slices.Index(p.declared.IDs(), id); i >= 0 {
+			p.core.Claimed(time.Now(), p.declared.Resources[i].Unit)
+		}
+	}:
 	}
-	// A witness is not in the configuration, nor is a node that joined while this one was down.
-	group, _ := p.c.Store.Group()
-	if slices.ContainsFunc(group, func(m store.Voter) bool { return c.NodeByID(m.ID) == nil }) ||
-		slices.ContainsFunc(p.c.Node.View().Members, func(m membership.Member) bool { return m.Status == membership.Alive && c.NodeByName(m.Name) == nil }) {
-		return nil
-	}
-	return c.Configuration.Nodes[slices.IndexFunc(c.Configuration.Nodes, func(n *cib.Node) bool { return n.ID != p.c.ID })]
 }
 
 // saveCommit makes sure that a daemon that starts alone finds the latest configuration.
@@ -210,16 +226,33 @@ func (p *Pair) saveCommit(ctx context.Context) {
 	})
 }
 
-func (p *Pair) contact(status executor.Status, peer *cib.Node) Contact {
+func (p *Pair) contact(status executor.Status) (c Contact, rank int) {
 	_, err := p.c.Node.Coordinator()
-	c := Contact{
+	c = Contact{
 		Session: status.Connected, Coordinator: err == nil, Leaving: p.leaving.Load(), PeerSilent: p.started.Add(p.c.Detect),
 		Timeout: settings.NodeTimeout(p.state), Lease: p.c.Lease,
 	}
-	if m, known := p.c.Node.View().ByID(peer.ID); known {
-		c.PeerAlive, c.PeerSilent = m.Status == membership.Alive, m.Since.Add(-p.c.Detect/2)
+	group, _ := p.c.Store.Group()
+	ids := map[string]bool{} // a witness is not in the configuration, and a node that has left is not in the group
+	for _, m := range group {
+		ids[m.ID] = true
 	}
-	return c
+	for _, n := range p.state.Configuration.Nodes {
+		if ids[n.ID] = true; n.Uname < p.state.NodeByID(p.c.ID).Uname {
+			rank++
+		}
+	}
+	alive, view := 0, p.c.Node.View()
+	for id := range ids {
+		switch m, known := view.ByID(id); {
+		case id == p.c.ID || known && m.Status == membership.Alive:
+			alive++
+		case known && m.Since.Add(-p.c.Detect/2).After(c.PeerSilent):
+			c.PeerSilent = m.Since.Add(-p.c.Detect / 2)
+		}
+	}
+	c.PeerAlive = 2*alive > len(ids)
+	return c, rank
 }
 
 // replan makes a new plan if its input has changed.
@@ -259,13 +292,15 @@ func (p *Pair) makePlan(local map[string]Local, now time.Time) (plan []Resource)
 			plan = []Resource{}
 		}
 	}()
+	c := schedulerInput(p.view, p.declared.IDs(), p.c.ID, local)
+	p.overview = new(summary.Of(c, scheduler.Plan(c, now), now))
 	return makePlan(p.view, p.declared, p.c.ID, local, now)
 }
 
 func (p *Pair) describe(now time.Time) *Report {
 	r := &Report{Declared: p.declared.IDs(), Attributes: p.attributes, Waiting: map[string]string{}, Conflicts: map[string]string{}}
 	if p.core.Alone() {
-		r.Alone = p.view
+		r.Alone, r.Overview = p.view, p.overview
 	}
 	r.Starting = p.Report().Starting && r.Alone == nil && !p.core.isolation.coordinated()
 	for _, members := range unitsOf(p.plan) {
@@ -273,6 +308,7 @@ func (p *Pair) describe(now time.Time) *Report {
 		switch f := p.core.Finding(now, name); {
 		case name == "" || r.Alone == nil:
 		case holds(members):
+			maps.Copy(r.Waiting, p.core.unit(name).finding.Foreign)
 			if f.Conflict {
 				r.Conflicts[name] = f.Obstacle
 			}
@@ -289,7 +325,7 @@ func (p *Pair) describe(now time.Time) *Report {
 
 func (p *Pair) publish(r *Report) {
 	old := p.Report()
-	if slices.Equal(r.Declared, old.Declared) && r.Starting == old.Starting && r.Alone == old.Alone &&
+	if slices.Equal(r.Declared, old.Declared) && r.Starting == old.Starting && r.Alone == old.Alone && r.Overview == old.Overview &&
 		maps.Equal(r.Attributes, old.Attributes) && maps.Equal(r.Waiting, old.Waiting) && maps.Equal(r.Conflicts, old.Conflicts) {
 		return
 	}
@@ -304,8 +340,8 @@ func (p *Pair) publish(r *Report) {
 }
 
 // carryOut runs an effect in the background, and hands its result to the loop.
-func (p *Pair) carryOut(ctx context.Context, effect Effect, peer *cib.Node) {
-	gateways := p.notGateways(peer)
+func (p *Pair) carryOut(ctx context.Context, effect Effect) {
+	gateways := p.notGateways()
 	p.wg.Go(func() {
 		var apply func()
 		switch e := effect.(type) {
@@ -351,11 +387,13 @@ func (p *Pair) run(ctx context.Context, e Run) {
 	}
 }
 
-// notGateways returns the addresses that fail with the peer. Their silence says nothing about this node's link.
-func (p *Pair) notGateways(peer *cib.Node) []netip.Addr {
+// notGateways returns the addresses that fail with a peer. Their silence says nothing about this node's link.
+func (p *Pair) notGateways() []netip.Addr {
 	var texts []string
-	if m, known := p.c.Node.View().ByID(peer.ID); known {
-		texts = m.Addresses()
+	for _, m := range p.c.Node.View().Members {
+		if m.ID != p.c.ID {
+			texts = append(texts, m.Addresses()...)
+		}
 	}
 	for _, r := range filter(p.plan, func(r Resource) bool { return r.Address }) {
 		texts = append(texts, r.Params["ip"])
@@ -376,26 +414,43 @@ func (p *Pair) probe(ctx context.Context, addresses []Resource, notGateways []ne
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	findings := make([]Finding, len(addresses))
+	peers, state := p.c.Peers(), p.c.Node.State()
+	f := Finding{Foreign: map[string]string{}}
+	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for i, r := range addresses {
+	for _, r := range addresses {
 		wg.Go(func() {
-			switch owner, err := p.c.Segment.ProbeAddress(ctx, r.Params, notGateways); {
-			case owner != "":
-				findings[i] = Finding{Conflict: true, Obstacle: fmt.Sprintf("%s responds for %s", owner, r.Params["ip"])}
+			owner, defended, err := p.c.Segment.ProbeAddress(ctx, r.Params, notGateways, slices.Collect(maps.Keys(peers)))
+			responds := fmt.Sprintf("%s responds for %s", owner, r.Params["ip"])
+			mu.Lock()
+			defer mu.Unlock()
+			switch peer, self := state.NodeByID(peers[owner]), state.NodeByID(p.c.ID); {
 			case err != nil:
-				findings[i].Obstacle = err.Error()
+				f.Obstacle = cmp.Or(f.Obstacle, err.Error())
+			case owner == "":
+			case peer == nil || self == nil:
+				f.Foreign[r.ID] = responds
+			case defended:
+				f.Conflict, f.Yield, f.Obstacle = true, f.Yield || peer.Uname < self.Uname, responds
+			case p.expected(state, peer.ID):
+				f.Obstacle = responds
+			default:
+				f.Hung = true
 			}
 		})
 	}
 	wg.Wait()
-	var worst Finding
-	for _, f := range findings {
-		if worst.Obstacle == "" || f.Conflict && !worst.Conflict {
-			worst = f
-		}
+	if len(f.Foreign) == len(addresses) {
+		f.Obstacle = f.Foreign[addresses[0].ID]
 	}
-	return worst
+	return f
+}
+
+// expected reports whether a peer's daemon runs, or is being restarted.
+func (p *Pair) expected(c *cib.CIB, id string) bool {
+	m, known := p.c.Node.View().ByID(id)
+	restarts := m.Refused || m.Status == membership.Left || settings.Transient(c, c.NodeState(id), cib.RestartAttribute) != ""
+	return known && (m.Status == membership.Alive || restarts && time.Since(m.Since) < 2*p.c.Lease)
 }
 
 func (p *Pair) announce(addresses []Resource) {

@@ -84,6 +84,10 @@ func (c *purger) saveProgress(done purge.Done) error {
 func (c *purger) catchUp(ctx context.Context, keepAlone bool) error {
 	for {
 		s, changed := c.view.Now()
+		if s.Alone[cluster.Base(c.resource)] != nil {
+			c.log.Warn("emptying the cache: no coordinator can report missed purges", "res", c.resource)
+			return remove(ctx, c.dir, nil, true)
+		}
 		if r, known := s.Find(c.resource); known && s.Fresh && !s.AwaitsSites() {
 			paths, all := []string(nil), true // a coordinator of an older release has no purge list
 			if r.Purges != nil {

@@ -223,7 +223,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	native.Doing(ctx, "waiting for the resource state from the coordinator")
 	for {
 		s, changed := r.view.Now()
-		if s.MayAnswer() == "" && !c.Awaits(s) {
+		if s = s.For(req.Resource); s.MayAnswer() == "" && !c.Awaits(s) {
 			break
 		}
 		select {
@@ -236,7 +236,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	v := r.newInstance(req.Resource, c)
 	v.places = places
 	s, _ := r.view.Now()
-	v.reconcile(ctx, s)
+	v.reconcile(ctx, s.For(v.resource))
 	if v.err != nil {
 		v.shutdown()
 		return failure(v.err)
@@ -270,7 +270,7 @@ func (r *Runner) supervise(ctx context.Context, v *instance) {
 		for ctx.Err() == nil {
 			s, changed := r.view.Now()
 			var again <-chan time.Time
-			if !v.reconcile(ctx, s) {
+			if !v.reconcile(ctx, s.For(v.resource)) {
 				again = time.After(retry)
 			}
 			select {

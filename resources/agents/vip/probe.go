@@ -30,7 +30,7 @@ var _ cluster.Segment = (*Runner)(nil)
 // placement reads the parameters that say where an address is. The resource may be of another agent that embeds this one.
 func placement(params map[string]string) (settings, error) {
 	own := map[string]string{}
-	for _, name := range []string{"ip", "nic", "cidr_netmask", "arp_count"} {
+	for _, name := range []string{"ip", "nic", "cidr_netmask", "arp_count", "dad"} {
 		if value, ok := params[name]; ok {
 			own[name] = value
 		}
@@ -52,30 +52,40 @@ func (r *Runner) AnnounceAddress(resource string, params map[string]string) erro
 }
 
 // ProbeAddress implements cluster.Segment.
-func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, notGateways []netip.Addr) (string, error) {
+func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, except []netip.Addr, peers []string) (string, bool, error) {
 	s, err := placement(params)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	link, err := Interface(s.ip, s.nic)
 	switch {
 	case err != nil:
-		return "", err
+		return "", false, err
 	case down(link) != "":
-		return "", errors.New(down(link))
-	case !speaks(link):
-		return "", fmt.Errorf("interface %s has no ARP or neighbor discovery, so another owner of %s cannot be detected", link.Attrs().Name, s.ip)
+		return "", false, errors.New(down(link))
+	case !speaks(link): // the address is routed, so there is nobody to ask
+		return "", false, nil
+	}
+	var owner string
+	var defended bool
+	heard := func(frame []byte) bool {
+		mac, owns, wants := claim(frame, s.ip)
+		peer := slices.Contains(peers, mac.String())
+		if defended = peer && wants && isUnicast(frame); defended || owns && (peer || owner == "" && s.dad > 0) {
+			owner = mac.String()
+		}
+		return defended
 	}
 	// The gateway is asked only before a takeover: after the owner, and on a node that does not have the address. If the link comes back
 	// between the two questions, the first has proved nothing, so the owner is asked again.
-	request := question(link.Attrs().HardwareAddr, s.ip)
-	owner, err := resolve(ctx, link, s.ip, request, ownerWait)
-	if owner == nil && err == nil && local(s.ip) == nil {
-		if err = reachGateway(ctx, link, notGateways); err == nil {
-			owner, err = resolve(ctx, link, s.ip, request, ownerWait/probeAttempts)
+	request := [][]byte{question(link.Attrs().HardwareAddr, s.ip)}
+	err = exchange(ctx, link, s.ip, request, probeAttempts, ownerWait, heard)
+	if !defended && err == nil && local(s.ip) == nil {
+		if err = reachGateway(ctx, link, except); err == nil {
+			err = exchange(ctx, link, s.ip, request, 1, ownerWait/probeAttempts, heard)
 		}
 	}
-	return owner.String(), err
+	return owner, defended, err
 }
 
 // reachGateway returns nil if the link has no gateway, or if one responds. A gateway of either family proves that the link works.
@@ -91,17 +101,20 @@ func reachGateway(ctx context.Context, link netlink.Link, except []netip.Addr) e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
-	answers := make([]net.HardwareAddr, len(list))
+	answers := make([]bool, len(list))
 	for i, gateway := range list {
 		wg.Go(func() {
 			request := solicitation(link.Attrs().HardwareAddr, sourceFor(gateway, own, except), gateway)
-			if answers[i], _ = resolve(ctx, link, gateway, request, gatewayWait); answers[i] != nil { // an error counts as silence
-				cancel()
-			}
+			_ = exchange(ctx, link, gateway, [][]byte{request}, probeAttempts, gatewayWait, func(frame []byte) bool { // an error counts as silence
+				if _, answers[i], _ = claim(frame, gateway); answers[i] {
+					cancel()
+				}
+				return answers[i]
+			})
 		})
 	}
 	wg.Wait()
-	if slices.ContainsFunc(answers, func(mac net.HardwareAddr) bool { return mac != nil }) {
+	if slices.Contains(answers, true) {
 		return nil
 	}
 	return fmt.Errorf("gateway %s does not respond on %s", list[0], link.Attrs().Name)
@@ -164,27 +177,29 @@ func solicitation(mac net.HardwareAddr, source, target netip.Addr) []byte {
 	return frame
 }
 
-// resolve sends a request until another machine claims the address, and returns its hardware address; nil if none does within wait.
-func resolve(ctx context.Context, link netlink.Link, addr netip.Addr, request []byte, wait time.Duration) (net.HardwareAddr, error) {
+// exchange sends requests a number of times within wait, until done accepts a frame from another machine.
+func exchange(ctx context.Context, link netlink.Link, family netip.Addr, requests [][]byte, attempts int, wait time.Duration, done func([]byte) bool) error {
 	nics, err := net.Interfaces()
 	if err != nil {
-		return nil, fmt.Errorf("list the network interfaces: %w", err)
+		return fmt.Errorf("list the network interfaces: %w", err)
 	}
-	seg, err := openSegment(link, addr)
+	seg, err := openSegment(link, family)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { go seg.conn.Close() }() // closing a packet socket takes tens of milliseconds
 	for _, nic := range nics {
 		seg.local = append(seg.local, nic.HardwareAddr)
 	}
-	for range probeAttempts {
-		if err := seg.send(request); err != nil {
-			return nil, fmt.Errorf("probe for %s: %w", addr, err)
+	for range attempts {
+		for _, request := range requests {
+			if err := seg.send(request); err != nil {
+				return fmt.Errorf("probe on %s: %w", seg.nic, err)
+			}
 		}
-		if mac, err := seg.foreign(ctx, false, time.Now().Add(wait/probeAttempts)); mac != nil || err != nil {
-			return mac, err
+		if found, err := seg.listen(ctx, time.Now().Add(wait/time.Duration(attempts)), done); found || err != nil {
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }

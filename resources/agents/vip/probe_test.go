@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/vishvananda/netlink"
 )
@@ -18,7 +19,7 @@ func TestProbeAddress(t *testing.T) {
 			w, r := lay(t), newRunner(t)
 			expect := func(ip, wantOwner, wantErr string, except ...netip.Addr) {
 				t.Helper()
-				owner, err := r.ProbeAddress(t.Context(), map[string]string{"ip": ip, "nic": "vip0", "ports": "80"}, except)
+				owner, _, err := r.ProbeAddress(t.Context(), map[string]string{"ip": ip, "nic": "vip0", "ports": "80"}, except, nil)
 				if owner != wantOwner || (err == nil) != (wantErr == "") || err != nil && !strings.Contains(err.Error(), wantErr) {
 					t.Errorf("%s: owner %q, error %v; want %q, %q", ip, owner, err, wantOwner, wantErr)
 				}
@@ -32,9 +33,22 @@ func TestProbeAddress(t *testing.T) {
 			routeVia(a.gateway)
 			expect(a.free, "", "")
 			expect(a.taken, neighbor, "")
+			link := r.LinkOf(map[string]string{"ip": a.free})
+			_, own, targets := link.Describe(nil)
+			for _, to := range []net.HardwareAddr{nil, w.far.Attrs().HardwareAddr} {
+				if reply := link.Ask(t.Context(), own, targets, to, time.Minute); reply.From.String() != a.gateway || reply.MAC.String() != neighbor {
+					t.Errorf("asking %v at %v: %+v", targets, to, reply)
+				}
+			}
+			for want, peers := range map[string][]string{"": nil, neighbor: {neighbor}} {
+				owner, defended, err := r.ProbeAddress(t.Context(), map[string]string{"ip": a.taken, "dad": "no"}, nil, peers)
+				if owner != want || defended || err != nil {
+					t.Errorf("dad=no with peers %v: owner %q, defended %v, %v", peers, owner, defended, err)
+				}
+			}
 			routeVia(a.deadGateway)
 			expect(a.free, "", "gateway "+a.deadGateway+" does not respond on vip0")
-			expect(a.taken, neighbor, "")
+			expect(a.taken, neighbor, "gateway")
 			expect(a.free, "", "", netip.MustParseAddr(a.deadGateway))
 			must(t, netlink.LinkSetDown(w.near))
 			expect(a.free, "", "vip0 is down")

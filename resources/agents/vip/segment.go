@@ -36,6 +36,8 @@ type segment struct {
 	addr netip.Addr
 	// local are the hardware addresses of this machine's other interfaces, if their answers are to be ignored too.
 	local []net.HardwareAddr
+	// peers are the hardware addresses of nodes that may have the address too.
+	peers []string
 }
 
 // own reports whether a claim comes from this machine.
@@ -102,25 +104,35 @@ func (s *segment) ask(ctx context.Context, total time.Duration) (net.HardwareAdd
 
 // foreign waits until somebody else claims the address, or for the deadline (then nil). Who is only about to take it counts if
 // wanting is true: then nobody has it yet, and both must step back.
-func (s *segment) foreign(ctx context.Context, wanting bool, deadline time.Time) (net.HardwareAddr, error) {
+func (s *segment) foreign(ctx context.Context, wanting bool, deadline time.Time) (owner net.HardwareAddr, err error) {
+	_, err = s.listen(ctx, deadline, func(frame []byte) bool {
+		if mac, owns, wants := claim(frame, s.addr); (owns || wants && wanting) && !s.own(mac) && !slices.Contains(s.peers, mac.String()) {
+			owner = mac
+		}
+		return owner != nil
+	})
+	return owner, err
+}
+
+// listen reads the frames of other machines until done accepts one, or until the deadline, which may be zero.
+func (s *segment) listen(ctx context.Context, deadline time.Time, done func(frame []byte) bool) (bool, error) {
+	if err := s.conn.SetReadDeadline(deadline); err != nil {
+		return false, err
+	}
 	undo := context.AfterFunc(ctx, func() { _ = s.conn.SetReadDeadline(time.Unix(1, 0)) })
 	defer undo()
-	if err := s.conn.SetReadDeadline(deadline); err != nil {
-		return nil, err
-	}
 	b := make([]byte, frameMax)
 	for {
 		n, _, err := s.conn.ReadFrom(b)
 		switch {
 		case ctx.Err() != nil:
-			return nil, ctx.Err()
+			return false, ctx.Err()
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return nil, nil
+			return false, nil
 		case err != nil:
-			return nil, fmt.Errorf("listen for duplicates of %s: %w", s.addr, err)
-		}
-		if mac, owns, wants := claim(b[:n], s.addr); (owns || wants && wanting) && !s.own(mac) {
-			return mac, nil
+			return false, fmt.Errorf("listen for duplicates of %s: %w", s.addr, err)
+		case n >= 14 && !s.own(b[6:12]) && done(b[:n]):
+			return true, nil
 		}
 	}
 }

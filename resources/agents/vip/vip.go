@@ -312,6 +312,7 @@ func (r *Runner) take(ctx context.Context, req resources.Request, s settings, li
 	name := link.Attrs().Name
 	add := func() error { return s.add(ctx, link, bits) }
 	if seg != nil && s.dad > 0 {
+		r.node.Load(s.peersNote(), &seg.peers)
 		if req.Meta[resources.HandoverMeta] == "true" {
 			return r.takeOver(ctx, req.Resource, s, add, seg)
 		}

@@ -12,6 +12,7 @@ import (
 	"paceline/resources/agents/health/script"
 	"paceline/resources/cluster"
 	"paceline/resources/cluster/attribute"
+	"paceline/resources/host/clock"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 	"paceline/resources/native"
@@ -20,6 +21,9 @@ import (
 
 // republishInterval is how often an unchanged result is sent again, in case the cluster has dropped the attribute.
 const republishInterval = 10 * time.Second
+
+// A start waits at most firstResultWait for the first result, and then commitAllowance while that is published.
+const firstResultWait, commitAllowance = 900 * time.Millisecond, 100 * time.Millisecond
 
 // trackers runs the checks that have an attribute.
 type trackers struct {
@@ -70,6 +74,18 @@ func (ts *trackers) start(ctx context.Context, x *check) error {
 		return err
 	}
 	ts.resume(ctx, x)
+	// What is ordered after the trackers is then placed by the results of all nodes, and not by the first to arrive.
+	ctx, cancel := context.WithTimeout(ctx, firstResultWait)
+	defer cancel()
+	if t := ts.loops.Get(plugin.Request(ctx).Resource); t != nil {
+		if note, changed := t.now(); note.value() == "" {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+		clock.Sleep(ctx, commitAllowance)
+	}
 	return nil
 }
 
