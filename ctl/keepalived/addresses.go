@@ -16,6 +16,14 @@ type address struct {
 	nic    string
 }
 
+// scope returns the interface of an address that is a different one on each; otherwise "".
+func (a address) scope() string {
+	if ip := a.prefix.Addr(); ip.Is6() && ip.IsLinkLocalUnicast() {
+		return a.nic
+	}
+	return ""
+}
+
 // convertAddresses converts the virtual IPs of an instance on an interface.
 func (c *converter) convertAddresses(block *statement, nic string) []address {
 	announcements := c.announcements(block)
@@ -32,13 +40,24 @@ func (c *converter) convertAddresses(block *statement, nic string) []address {
 				c.leaveOut(Omitted, entry, keyword+": keepalived ignores an address of another family than the first")
 				continue
 			}
-			if slices.ContainsFunc(list, func(a address) bool { return a.prefix.Addr() == ip }) {
-				c.leaveOut(Omitted, entry, keyword+": the address is repeated")
+			a := address{Place: entry.Place, prefix: prefix, nic: nic}
+			options := c.addressOptions(entry, &a)
+			if i := slices.IndexFunc(list, func(o address) bool { return o.prefix.Addr() == ip && o.scope() == a.scope() }); i >= 0 {
+				if list[i].nic == a.nic {
+					c.leaveOut(Omitted, entry, keyword+": the address is repeated")
+				} else {
+					c.leaveOut(Lost, entry, keyword+": only a link-local IPv6 address can be on several interfaces")
+				}
 				continue
 			}
-			a := address{Place: entry.Place, id: c.id("vip "+ip.String(), "vip-"+ip.String()), prefix: prefix, nic: nic}
-			options := c.addressOptions(entry, &a)
-			p := params{{"ip", ip.String()}, {"cidr_netmask", strconv.Itoa(prefix.Bits())}, {"nic", a.nic}}
+			if a.nic != nic {
+				c.add(Review, entry.Place, "dev: the network is tested on this interface if it has ARP or neighbor discovery, and not on that of the instance")
+			}
+			// Interfaces may have other names on other nodes, so they are identified by their order.
+			c.scopes[ip] = union(c.scopes[ip], []string{a.scope()})
+			a.id = c.id("vip "+ip.String()+" "+strconv.Itoa(slices.Index(c.scopes[ip], a.scope())), "vip-"+ip.String())
+			// keepalived adds an address whoever else responds for it.
+			p := params{{"ip", ip.String()}, {"cidr_netmask", strconv.Itoa(prefix.Bits())}, {"nic", a.nic}, {"dad", "no"}}
 			c.define(c.node, primitive{id: a.id, agent: "ocf:paceline:vip"}, slices.Concat(p, options, announcements))
 			if list = append(list, a); c.full(entry.Place) {
 				return list
@@ -63,7 +82,12 @@ func hostPrefix(text string) (netip.Prefix, bool) {
 func (c *converter) addressOptions(entry *statement, a *address) params {
 	var label, lifetime string
 	ipv6 := a.prefix.Addr().Is6()
-	if ipv6 && !a.prefix.IsSingleIP() {
+	// A balancer's address must not become the source of its checks: with direct routing, the servers have it too.
+	balanced := slices.ContainsFunc(c.root.peek("virtual_server"), func(s *statement) bool {
+		ip, _ := hostAddress(s.arg(0))
+		return ip == a.prefix.Addr()
+	})
+	if ipv6 && !a.prefix.IsSingleIP() && !balanced {
 		lifetime = "forever"
 	}
 	for i := 0; i < len(entry.words)-1; i += 2 {

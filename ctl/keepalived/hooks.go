@@ -12,7 +12,7 @@ type hookOwner struct {
 	key      string // identifies it in the files of all nodes
 	kind     string // INSTANCE or GROUP
 	priority int
-	address  string // is on the node while the owner is master
+	address  address // is on the node while the owner is master
 }
 
 // convertHooks converts notify scripts to one hook for each account that runs them, and returns the IDs of the hooks.
@@ -33,6 +33,7 @@ func (c *converter) convertHooks(o hookOwner, tracks []track) []string {
 			c.leaveOut(Omitted, repeated, event.name+": keepalived uses only the first")
 		}
 		s := list[0]
+		c.remark(Review, s, "notify scripts run one at a time, and one that has not exited after an hour is killed with its children (command_timeout)")
 		a := c.account(s, 1)
 		if !slices.Contains(accounts, a) {
 			accounts = append(accounts, a)
@@ -51,13 +52,17 @@ func (c *converter) convertHooks(o hookOwner, tracks []track) []string {
 		}
 	}
 	for _, a := range accounts {
-		p := append(params{{"ip", o.address}, {"track", strings.Join(faults, " ")}}, commands[a]...)
+		p := append(params{{"ip", o.address.prefix.Addr().String()}, {"track", strings.Join(faults, " ")}}, commands[a]...)
+		if o.address.scope() != "" || o.address.nic == "lo" {
+			p = append(p, param{"nic", o.address.nic})
+		}
 		if p.get("notify") != "" {
 			if !plain(o.block.arg(0)) {
 				c.remark(Refused, o.block, "invalid name")
 			}
 			p = append(p, param{"type", o.kind}, param{"name", o.block.arg(0)}, param{"priority", strconv.Itoa(o.priority)})
 		}
+		p = append(p, param{"command_timeout", "1h"})
 		c.define(c.node, primitive{id: id(a), agent: "ocf:paceline:hook", cloned: true}, append(p, c.accountParams(a)...))
 		ids = append(ids, id(a))
 	}

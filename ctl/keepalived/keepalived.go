@@ -9,6 +9,7 @@ package keepalived
 
 import (
 	"io/fs"
+	"net/netip"
 	"regexp"
 	"slices"
 )
@@ -38,7 +39,7 @@ func (r Result) Count(kind Kind) int {
 	return len(slices.DeleteFunc(slices.Clone(r.Notes), func(n Note) bool { return n.Kind != kind }))
 }
 
-var topLevel = regexp.MustCompile(`(?m)^[ \t]*(@\S+[ \t]+)?(global_defs|vrrp_(instance|script|sync_group)|virtual_server|include[rmwba]?)[\s{]`)
+var topLevel = regexp.MustCompile(`(?m)^\x{feff}?[ \t]*(@\S+[ \t]+)?(global_defs|vrrp_(instance|script|sync_group)|virtual_server|include[rmwba]?)[\s{]`)
 
 // Detect reports whether a text looks like a keepalived configuration.
 func Detect(text []byte) bool { return topLevel.Match(text) }
@@ -58,7 +59,8 @@ type converter struct {
 	global    *statement // all global_defs blocks as one
 	passwords []string
 	mailRead  bool
-	scripts   map[string]bool // by path: whether it stops keepalived
+	scripts   map[string]bool         // by path: whether it stops keepalived
+	scopes    map[netip.Addr][]string // see address.scope
 }
 
 // Import converts the files of a set of nodes. With one source, it assumes a peer that differs only in its priorities.
@@ -77,6 +79,7 @@ func Import(sources []Source, o Options) Result {
 	for _, s := range sources {
 		if root := im.parse(im.preprocess(s)); root != nil {
 			c := &converter{importer: im, node: s.Node, root: root, global: root.merged("global_defs"), passwords: passwords(root), scripts: map[string]bool{}}
+			c.scopes = map[netip.Addr][]string{}
 			c.convert()
 		}
 	}

@@ -92,19 +92,25 @@ vrrp_instance web {
 clone track-proxy-clone track-proxy meta safe-to-duplicate=true
 primitive link-eth0 ocf:paceline:check params kind=link target=eth0 check_interval=500ms rise=1 fall=1 attribute=link-eth0 op monitor interval=10s
 clone link-eth0-clone link-eth0 meta safe-to-duplicate=true
-primitive notify-web ocf:paceline:hook params ip=192.0.2.10 track=link-eth0 start="exec /bin/promote" op monitor interval=10s
+primitive notify-web ocf:paceline:hook params ip=192.0.2.10 track=link-eth0 start="exec /bin/promote" command_timeout=1h op monitor interval=10s
 clone notify-web-clone notify-web meta safe-to-duplicate=true
-primitive vip-192.0.2.10 ocf:paceline:vip params ip=192.0.2.10 cidr_netmask=32 nic=eth0 op monitor interval=10s
-group vrrp-web vip-192.0.2.10 meta safe-to-duplicate=true resource-stickiness=1
+primitive vip-192.0.2.10 ocf:paceline:vip params ip=192.0.2.10 cidr_netmask=32 nic=eth0 dad=no op monitor interval=10s
+group vrrp-web vip-192.0.2.10 meta safe-to-duplicate=true resource-stickiness=1 move-delay=2285ms failure-move-after=0 failure-timeout=10s
 location vrrp-web-a vrrp-web 900: a
 location vrrp-web-b vrrp-web 800: b
 location vrrp-web-track-proxy vrrp-web rule 200: track-proxy eq 1
 location vrrp-web-link-eth0 vrrp-web rule -inf: link-eth0 ne 1
 order notify-web-first Optional: notify-web-clone vrrp-web
+order track-proxy-first Optional: track-proxy-clone vrrp-web
+order link-eth0-first Optional: link-eth0-clone vrrp-web
 property cib-bootstrap-options: stonith-enabled=false node-timeout=1250ms
 a.conf: review: the output disables fencing, as keepalived has none; remove its property statement if the cluster has fence devices
+a.conf: review: a node that loses the network of an address but keeps its carrier and another cluster link is replaced only if a gateway, a third node or a client responds on that network
+a.conf: review: an address can return to a repaired node a few seconds later than with keepalived; the backup serves it meanwhile
 a.conf:17-19: omitted: authentication: paceline does not use VRRP; the nodes have their own authenticated heartbeats
+a.conf:26: review: notify_master: notify scripts run one at a time, and one that has not exited after an hour is killed with its children (command_timeout)
 b.conf:17-19: omitted: authentication: paceline does not use VRRP; the nodes have their own authenticated heartbeats
+b.conf:26: review: notify_master: notify scripts run one at a time, and one that has not exited after an hour is killed with its children (command_timeout)
 `
 	r := convert(file, file)
 	if got := flat(r); got != want {
@@ -133,17 +139,21 @@ func TestConversions(t *testing.T) {
 		{"interface", []string{vrrp("track_interface { eth1 weight 50 }")}, Review, []string{"kind=link target=eth1", "rule 500: link-eth1 eq 1"}},
 		{"nopreempt", []string{vrrp("nopreempt\npriority 150"), vrrp("")}, Review, []string{"resource-stickiness=1510"}},
 		{"lower-case state", []string{vrrp("nopreempt\nstate master\npriority 150"), vrrp("nopreempt")}, Review, []string{"takes this as BACKUP"}},
-		{"nopreempt of a master", []string{vrrp("nopreempt\nstate MASTER\npriority 150"), vrrp("")}, Review, []string{"resource-stickiness=1\n", "a.conf:5: omitted: nopreempt"}},
-		{"nopreempt of the lower node", []string{vrrp("priority 150"), vrrp("nopreempt")}, Review, []string{"resource-stickiness=1\n"}},
+		{"nopreempt of a master", []string{vrrp("nopreempt\nstate MASTER\npriority 150"), vrrp("")}, Review, []string{"resource-stickiness=1 ", "a.conf:5: omitted: nopreempt"}},
+		{"nopreempt of the lower node", []string{vrrp("priority 150"), vrrp("nopreempt")}, Review, []string{"resource-stickiness=1 "}},
 		{"nopreempt of one of equals", []string{script("x", "weight 5") + vrrp("nopreempt\n"+tracked("x")), script("x", "weight 5") + vrrp(tracked("x"))}, Lost, []string{"lost: nopreempt"}},
-		{"preempt_delay", []string{vrrp("preempt_delay 30")}, Lost, []string{"a.conf:5: lost: preempt_delay"}},
+		{"preempt_delay", []string{vrrp("preempt_delay 30")}, Review, []string{"move-delay=32304ms"}},
+		{"state SLAVE", []string{vrrp("state SLAVE")}, Review, []string{"takes this as BACKUP"}},
+		{"link-local twice", []string{vrrp("virtual_ipaddress_excluded {\nfe80::1/64\nfe80::1/64 dev eth1\n}")}, Review, []string{"64 nic=eth0", "64 nic=eth1", "!repeated"}},
+		{"global twice", []string{vrrp("virtual_ipaddress { 192.0.2.10 dev eth1 }")}, Lost, []string{"only a link-local"}},
+		{"balanced IPv6", []string{vrrp("virtual_ipaddress_excluded { fd00::1/64 }") + "virtual_server fd00::1 80 {\nlb_algo sh\nreal_server fd00::2 80 {\n}\n}"}, Review, []string{"!preferred_lft"}},
 		{"slow adverts", []string{vrrp("advert_int 5")}, Review, []string{"node-timeout=9250ms"}},
 		{"fast adverts", []string{vrrp("advert_int 0.1")}, Lost, []string{"node-timeout=1s", "a.conf:5: lost: advert_int"}},
-		{"three nodes", []string{vrrp(""), vrrp(""), vrrp("")}, Lost, []string{"more than two nodes"}},
+		{"three nodes", []string{vrrp(""), vrrp(""), vrrp("")}, Review, []string{"vrrp-web 1000: c"}},
 		{"interfaces differ", []string{vrrp(""), vrrp("interface ens3")}, Review, []string{"params 2: rule #uname eq b nic=ens3 params 1: ip=192.0.2.10 cidr_netmask=32 nic=eth0", "b.conf:2: omitted: interface: a later line"}},
 		{"router IDs differ", []string{vrrp(""), vrrp("virtual_router_id 8")}, Refused, []string{"b.conf:1: error: one of its addresses is also at a.conf:1"}},
 		{"addresses", []string{vrrp("garp_master_refresh 60\nvirtual_ipaddress_excluded {\n192.0.2.11/24 dev eth1 label eth1:w\nfd00::1/64\n}")}, Review, []string{
-			"ip=192.0.2.11 cidr_netmask=24 nic=eth1 label=\"eth1:w\" announce_interval=60s", "cidr_netmask=64 nic=eth0 preferred_lft=forever", "ordered=false", "rule -inf: link-eth1 ne 1"}},
+			"ip=192.0.2.11 cidr_netmask=24 nic=eth1 dad=no label=\"eth1:w\" announce_interval=60s", "cidr_netmask=64 nic=eth0 dad=no preferred_lft=forever", "ordered=false", "rule -inf: link-eth1 ne 1"}},
 		{"address option", []string{vrrp("virtual_ipaddress { 192.0.2.11 noprefixroute }")}, Lost, []string{"a.conf:5: lost:"}},
 		{"routes", []string{vrrp("virtual_routes {\n10.0.0.0/8 via 192.0.2.1 dev eth0\ndefault gw 192.0.2.1\nblackhole 10.1.0.0/16\n}")}, Lost, []string{
 			`destination="10.0.0.0/8" family=ip4 gateway=192.0.2.1 device=eth0`, "vip-192.0.2.10 route-10.0.0.0-8 meta", "a.conf:7: lost", "a.conf:8: lost"}},
@@ -151,7 +161,7 @@ func TestConversions(t *testing.T) {
 			"vrrp_sync_group both {\ngroup {\nweb\ndb\n}\nnotify /bin/n\n}"}, Review, []string{
 			"group vrrp-both vip-192.0.2.10 vip-10.0.0.1", "type=GROUP name=both priority=0", "weight on an instance in a sync group", "!vrrp-web"}},
 		{"hooks", []string{vrrp("notify_backup /bin/b\nnotify_backup /bin/c\nnotify_fault /bin/f nobody\nnotify_stop /bin/s")}, Review, []string{
-			`track=link-eth0 stop="exec /bin/b" shutdown="exec /bin/s"`, `fault="exec /bin/f" user=nobody`, "a.conf:6: omitted: notify_backup"}},
+			`track=link-eth0 stop="exec /bin/b" shutdown="exec /bin/s"`, `fault="exec /bin/f" command_timeout=1h user=nobody`, "a.conf:6: omitted: notify_backup"}},
 		{"shell operators", []string{vrrp(`notify "ss -l | grep 80"`)}, Lost, []string{`notify="exec ss -l '|' grep 80"`, "a.conf:5: lost: notify"}},
 		{"mail", []string{"global_defs {\nsmtp_server 192.0.2.25\nnotification_email {\nops@example.com\n}\n}\n" + vrrp("smtp_alert")}, Lost, []string{`server="192.0.2.25:25"`, "ops@example.com", "a.conf:11: lost: email"}},
 		{"mail that is off", []string{"global_defs {\nsmtp_server 192.0.2.25\n}\n" + vrrp("")}, Review, []string{"a.conf:2: omitted: smtp_server", "!alert"}},
@@ -313,5 +323,11 @@ func TestScriptSecurity(t *testing.T) {
 	}
 	if text := flat(convert(file)); strings.Contains(text, "script_security") {
 		t.Errorf("script_security was not asked for:\n%s", text)
+	}
+}
+
+func TestDetectAfterAByteOrderMark(t *testing.T) {
+	if !Detect([]byte("\ufeff" + vrrp(""))) {
+		t.Error("the file is not recognized")
 	}
 }

@@ -119,8 +119,11 @@ func (im *importer) text(at Place) string {
 	im.add(Review, at, "the output disables fencing, as keepalived has none; remove its property statement if the cluster has fence devices")
 	if len(im.units) > 0 {
 		lines[0] += " node-timeout=" + crmDuration(im.nodeTimeout)
-		if len(im.nodes) > 2 {
-			im.add(Lost, at, moreThanTwo)
+		im.add(Review, at, "a node that loses the network of an address but keeps its carrier and another cluster link is replaced only if a gateway, "+
+			"a third node or a client responds on that network")
+		im.add(Review, at, "an address can return to a repaired node a few seconds later than with keepalived; the backup serves it meanwhile")
+		if len(im.nodes) > 7 {
+			im.add(Lost, at, "only seven nodes vote, and the others hold addresses only while there is a quorum")
 		}
 	}
 	for _, p := range im.primitives {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // unit is an instance or a sync group: a group of resources that move together.
@@ -18,6 +19,7 @@ type role struct {
 	node                                string
 	priority                            int
 	master, nopreempt                   bool
+	delay                               time.Duration
 	tracks                              []track
 	balancers, addresses, routes, hooks []string // IDs
 }
@@ -92,6 +94,13 @@ func (im *importer) groupLines(u *unit) []string {
 	if len(all.addresses) > 1 && len(all.addresses) == len(all.members()) {
 		group += " ordered=false"
 	}
+	// One delay serves all nodes: that of the node to which the addresses return.
+	first := slices.MaxFunc(u.roles, func(a, b *role) int { return a.priority - b.priority })
+	if slices.ContainsFunc(u.roles, func(r *role) bool { return (r.delay - first.delay).Abs() > first.delay/4 }) {
+		im.add(Review, first.Place, "the nodes differ in preempt_delay or advert_int; this node's delay applies to all")
+	}
+	// VRRP does not remember failures.
+	group += " move-delay=" + crmDuration(first.delay) + " failure-move-after=0 failure-timeout=10s"
 	lines := append([]string{group}, im.onlyOn(u.id, nodes)...)
 	for i, r := range roles {
 		if r.node == "" {
@@ -100,8 +109,10 @@ func (im *importer) groupLines(u *unit) []string {
 			lines = append(lines, im.location(u.id, r.node, fmt.Sprintf("%d: %s", scores[i]*scale, r.node)))
 		}
 	}
+	before := all.hooks
 	for i, r := range u.roles {
 		for _, t := range r.tracks {
+			before = union(before, []string{t.attribute})
 			everywhere := !slices.ContainsFunc(u.roles, func(other *role) bool { return count(other.tracks, t) != count(r.tracks, t) })
 			if !everywhere {
 				lines = append(lines, im.location(u.id, t.attribute+"-"+r.node, t.rule(scale)+" and #uname eq "+r.node))
@@ -110,8 +121,8 @@ func (im *importer) groupLines(u *unit) []string {
 			}
 		}
 	}
-	for _, hook := range all.hooks {
-		lines = append(lines, fmt.Sprintf("order %s Optional: %s %s", im.id("order "+hook, hook+"-first"), im.cloneID(hook), u.id))
+	for _, id := range before {
+		lines = append(lines, fmt.Sprintf("order %s Optional: %s %s", im.id("order "+id+" "+u.id, id+"-first"), im.cloneID(id), u.id))
 	}
 	return lines
 }

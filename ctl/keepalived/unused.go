@@ -8,7 +8,6 @@ import (
 const (
 	ownHeartbeats = "paceline does not use VRRP; the nodes have their own authenticated heartbeats"
 	ownProcess    = "it concerns only keepalived's own processes"
-	moreThanTwo   = "with more than two nodes, addresses fail over only while a majority is up, and quickly only with fencing"
 )
 
 // reason explains why statements are not converted.

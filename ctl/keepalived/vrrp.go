@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // instance is a vrrp_instance.
@@ -18,6 +19,7 @@ type instance struct {
 	nopreempt bool
 	addresses []address
 	grouped   bool
+	delay     time.Duration // before it preempts a master with a lower priority
 }
 
 // convertVRRP converts instances and sync groups, and returns the role that holds each virtual IP.
@@ -65,7 +67,8 @@ func (c *converter) convertVRRP() map[netip.Addr]*role {
 
 // isMaster reads an initial state. keepalived knows only the upper-case words, and starts as a backup after any other spelling.
 func (c *converter) isMaster(state *statement) bool {
-	if state != nil && state.arg(0) != strings.ToUpper(state.arg(0)) && slices.Contains([]string{"master", "backup"}, strings.ToLower(state.arg(0))) {
+	// Anything but a word is a template's placeholder.
+	if word := state.arg(0); word != "MASTER" && word != "BACKUP" && word != "" && strings.TrimFunc(word, unicode.IsLetter) == "" {
 		c.remark(Review, state, "keepalived knows only MASTER and BACKUP in upper case, and takes this as BACKUP")
 		return false
 	}
@@ -100,10 +103,7 @@ func (c *converter) readInstance(block *statement) *instance {
 	slices.Sort(ids)
 	in.key += " " + strings.Join(ids, " ")
 	c.readPreemption(in)
-	c.readTiming(block)
-	if peers := block.merged("unicast_peer").children; len(peers) > 1 && len(c.nodes) == 1 {
-		c.add(Lost, peers[1].Place, "unicast_peer: "+moreThanTwo)
-	}
+	c.readTiming(in)
 	for _, list := range block.peek("unicast_peer") {
 		c.leaveOut(Omitted, list, "unicast_peer: "+ownHeartbeats)
 	}
@@ -118,27 +118,33 @@ func (c *converter) readPreemption(in *instance) {
 		c.leaveOut(Omitted, s, "nopreempt: keepalived ignores it with state MASTER or priority 255")
 		in.nopreempt = false
 	}
+	if in.nopreempt {
+		c.remark(Review, s, "after a network outage or a link flap, the addresses may stay on a node from which keepalived would move them")
+	}
 	switch delay := c.setting(in.block, "preempt_delay"); {
 	case c.duration(delay, 0) == 0:
 	case in.master || in.nopreempt:
 		c.leaveOut(Omitted, delay, "preempt_delay: keepalived ignores it with state MASTER or nopreempt")
 	default:
-		c.leaveOut(Lost, delay, "preempt_delay: the address returns to the preferred node as soon as its trackers pass; use init_fail and rise on a tracker to delay that")
+		in.delay = c.duration(delay, 0)
 	}
 }
 
 // takeoverTime is what a takeover needs beyond node-timeout.
 const takeoverTime = 750 * time.Millisecond
 
-// readTiming derives node-timeout. A VRRP backup takes over adverts-1 intervals after a failure at the earliest.
-func (c *converter) readTiming(block *statement) {
+// readTiming derives node-timeout and move-delay. A VRRP backup takes over adverts-1 intervals after a failure at the earliest.
+func (c *converter) readTiming(in *instance) {
+	block := in.block
 	s := c.setting(block, "advert_int")
 	interval := c.duration(s, time.Second)
 	adverts := c.integer(c.setting(block, "down_timer_adverts"), 1, 100, c.integer(c.setting(c.global, "vrrp_down_timer_adverts"), 1, 100, 3))
+	skew := interval * time.Duration(256-in.priority) / 256 // RFC 5798, 6.1
+	in.delay += interval*time.Duration(adverts-1) + skew/2
 	timeout := min(interval*time.Duration(adverts-1)-takeoverTime, 2*time.Minute)
 	if timeout < time.Second {
 		timeout = time.Second
-		c.add(Lost, placeOr(s, block), "advert_int: a pair without fencing needs almost two seconds to fail over")
+		c.add(Lost, placeOr(s, block), "advert_int: a cluster without fencing needs almost two seconds to fail over")
 	}
 	if c.nodeTimeout == 0 || timeout < c.nodeTimeout {
 		c.nodeTimeout = timeout
@@ -171,6 +177,7 @@ func (c *converter) convertUnit(block *statement, members []*instance, holders m
 		}
 		r.tracks = append(r.tracks, c.tracks(in.block, unweighted)...)
 		r.priority, r.nopreempt = max(r.priority, in.priority), r.nopreempt || in.nopreempt
+		r.delay = max(r.delay, in.delay)
 		keys, links = append(keys, in.key), append(links, in.nic)
 		for _, a := range in.addresses {
 			r.addresses, links = append(r.addresses, a.id), append(links, a.nic)
@@ -193,10 +200,10 @@ func (c *converter) convertUnit(block *statement, members []*instance, holders m
 	slices.Sort(keys)
 	key := strings.Join(keys, ", ")
 	for _, in := range members {
-		r.hooks = append(r.hooks, c.convertHooks(hookOwner{in.block, in.key, "INSTANCE", in.priority, in.addresses[0].prefix.Addr().String()}, r.tracks)...)
+		r.hooks = append(r.hooks, c.convertHooks(hookOwner{in.block, in.key, "INSTANCE", in.priority, in.addresses[0]}, r.tracks)...)
 	}
 	if synced {
-		r.hooks = append(r.hooks, c.convertHooks(hookOwner{block, "group " + key, "GROUP", 0, members[0].addresses[0].prefix.Addr().String()}, r.tracks)...)
+		r.hooks = append(r.hooks, c.convertHooks(hookOwner{block, "group " + key, "GROUP", 0, members[0].addresses[0]}, r.tracks)...)
 	}
 	c.join(c.id("unit "+key, "vrrp-"+block.arg(0)), r)
 }
