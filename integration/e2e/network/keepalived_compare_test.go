@@ -99,13 +99,18 @@ func (p *pair) startPinging(t *testing.T) {
 	t.Cleanup(func() { p.ping.Stop() })
 }
 
-// Both pairs begin with node1 alone, which decides the first holder with nopreempt.
-func keepalivedPair(t *testing.T, o lab.Options, f labFile) *pair {
+func keepalivedLab(t *testing.T, o lab.Options) *lab.Lab {
 	o.Name, o.Bin = o.Name+"k", binaries(t)
 	o.Services = []lab.Service{{Name: "keepalived", Manual: true, Favored: true, Args: []string{keepalivedProgram, "--dont-fork", "--log-console", "--no-syslog", "--vrrp"}}}
 	l, err := lab.New(o)
 	must(t, err)
 	t.Cleanup(func() { must(t, l.Down()) })
+	return l
+}
+
+// Both pairs begin with node1 alone, which decides the first holder with nopreempt.
+func keepalivedPair(t *testing.T, o lab.Options, f labFile) *pair {
+	l := keepalivedLab(t, o)
 	f.install(t, l)
 	must(t, l.Up(t.Context()))
 	must(t, l.Node("node1").Start(t.Context(), "keepalived"))
