@@ -60,6 +60,7 @@ func TestEveryAgentChecksItsParameters(t *testing.T) {
 		"dlm":         {"", "allow_stonith_disabled=perhaps"},
 		"dns":         {"zone=example.com records=www=x", "listen=0.0.0.0"},
 		"dns-update":  {"zone=example.com records=www=x", "server=ns1:port"},
+		"file":        {"content=text", "path=file"},
 		"filelease":   {"", "directory=leases"},
 		"hook":        {"start=/no/script user=no-user", "fault=/no/script"},
 		"job":         {"command=/no/backup user=no-user schedule=daily", "env=PATH"},
@@ -74,7 +75,7 @@ func TestEveryAgentChecksItsParameters(t *testing.T) {
 	}
 	fixes := map[string]string{
 		"balancer": "ports=80", "cache": "path=/no/cache", "check": "target=db:5432", "dns-update": "server=ns1", "filelease": "directory=/no/leases",
-		"mount": "directory=/no/srv", "ping": "host_list=router",
+		"mount": "directory=/no/srv", "ping": "host_list=router", "file": "path=/no/file",
 	}
 	r := newReview(t)
 	agents, _ := r.registry.Agents(t.Context()) // systemd may be missing

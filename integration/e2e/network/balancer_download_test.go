@@ -61,7 +61,7 @@ func (d *download) run(size int64) error {
 }
 
 // Files of 1 GiB are on their way, one from the node that has the address and one from another, when that node goes into standby. Both arrive.
-// Then the next node with the address has its firewall started anew, which flushes all rules that nobody owns.
+// Then the next node with the address has its firewall started anew, which flushes all rules. Idle connections survive that.
 func TestBalancerDownloads(t *testing.T) {
 	const size = 1 << 30
 	o := storyLab(t, 3)
@@ -124,10 +124,6 @@ func restartFirewall(t *testing.T, c *cluster.Cluster, node string) {
 		t.Logf("nftables is not installed: no firewall is started anew: %v", err)
 		return
 	}
-	if !lasting(t) {
-		t.Log("before Linux 6.9 a flush takes the rules of a balancer along: no firewall is started anew")
-		return
-	}
 	// What the flush has to take, to be seen.
 	_, err := n.Exec(t.Context(), "nft", "add table ip bystander")
 	must(t, err)
@@ -147,16 +143,6 @@ func restartFirewall(t *testing.T, c *cluster.Cluster, node string) {
 	if strings.Contains(tables, "bystander") || !strings.Contains(tables, "inet filter") {
 		t.Errorf("the firewall of %s was not started anew: it has\n%s", node, tables)
 	}
-}
-
-// lasting says whether the kernel has tables that stay without the process that owns them: Linux 6.9.
-func lasting(t *testing.T) bool {
-	t.Helper()
-	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	must(t, err)
-	var major, minor int
-	if _, err := fmt.Sscanf(string(release), "%d.%d", &major, &minor); err != nil {
-		t.Fatalf("kernel %q: %v", release, err)
-	}
-	return major > 6 || major == 6 && minor >= 9
+	awaitOutput(t, n, "nft list tables", "paceline-front")
+	awaitOutput(t, n, "nft list tables", "paceline-member-front")
 }
