@@ -1,7 +1,6 @@
 package reach
 
 import (
-	"net"
 	"net/netip"
 	"slices"
 
@@ -32,7 +31,7 @@ type link struct {
 }
 
 // targets returns whom to ask next: the host that replied last or, if there is doubt, several. others are the reports of the other nodes.
-func (l *link) targets(others []settings.LinkReport, neighbors func() []netip.Addr, except []netip.Addr) (out []netip.Addr, mac net.HardwareAddr) {
+func (l *link) targets(others []settings.LinkReport, neighbors func() []netip.Addr, except []netip.Addr) (out []netip.Addr, mac []byte) {
 	var silent, peers []netip.Addr
 	for _, o := range others {
 		if peers = append(peers, o.Address); !slices.Contains(l.Confirms, o.Outage) {

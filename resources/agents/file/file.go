@@ -22,8 +22,8 @@ import (
 var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "file"}
 
 type file struct {
-	Path     string `ra:"path,required" short:"Absolute path of the file; its directory must exist"`
-	Content  string `ra:"content,required" short:"Content of the file, usually secret:cluster:NAME; a newline is appended"`
+	Path     string `ra:"path,required" stop:"unused" short:"Absolute path of the file; its directory must exist"`
+	Content  string `ra:"content,required" stop:"unused" short:"Content of the file, usually secret:cluster:NAME; a newline is appended"`
 	OnChange string `ra:"on_change" short:"Command to run with /bin/sh after the content has changed, such as a reload"`
 
 	notes native.Notes // of active resources: whether on_change is still due
