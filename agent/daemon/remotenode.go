@@ -18,7 +18,9 @@ import (
 	"paceline/agent/network/remote"
 	"paceline/agent/server"
 	"paceline/agent/services/diagnostics"
+	"paceline/agent/services/overview"
 	"paceline/agent/services/secrets"
+	"paceline/agent/services/units"
 	"paceline/resources"
 	"paceline/resources/builtin"
 	"paceline/resources/host/cgroup"
@@ -61,6 +63,8 @@ type remoteNode struct {
 	exec   *executor.Executor
 	known  *secrets.Cache
 	logs   *diagnostics.Logs
+	units  *units.Units
+	rejoin chan string // receives a new token
 	parts  stack
 	vitals atomic.Pointer[settings.Vitals]
 	// cluster reaches the connected member. It is set after the executor has started.
@@ -70,7 +74,7 @@ type remoteNode struct {
 
 // RunRemote runs the daemon of a remote node until ctx ends or restart is closed (its resources then keep running), or until leave is
 // closed (the cluster then moves them away first). It returns when everything that it started has ended.
-func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, restart <-chan struct{}) error {
+func RunRemote(parent context.Context, opt Options, cfg RemoteOptions, leave, restart <-chan struct{}) error {
 	opt.complete()
 	if _, err := os.Stat(opt.filePath()); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("this machine is a cluster node: %s exists (hint: run `paceline cluster leave` to remove it from the cluster)", opt.filePath())
@@ -80,21 +84,26 @@ func RunRemote(ctx context.Context, opt Options, cfg RemoteOptions, leave, resta
 			return fmt.Errorf("create the daemon's directories: %w", err)
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
-	n := &remoteNode{opt: opt}
+	n := &remoteNode{opt: opt, rejoin: make(chan string, 1)}
 	defer func() { n.parts.stop(opt.Logger) }()
 	if err := n.start(ctx, cfg); err != nil {
 		return err
 	}
 	opt.Ready()
 	gate := reloadGate{opt: &opt, executor: func() *executor.Executor { return n.exec }, admit: n.known.CheckSuccessor}
-	leave, restart = gate.watch(ctx, leave, restart)
+	leaving, restarting := gate.watch(ctx, leave, restart)
 	select {
 	case <-ctx.Done():
-	case <-leave:
+	case <-leaving:
 		n.leave(ctx)
-	case <-restart:
+		n.units.Release(false)
+	case <-restarting:
+	case cfg.Token = <-n.rejoin:
+		cancel()
+		n.parts.stop(opt.Logger)
+		return RunRemote(parent, opt, cfg, leave, restart)
 	}
 	cancel()
 	return nil
@@ -156,6 +165,11 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 			n.opt.Logger.Error("the listener for cluster connections has stopped", "err", err)
 		}
 	})
+	var configured overview.Remote
+	n.units = units.New(name, func() ([]string, bool) { return configured.Units(ctx, *n.cluster.Load(), n.exec.Status().Epoch) }, registry, n.opt.Logger)
+	n.units.Owners, n.units.Holdings = configured.UnitOwners, n.exec.Holdings
+	n.wg.Go(func() { n.units.Run(ctx) })
+	n.wg.Go(func() { n.units.Guard(ctx) })
 	if n.opt.network == nil { // a simulated node has no local clients
 		if err := n.serveSocket(ctx); err != nil {
 			return err

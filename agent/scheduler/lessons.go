@@ -29,7 +29,8 @@ func (l lessons) count() int {
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
-// It also pins a resource whose move would only balance the load, and restart its dependents.
+// It also pins a resource whose move would only balance the load, and restart its dependents, and finds the nodes on which an
+// interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
@@ -103,7 +104,7 @@ func (w *world) learnFromEvictions() {
 	}
 }
 
-// evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no room for them or for
+// evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
 func (n *node) evictedPriority() int {
 	displaced := func(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }

@@ -1,7 +1,10 @@
 package command
 
 import (
+	"bytes"
+	"regexp"
 	"slices"
+	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/ctl/crm/draft"
@@ -40,13 +43,18 @@ func namesPair(sets []cib.NVSet, name string) bool {
 
 var flagReplaceState = flag{name: "replace-state", usage: "also replace the operator state: standby, maintenance, stops, moves and bans"}
 
+// stateComment marks operator state that `configure save` has found, as opposed to a setting that the file's author wants.
+func stateComment(state string) string { return "# operator state when saved: " + strconv.Quote(state) }
+
+var stateComments = regexp.MustCompile(`(?m)^# operator state when saved: .*`)
+
 // wanted returns what `configure apply` makes of a file.
 func (in *invocation) wanted(base *cib.Configuration, name string, text []byte) (*cib.Configuration, []string, error) {
 	next, notes, err := applyWanted(base, name, text)
 	if err != nil || in.c.Bool(flagReplaceState.name) {
 		return next, notes, err
 	}
-	next, kept := draft.KeepOperatorState(base, next, true)
+	next, kept := draft.KeepOperatorState(base, next, func(state string) bool { return !bytes.Contains(text, []byte(stateComment(state))) })
 	return next, append(notes, kept...), nil
 }
 
@@ -58,9 +66,10 @@ func (in *invocation) bringBack(message string, earlier *cib.Configuration, back
 			return next, notes, err
 		}
 		if backup {
+			notes = append(notes, draft.ResourceStateChanges(base, next)...)
 			base = &cib.Configuration{Options: base.Options, Nodes: base.Nodes}
 		}
-		next, kept := draft.KeepOperatorState(base, next, false)
+		next, kept := draft.KeepOperatorState(base, next, func(string) bool { return false })
 		return next, append(notes, kept...), nil
 	})
 }

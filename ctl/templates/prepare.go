@@ -99,7 +99,7 @@ func (t *Template) Prepare(ctx context.Context, cluster Cluster, v Values) (*Res
 	return r, r.checkSecrets(ctx, cluster)
 }
 
-// checkSubnets refuses a virtual IP that no node can hold, and warns if only some can.
+// checkSubnets refuses a virtual IP that is in use or that no node can hold, and warns if only some can.
 func (r *Result) checkSubnets(nodes []api.Inspection) {
 	for _, address := range r.needs.addresses {
 		lacking := slices.DeleteFunc(slices.Clone(nodes), func(n api.Inspection) bool { return !slices.Contains(n.MissingSubnets, address) })
@@ -110,7 +110,20 @@ func (r *Result) checkSubnets(nodes []api.Inspection) {
 		for _, n := range lacking {
 			r.report(n.Node, codeUnmet, severity, "no interface has a subnet that contains "+address+" as a host address", hint)
 		}
+		for _, n := range nodes {
+			if slices.Contains(n.UsedAddresses, address) && inUse(nodes, address) {
+				r.report(n.Node, codeUnmet, api.SeverityError, address+" is already in use by another host",
+					"choose an unused address; with proxy ARP, add dad=no to the output of --print, and load that")
+			}
+		}
 	}
+}
+
+// inUse reports whether every node that can hold an address finds another owner. One that has it does not, and the cluster takes it over.
+func inUse(nodes []api.Inspection, address string) bool {
+	return !slices.ContainsFunc(nodes, func(n api.Inspection) bool {
+		return !slices.Contains(n.UsedAddresses, address) && !slices.Contains(n.MissingSubnets, address)
+	})
 }
 
 // StillEnabled names a node on which the template's unit still starts at boot; empty if there is none.

@@ -61,8 +61,8 @@ var All = []Suite{
 		Tests: e2e + "frontends -run '^TestGeneratedCalls$'"},
 
 	// On real daemons in the lab.
-	{Name: "daily", About: "take Debian's Redis through package upgrades, a new node, Ansible and its removal", Nightly: true,
-		Tests: e2e + "operator -run '^TestRedisThroughDailyOperations$'"},
+	{Name: "daily", About: "take Debian's Redis through package upgrades, a new node, Ansible and its removal; guard a remote node's unit", Nightly: true,
+		Tests: e2e + "operator -run '^Test(Redis|RemoteUnit)ThroughDailyOperations$'"},
 	{Name: "cuts", About: "power off the active node N times", Nightly: true, Count: 50, Tests: e2e + "cluster -run '^TestPowerCuts$'"},
 	{Name: "splits", About: "partition a two-node cluster N times", Nightly: true, Count: 50, Tests: e2e + "fencing -run '^TestSplits$'"},
 	{Name: "faults", About: "run the fault tests at full length: long pauses, long partitions, flapping links", Nightly: true,
@@ -78,7 +78,9 @@ var All = []Suite{
 		Tests: e2e + "data -run 'SitesUnder.*Faults$'"},
 	{Name: "database", About: "power off the primary of a replicated Redis N times", Nightly: true, Count: 50, Tests: e2e + "data -run '^TestDatabase$'"},
 	{Name: "postgres", About: "inject N random faults into PostgreSQL under load, and compare failover with PAF and Patroni", Nightly: true, Count: 50,
-		Tests: e2e + "data -run '^TestPostgres(Faults|Peer|Patroni|Pooler|Restore|TLSAndNoSync)$'"},
+		Tests: e2e + "data -run '^TestPostgres(Faults|Peer|Patroni|Restore|TLSAndNoSync)$'"},
+	{Name: "postgres-switchover", About: "measure the pauses of N switchovers behind PgBouncer, and compare with Patroni", Nightly: true, Count: 20,
+		Tests: e2e + "data -parallel 1 -run '^TestPostgresPooler'"},
 	{Name: "postgres-older", About: "power off PostgreSQL nodes while one runs WITH, an earlier pacelined", Nightly: true, Input: Tools + "/pacelined",
 		Tests: e2e + "data -run '^TestPostgresFaults$' -faults '^power cut of (the primary|a replica)$'"},
 	{Name: "postgres-minor", About: "upgrade PostgreSQL under load, from WITH/old/bin to the minor version in WITH/new/bin", Nightly: true, Input: Tools + "/postgres-minor",
