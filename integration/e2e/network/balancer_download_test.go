@@ -43,6 +43,7 @@ func (d *download) run(size int64) error {
 	}
 	const parts = 64
 	for i := range int64(parts) {
+		_ = d.of.conn.SetDeadline(time.Now().Add(storyMax)) // a stall is a failure, a slow machine is not
 		if n, err := io.CopyN(io.Discard, r.Body, size/parts); err != nil {
 			return fmt.Errorf("after %d bytes of %d: %w", i*(size/parts)+n, size, err)
 		}
@@ -61,7 +62,7 @@ func (d *download) run(size int64) error {
 }
 
 // Files of 1 GiB are on their way, one from the node that has the address and one from another, when that node goes into standby. Both arrive.
-// Then the next node with the address has its firewall started anew, which flushes all rules. Idle connections survive that.
+// Then the next node with the address has its firewall started anew, which flushes all rules. Connections survive that.
 func TestBalancerDownloads(t *testing.T) {
 	const size = 1 << 30
 	o := storyLab(t, 3)
@@ -143,6 +144,4 @@ func restartFirewall(t *testing.T, c *cluster.Cluster, node string) {
 	if strings.Contains(tables, "bystander") || !strings.Contains(tables, "inet filter") {
 		t.Errorf("the firewall of %s was not started anew: it has\n%s", node, tables)
 	}
-	awaitOutput(t, n, "nft list tables", "paceline-front")
-	awaitOutput(t, n, "nft list tables", "paceline-member-front")
 }

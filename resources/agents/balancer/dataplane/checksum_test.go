@@ -99,16 +99,16 @@ func (f *farm) addHostRule(t *testing.T, i int, kind string) string {
 	server.Name = fmt.Sprint(kind, i+1)
 	serve(t, &server, pool.Service{Ports: []pool.Port{{Protocol: pool.TCP, Target: uint16(port + i)}, {Protocol: pool.UDP, Target: uint16(port + i)}}})
 	h.In(t, func() error {
-		return f.kernels[i].change("host", familyOf(f.service.Address), func(s *script) {
+		return f.kernels[i].change(nftables.Table{Name: "host", Family: familyOf(f.service.Address)}, &contents{write: func(s *script) {
 			for _, hook := range []*nftables.ChainHook{nftables.ChainHookPrerouting, nftables.ChainHookOutput} {
-				c := s.chain(fmt.Sprint("nat", *hook), nftables.ChainTypeNAT, hook, *nftables.ChainPriorityNATDest)
+				c := s.hook(fmt.Sprint("nat", *hook), nftables.ChainTypeNAT, hook, *nftables.ChainPriorityNATDest)
 				for _, p := range f.service.Ports[:len(f.service.Ports)-1] {
 					s.rule(c, part{s.destination(r0), is(f.address(i).AsSlice())}, portIn(transport(2, 2, r0), p.Backend()), s.dnat(f.address(to), uint16(port+i)))
 				}
 			}
-			s.rule(s.chain("masquerade", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource),
+			s.rule(s.hook("masquerade", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource),
 				part{s.destination(r0), is(f.address(2).AsSlice()), &expr.Masq{}})
-		}, nil)
+		}})
 	})
 	return server.Name
 }

@@ -39,7 +39,7 @@ func (s *script) deliver(c *nftables.Chain, match part, protocol uint8, to netip
 
 // complete translates the connections that deliver has sent to local addresses.
 func (s *script) complete(hook *nftables.ChainHook, virtual netip.Addr, local ...netip.Addr) {
-	c := s.chain(fmt.Sprintf("complete-%d", *hook), nftables.ChainTypeNAT, hook, afterOthers)
+	c := s.hook(fmt.Sprintf("complete-%d", *hook), nat, hook, afterOthers)
 	n := s.addressRegisters()
 	for _, a := range local {
 		for _, protocol := range []uint8{pool.TCP, pool.UDP} {
@@ -127,9 +127,9 @@ func rewrites(protocol uint8, to netip.Addr, loadPort expr.Any) []part {
 // find the connection in conntrack as usual.
 func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 	// A copy is untracked. Assigning it to the default zone has conntrack look at it again.
-	again := s.chain("track", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw)
+	again := s.hook("track", filter, output, *nftables.ChainPriorityRaw)
 	s.rule(again, part{tag(), is(native(tagAdmitted)), constant([]byte{0, 0}, r0), &expr.Ct{Key: expr.CtKeyZONE, SourceRegister: true, Register: r0}})
-	resend := s.chain("resend", "", nil, 0)
+	resend := s.chain("resend")
 	if local.Is6() && s.rewrite {
 		// dup decrements the hop limit, which would change the packet's sum (see rewrites). Increment it first.
 		var next []nftables.SetElement
@@ -143,11 +143,10 @@ func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 		s.errs = append(s.errs, s.conn.AddSet(increment, next))
 		s.rule(resend, part{network(hopLimit, 1, r0), lookup(increment, r0, r0), write(networkHeader, hopLimit, 1, r0, 0, 0)})
 	}
-	s.rule(resend, part{
-		constant(native(tagAdmitted), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0},
+	s.rule(resend, tagAs(tagAdmitted), part{
 		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0},
 	}, drop)
-	return s.chain("gate", nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-10), jump(resend)
+	return s.hook("gate", nat, input, *nftables.ChainPriorityNATSource-10), jump(resend)
 }
 
 // hopLimit is its offset in the IPv6 header.
@@ -156,4 +155,4 @@ const hopLimit = 7
 // translated is IPS_DST_NAT.
 const translated = 1 << 5
 
-var untranslated = part{&expr.Ct{Key: expr.CtKeySTATUS, Register: r0}, bit(translated), is(noMark)}
+var untranslated = part{ct(expr.CtKeySTATUS), bit(translated), is(noMark)}

@@ -34,7 +34,7 @@ func (s *script) witness(c *nftables.Chain, h Holder) {
 	opening := s.dynamic(&nftables.Set{Name: "flows-opening", KeyType: connection})
 	load := s.flowKey()
 	backend := part{mark(r0), transport(2, 2, r0+1)}
-	w := s.chain("witness", "", nil, 0)
+	w := s.chain("witness")
 	s.rule(w, flags(syn|ack, expr.CmpOpEq, syn), load, part{record(opening, closing)}, backend, part{record(asked, evidenceTime)})
 	s.rule(w, flags(syn|rst|ack, expr.CmpOpEq, ack), load, part{in(opening, r0, false)}, backend, part{record(answered, evidenceTime)})
 	numbers := numbersOf(h.Members)
@@ -63,7 +63,7 @@ func (k *Kernel) Evidence(h Holder) (e Evidence, err error) {
 		}
 		var all []nftables.SetElement
 		if _, all, err = k.elements(h, name); err != nil {
-			err = fmt.Errorf("read set %s of %s: %w", name, holderTable(h.Balancer), err)
+			err = fmt.Errorf("read set %s of %s: %w", name, h.Balancer, err)
 		}
 		for _, x := range all {
 			out = append(out, x.Key)

@@ -52,8 +52,8 @@ func inputTestsTranslation(family netip.Addr) (bool, error) {
 	}
 	defer conn.Close()
 	for _, c := range chains {
-		input := c.Type == nftables.ChainTypeFilter && c.Hooknum != nil && *c.Hooknum == *nftables.ChainHookInput
-		if !input || c.Table.Family != nftables.TableFamilyINet && c.Table.Family != familyOf(family) {
+		onInput := c.Type == filter && c.Hooknum != nil && *c.Hooknum == *input
+		if !onInput || c.Table.Family != nftables.TableFamilyINet && c.Table.Family != familyOf(family) {
 			continue
 		}
 		for names, i := []string{c.Name}, 0; i < len(names); i++ {
@@ -79,32 +79,20 @@ type chainScan struct {
 
 // scanChain decodes rules itself, because the library fails on expressions that it knows only in part.
 func scanChain(conn *netlink.Conn, t *nftables.Table, chain string) (scan chainScan, err error) {
-	rules, err := listRules(conn, t, chain)
+	rules, err := listRules(conn, t, netlink.Attribute{Type: unix.NFTA_RULE_CHAIN, Data: []byte(chain + "\x00")})
 	for _, rule := range rules {
 		scan.rule(attribute(rule, unix.NFTA_RULE_EXPRESSIONS))
 	}
 	return scan, err
 }
 
-// listRules returns the attributes of each rule in a chain, or in the whole table if chain is empty.
-func listRules(conn *netlink.Conn, t *nftables.Table, chain string) (out [][]byte, err error) {
-	e := netlink.NewAttributeEncoder()
-	e.String(unix.NFTA_RULE_TABLE, t.Name)
-	if chain != "" {
-		e.String(unix.NFTA_RULE_CHAIN, chain)
-	}
-	filter, err := e.Encode()
-	if err != nil {
-		return nil, err
-	}
-	header := []byte{byte(t.Family), unix.NFNETLINK_V0, 0, 0}
-	rules, err := conn.Execute(netlink.Message{
-		Header: netlink.Header{Type: unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_GETRULE, Flags: netlink.Request | netlink.Dump},
-		Data:   slices.Concat(header, filter),
-	})
+// listRules returns the attributes of each rule in a table, or of those that the selectors match.
+func listRules(conn *netlink.Conn, t *nftables.Table, selectors ...netlink.Attribute) (out [][]byte, err error) {
+	const header = 4
+	rules, err := conn.Execute(request(unix.NFT_MSG_GETRULE, netlink.Dump, t, selectors...))
 	for _, rule := range rules {
-		if len(rule.Data) > len(header) {
-			out = append(out, rule.Data[len(header):])
+		if len(rule.Data) > header {
+			out = append(out, rule.Data[header:])
 		}
 	}
 	return out, err

@@ -47,11 +47,9 @@ var flowsMax = uint32(1 << 20)
 // The maps of known connections and clients. Earlier releases define the first in a way that nft cannot load a saved copy into.
 const flowsName, formerFlowsName, clientsName = "flows-known", "connections", "clients"
 
-func holderTable(balancer string) string { return "paceline-" + balancer }
-
 // SetHolder installs the holder's rules. Known connections stay on their backends as long as these are in the pool.
 func (k *Kernel) SetHolder(h Holder) error {
-	return k.change(holderTable(h.Balancer), familyOf(h.Service.Address), func(s *script) {
+	return k.change(Holders.table(h.Balancer, h.Service.Address), &contents{held: h.Service.Address, write: func(s *script) {
 		if s.replaces {
 			s.inherit(h)
 		}
@@ -61,23 +59,24 @@ func (k *Kernel) SetHolder(h Holder) error {
 			s.directReturn(h)
 		}
 		s.untrackTagged()
-	}, func() error {
+		s.passGuard(h.Service.Address)
+	}, settle: func() error {
 		_, err := k.ResetLost(h)
 		if err == nil && h.Service.NAT {
 			err = AdoptFlows(h.Service)
 		}
 		return err
-	})
+	}})
 }
 
 // RemoveHolder removes the holder's rules.
 func (k *Kernel) RemoveHolder(balancer string, address netip.Addr) error {
-	return k.remove(holderTable(balancer), familyOf(address))
+	return k.remove(Holders.table(balancer, address))
 }
 
 // HasHolder reports whether the holder's rules exist.
 func (k *Kernel) HasHolder(balancer string, address netip.Addr) (bool, error) {
-	return k.tableExists(holderTable(balancer), familyOf(address))
+	return k.tableExists(Holders.table(balancer, address))
 }
 
 type holderSets struct {
@@ -144,12 +143,15 @@ func (s *script) directReturn(h Holder) {
 	peers := s.set(&nftables.Set{Name: "peers", KeyType: nftables.TypeEtherAddr}, macs)
 	own := s.set(&nftables.Set{Name: "nodes", KeyType: address}, nodes)
 
-	pre := s.chain("prerouting", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityRaw)
-	tcp, udp, give, here := s.chain("tcp-flows", "", nil, 0), s.chain("udp-flows", "", nil, 0), s.chain("give", "", nil, 0), s.chain("here", "", nil, 0)
+	pre := s.hook("prerouting", filter, prerouting, *nftables.ChainPriorityRaw)
+	// Nothing refers to this chain. In a saved copy it loses its space (see guardSuffix) and becomes the start of the next one, so that
+	// clients retransmit instead of following an outdated pool.
+	s.rule(s.chain("tcp-flows "), drop)
+	tcp, udp, give, here := s.chain("tcp-flows"), s.chain("udp-flows"), s.chain("give"), s.chain("here")
 	// Any rule that reads the conntrack state makes the kernel reassemble fragments before ports are matched.
-	s.rule(s.chain("defragment", "", nil, 0), part{&expr.Ct{Key: expr.CtKeySTATE, Register: r0}})
+	s.rule(s.chain("defragment"), part{ct(expr.CtKeySTATE)})
 
-	other := s.chain("other", "", nil, 0)
+	other := s.chain("other")
 	s.rule(pre, part{s.destination(r0), in(sets.open, r0, true)}, jump(other))
 	// The reply to a probe has been captured by now. Routing would log it as a martian, since its source is this node's own address.
 	s.rule(other, part{s.source(r0), in(sets.open, r0, false)}, external, port(probePorts), flags(syn|ack, expr.CmpOpEq, syn|ack), drop)
@@ -232,7 +234,7 @@ func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 	taking := s.set(&nftables.Set{Name: "taking", KeyType: nftables.TypeMark}, takers)
 	clients := s.dynamic(&nftables.Set{Name: clientsName, IsMap: true, KeyType: address, DataType: nftables.TypeMark})
 	refresh = part{s.source(r0), mark(value), remember(clients, r0, value, max(h.Service.Persist, time.Second))} // keeps an existing value
-	c, anew := s.chain("same-backend", "", nil, 0), s.chain("anew", "", nil, 0)
+	c, anew := s.chain("same-backend"), s.chain("anew")
 	s.rule(c, part{s.source(r0), lookup(clients, r0, r0), setMark(r0)})
 	s.rule(c, part{mark(r0), in(taking, r0, true)}, call(anew))
 	s.rule(c, refresh)
@@ -244,7 +246,7 @@ func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 // untrackTagged exempts provocations and probes from conntrack. After a tracked provocation the client's next packets, even those of a new
 // connection from the same port, would count as replies and reach no backend. A probe must meet the output rules as forwarded packets do.
 func (s *script) untrackTagged() {
-	out := s.chain("provocations", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw)
+	out := s.hook("provocations", filter, output, *nftables.ChainPriorityRaw)
 	s.rule(out, part{tag(), is(native(tagUntracked)), &expr.Notrack{}})
 }
 

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -24,11 +25,22 @@ type Kernel struct {
 	noRewrite []nftables.TableFamily
 }
 
-// Close closes the socket and leaves the rules in place.
+// Close closes the sockets and leaves the rules in place, without their guards.
 func (k *Kernel) Close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.close()
+	for t := range k.written {
+		k.release(t)
+	}
+}
+
+// release ends the protection of a table.
+func (k *Kernel) release(t nftables.Table) {
+	if c := k.written[t]; c != nil && c.guard != nil {
+		_ = c.guard.CloseLasting()
+	}
+	delete(k.written, t)
 }
 
 func (k *Kernel) close() {
@@ -73,23 +85,23 @@ func familyOf(a netip.Addr) nftables.TableFamily {
 	return nftables.TableFamilyIPv6
 }
 
-// change replaces the contents of a table. settle corrects the connections after the table had to be restored.
-func (k *Kernel) change(name string, family nftables.TableFamily, write func(*script), settle func() error) error {
+// change replaces the contents of a table.
+func (k *Kernel) change(t nftables.Table, c *contents) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.install(nftables.Table{Name: name, Family: family}, &contents{write: write, settle: settle})
+	return k.install(t, c)
 }
 
 func (k *Kernel) install(t nftables.Table, c *contents) error {
 	rewrite := !slices.Contains(k.noRewrite, t.Family)
-	err := k.transact(&t, c, rewrite, false)
+	err := k.transact(t, c, rewrite, false)
 	// Another program has changed the table meanwhile, or has defined its objects differently.
 	anew := errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY)
 	if anew {
-		err = k.transact(&t, c, rewrite, anew)
+		err = k.transact(t, c, rewrite, anew)
 	}
 	if rewrite && (errors.Is(err, unix.EPERM) || errors.Is(err, unix.EINVAL)) {
-		if err = k.transact(&t, c, false, anew); err == nil {
+		if err = k.transact(t, c, false, anew); err == nil {
 			k.noRewrite = append(k.noRewrite, t.Family)
 		}
 	}
@@ -99,34 +111,41 @@ func (k *Kernel) install(t nftables.Table, c *contents) error {
 	if k.written == nil {
 		k.written = map[nftables.Table]*contents{}
 	}
+	if old := k.written[t]; old != nil {
+		c.guard = old.guard
+	} else {
+		c.guard = openGuard(t, c.held)
+	}
 	k.written[t] = c
 	return nil
 }
 
 // transact writes a table in one transaction. With anew, it deletes the table first.
-func (k *Kernel) transact(t *nftables.Table, c *contents, rewrite, anew bool) error {
+func (k *Kernel) transact(t nftables.Table, c *contents, rewrite, anew bool) error {
 	if err := k.open(); err != nil {
 		return err
 	}
-	s := &script{conn: k.conn, table: t, chains: map[string]bool{}, setNames: map[string]bool{}, rewrite: rewrite}
+	s := newScript(k.conn, &t)
+	s.rewrite = rewrite
+	maps.Copy(s.inherited, c.backup)
 	var chains []*nftables.Chain
 	var sets []*nftables.Set
-	old, err := k.find(t.Name, t.Family)
+	old, err := k.find(t)
 	switch {
 	case old == nil:
 	case anew || old.Flags != 0: // earlier releases set flags that cannot be cleared
 		s.replaces = true
-		k.conn.DelTable(t)
+		k.conn.DelTable(&t)
 	default:
 		if chains, err = k.conn.ListChainsOfTableFamily(t.Family); err == nil {
-			sets, err = k.conn.GetSets(t)
+			sets, err = k.conn.GetSets(&t)
 		}
 		if slices.ContainsFunc(sets, func(set *nftables.Set) bool { return set.Name == formerFlowsName || set.Name == "table" }) { // of an earlier release
 			return k.transact(t, c, rewrite, true)
 		}
 	}
 	if err == nil {
-		k.conn.AddTable(t)
+		k.conn.AddTable(&t)
 		c.write(s)
 		s.dropUnused(chains, sets)
 		if c.rules, err = s.rules, errors.Join(s.errs...); err == nil {
@@ -152,7 +171,7 @@ func (k *Kernel) elements(h Holder, name string) (*nftables.Set, []nftables.SetE
 		return nil, nil, err
 	}
 	var all []nftables.SetElement
-	set, err := k.conn.GetSetByName(&nftables.Table{Name: holderTable(h.Balancer), Family: familyOf(h.Service.Address)}, name)
+	set, err := k.conn.GetSetByName(new(Holders.table(h.Balancer, h.Service.Address)), name)
 	if err == nil {
 		all, err = k.conn.GetSetElements(set)
 	}
@@ -163,15 +182,15 @@ func (k *Kernel) elements(h Holder, name string) (*nftables.Set, []nftables.SetE
 }
 
 // remove deletes a table if it exists.
-func (k *Kernel) remove(name string, family nftables.TableFamily) error {
+func (k *Kernel) remove(t nftables.Table) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.drop(nftables.Table{Name: name, Family: family})
+	return k.drop(t)
 }
 
 func (k *Kernel) drop(t nftables.Table) error {
-	delete(k.written, t)
-	old, err := k.find(t.Name, t.Family)
+	k.release(t)
+	old, err := k.find(t)
 	if old == nil {
 		return err
 	}
@@ -185,27 +204,27 @@ func (k *Kernel) drop(t nftables.Table) error {
 }
 
 // find returns nil if the table does not exist.
-func (k *Kernel) find(name string, family nftables.TableFamily) (*nftables.Table, error) {
+func (k *Kernel) find(t nftables.Table) (*nftables.Table, error) {
 	if err := k.open(); err != nil {
 		return nil, err
 	}
-	tables, err := k.conn.ListTablesOfFamily(family)
+	tables, err := k.conn.ListTablesOfFamily(t.Family)
 	if err != nil {
 		k.close()
-		return nil, fmt.Errorf("look up table %s: %w", name, explain(err))
+		return nil, fmt.Errorf("look up table %s: %w", t.Name, explain(err))
 	}
-	if i := slices.IndexFunc(tables, func(t *nftables.Table) bool { return t.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(tables, func(o *nftables.Table) bool { return o.Name == t.Name }); i >= 0 {
 		return tables[i], nil
 	}
 	return nil, nil
 }
 
 // tableExists restores a missing table if this process knows its contents.
-func (k *Kernel) tableExists(name string, family nftables.TableFamily) (bool, error) {
+func (k *Kernel) tableExists(t nftables.Table) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	old, err := k.find(name, family)
-	if t := (nftables.Table{Name: name, Family: family}); old == nil && k.written[t] != nil {
+	old, err := k.find(t)
+	if old == nil && k.written[t] != nil {
 		return true, k.install(t, k.written[t])
 	}
 	return old != nil, err

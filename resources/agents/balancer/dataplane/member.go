@@ -22,34 +22,35 @@ type Member struct {
 	Gate     bool         // put new connections to this node's input rules before they are translated (see gate)
 }
 
-func memberTable(balancer string) string { return "paceline-member-" + balancer }
-
 // SetMember installs a backend's rules.
 func (k *Kernel) SetMember(m Member) error {
-	return k.change(memberTable(m.Balancer), familyOf(m.Service.Address), func(s *script) { s.serve(m) }, func() error { return AdoptFlows(m.Service) })
+	return k.change(Members.table(m.Balancer, m.Service.Address), &contents{
+		write:  func(s *script) { s.serve(m) },
+		settle: func() error { return AdoptFlows(m.Service) },
+	})
 }
 
 // RemoveMember removes a backend's rules.
 func (k *Kernel) RemoveMember(balancer string, address netip.Addr) error {
-	return k.remove(memberTable(balancer), familyOf(address))
+	return k.remove(Members.table(balancer, address))
 }
 
 // HasMember reports whether a backend's rules exist.
 func (k *Kernel) HasMember(balancer string, address netip.Addr) (bool, error) {
-	return k.tableExists(memberTable(balancer), familyOf(address))
+	return k.tableExists(Members.table(balancer, address))
 }
 
 func (s *script) serve(m Member) {
 	// An empty NAT chain keeps the kernel translating known connections.
-	pre := s.chain("arrive", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, beforeOthers)
-	out := s.chain("depart", nftables.ChainTypeNAT, nftables.ChainHookOutput, beforeOthers)
+	pre := s.hook("arrive", nat, prerouting, beforeOthers)
+	out := s.hook("depart", nat, output, beforeOthers)
 	if m.Closed {
 		return
 	}
-	second := s.chain("second-chance", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityMangle)
-	stray := s.chain("stray", nftables.ChainTypeFilter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
-	refusal := s.chain("refusal", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityFilter)
-	called := part{s.destination(r0), is(m.Service.Address.AsSlice())}
+	second := s.hook("second-chance", filter, prerouting, mangle)
+	stray := s.hook("stray", filter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
+	refusal := s.hook("refusal", filter, output, *nftables.ChainPriorityFilter)
+	called := s.to(m.Service.Address)
 	for _, p := range m.Service.Ports {
 		s.deliver(pre, slices.Concat(called, port(p)), p.Protocol, m.Self, p.Mapped())
 		if m.Instead.IsValid() {
@@ -63,21 +64,21 @@ func (s *script) serve(m Member) {
 		// Drop the refusal when the server has just died: the client would give up, whereas its retry a second later goes to another
 		// backend. Plain resets pass, since they end the connections of dead backends.
 		s.rule(refusal, flags(rst|ack, expr.CmpOpEq, rst|ack), portIn(transport(0, 2, r0), p.Backend()), calling(m.Service.Address),
-			part{&expr.Ct{Key: expr.CtKeySTATUS, Register: r0}, bit(assured), is(noMark)}, drop)
+			part{ct(expr.CtKeySTATUS), bit(assured), is(noMark)}, drop)
 	}
 	s.rule(stray, called, drop) // not ours, or invalid: never forward it back to the holder
 	if !s.rewrite {
 		return
 	}
-	s.complete(nftables.ChainHookOutput, m.Service.Address, m.Self)
+	s.complete(output, m.Service.Address, m.Self)
 	if !m.Gate {
-		s.complete(nftables.ChainHookPrerouting, m.Service.Address, m.Self)
+		s.complete(prerouting, m.Service.Address, m.Self)
 		return
 	}
 	gate, admit := s.gate(m.Self)
 	for _, protocol := range []uint8{pool.TCP, pool.UDP} {
 		delivered := part{s.destination(r0), is(m.Self.AsSlice()), protocolOf(r0), is([]byte{protocol})}
-		for _, restore := range rewrites(protocol, m.Service.Address, original(expr.CtKeyPROTODST)) {
+		for _, restore := range rewrites(protocol, m.Service.Address, ct(expr.CtKeyPROTODST)) {
 			s.rule(gate, external, calling(m.Service.Address), untranslated, delivered, restore, admit)
 		}
 	}
@@ -105,6 +106,6 @@ func (s *script) secondChance(c *nftables.Chain, m Member, p pool.Port) {
 		}
 		r = slices.Concat(r, part{constant(a.AsSlice(), r0)}, dup(m.Link))
 	}
-	s.rule(c, part{s.destination(r0), is(m.Service.Address.AsSlice())}, port(p), flags(syn, expr.CmpOpEq, 0),
-		part{&expr.Ct{Key: expr.CtKeySTATE, Register: r0}, bit(expr.CtStateBitNEW), not(noMark)}, r, drop)
+	s.rule(c, s.to(m.Service.Address), port(p), flags(syn, expr.CmpOpEq, 0),
+		part{ct(expr.CtKeySTATE), bit(expr.CtStateBitNEW), not(noMark)}, r, drop)
 }

@@ -17,10 +17,10 @@ import (
 func (s *script) translate(h Holder) {
 	sets := s.sets(h)
 	virtual := h.Service.Address
-	pre := s.chain("arrive", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, beforeOthers)
-	out := s.chain("depart", nftables.ChainTypeNAT, nftables.ChainHookOutput, beforeOthers)
-	post := s.chain("postrouting", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource)
-	stray := s.chain("stray", nftables.ChainTypeFilter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
+	pre := s.hook("arrive", nat, prerouting, beforeOthers)
+	out := s.hook("depart", nat, output, beforeOthers)
+	post := s.hook("postrouting", nat, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource)
+	stray := s.hook("stray", filter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
 	called := part{s.destination(r0), in(sets.open, r0, false)}
 	choose, refresh := s.chooser(h, sets)
 	address, _ := s.types()
@@ -31,9 +31,9 @@ func (s *script) translate(h Holder) {
 		gate, admit = s.gate(virtual)
 	}
 	if refresh != nil {
-		active = s.chain("active", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityMangle)
+		active = s.hook("active", filter, prerouting, mangle)
 	}
-	leave := s.chain("leave", "", nil, 0)
+	leave := s.chain("leave")
 	s.rule(leave, part{&expr.Meta{Key: expr.MetaKeyOIFTYPE, Register: r0}, is(nativeShort(unix.ARPHRD_LOOPBACK))}, accept) // a local backend
 	s.rule(leave, part{s.destination(r0), record(left, evidenceTime)})
 	if !h.Service.NoSNAT { // backends see the holder as their client, and reply to it
@@ -46,7 +46,7 @@ func (s *script) translate(h Holder) {
 			shared[mapping] = s.backends(h, mapping, choose, entered)
 		}
 		// Earlier releases write a chain of this name, so after a downgrade the rules below follow their pool.
-		to := s.chain(fmt.Sprintf("to-%d-%d", p.Protocol, p.Port), "", nil, 0)
+		to := s.chain(fmt.Sprintf("to-%d-%d", p.Protocol, p.Port))
 		s.rule(to, part{&expr.Counter{}}, jump(shared[mapping]))
 		if h.Gate {
 			s.rule(pre, called, port(p), s.dnat(virtual, 0)) // changes nothing, but keeps other NAT rules away
@@ -55,9 +55,9 @@ func (s *script) translate(h Holder) {
 			s.rule(pre, called, port(p), jump(to))
 		}
 		s.rule(out, called, port(p), jump(to))
-		s.rule(post, calling(virtual), portIn(original(expr.CtKeyPROTODST), p), jump(leave))
+		s.rule(post, calling(virtual), portIn(ct(expr.CtKeyPROTODST), p), jump(leave))
 		if refresh != nil {
-			s.rule(active, called, port(p), part{&expr.Ct{Key: expr.CtKeySTATE, Register: r0}, bit(expr.CtStateBitESTABLISHED), not(noMark)}, refresh)
+			s.rule(active, called, port(p), part{ct(expr.CtKeySTATE), bit(expr.CtStateBitESTABLISHED), not(noMark)}, refresh)
 		}
 	}
 	s.rule(stray, called, drop)
@@ -68,15 +68,15 @@ func (s *script) translate(h Holder) {
 		}
 	}
 	if s.rewrite && len(local) > 0 {
-		s.complete(nftables.ChainHookPrerouting, virtual, slices.Compact(local)...)
-		s.complete(nftables.ChainHookOutput, virtual, slices.Compact(local)...)
+		s.complete(prerouting, virtual, slices.Compact(local)...)
+		s.complete(output, virtual, slices.Compact(local)...)
 	}
 }
 
 // backends returns a chain that translates a connection to a backend, for all ports with one protocol and mapping. Each backend has its own
 // rule, because nft cannot list a NAT fed from a map.
 func (s *script) backends(h Holder, mapping pool.Port, choose part, entered *nftables.Set) *nftables.Chain {
-	c := s.chain(fmt.Sprintf("backends-%d-%d", mapping.Protocol, mapping.Target), "", nil, 0)
+	c := s.chain(fmt.Sprintf("backends-%d-%d", mapping.Protocol, mapping.Target))
 	s.rule(c, blank, choose)
 	protocol := part{protocolOf(r0), is([]byte{mapping.Protocol})} // nft requires it before a port
 	numbers := numbersOf(h.Members)
@@ -87,7 +87,7 @@ func (s *script) backends(h Holder, mapping pool.Port, choose part, entered *nft
 		case m.Address == h.Service.Address:
 			s.rule(c, chosen, protocol, s.dnat(m.Address, target))
 		case h.IsHere(m):
-			here := s.chain(fmt.Sprintf("%s-%d", c.Name, numbers[m.Endpoint()]), "", nil, 0)
+			here := s.chain(fmt.Sprintf("%s-%d", c.Name, numbers[m.Endpoint()]))
 			s.deliver(here, protocol, mapping.Protocol, m.Address, target)
 			s.rule(c, chosen, jump(here))
 		default:

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"paceline/resources/agents/balancer/pool"
 
@@ -20,8 +23,13 @@ import (
 // contents is what a table should have.
 type contents struct {
 	write  func(*script)
-	settle func() error
+	settle func() error // corrects the connections after a repair
+	held   netip.Addr   // the virtual IP, in a holder's table
 	rules  int
+	guard  *nftables.Conn
+
+	backup    map[string][]nftables.SetElement // of the dynamic maps
+	backupDue time.Time
 }
 
 // signature is the user data of our rules. nft does not list data of this type, so a rule that was loaded from a file lacks it.
@@ -32,9 +40,13 @@ type Kind struct{ prefix, chain string }
 
 // The kinds of tables.
 var (
-	Holders = Kind{holderTable(""), "provocations"}
-	Members = Kind{memberTable(""), "refusal"}
+	Holders = Kind{"paceline-", "provocations"}
+	Members = Kind{"paceline-member-", "refusal"}
 )
+
+func (k Kind) table(balancer string, family netip.Addr) nftables.Table {
+	return nftables.Table{Name: k.prefix + balancer, Family: familyOf(family)}
+}
 
 // Maintain repairs the tables of a kind until ctx ends. active reports whether a balancer's table belongs on this node.
 func (k *Kernel) Maintain(ctx context.Context, kind Kind, active func(balancer string) bool, log *slog.Logger) {
@@ -55,6 +67,7 @@ func (k *Kernel) Maintain(ctx context.Context, kind Kind, active func(balancer s
 		select {
 		case <-ctx.Done():
 		case <-changed:
+		case <-k.backUp():
 		}
 	}
 }
@@ -82,6 +95,43 @@ func (k *Kernel) repair(kind Kind, active func(balancer string) bool) (names []s
 	return names, errors.Join(err, listed)
 }
 
+// A backup is made after each change of the pool, and then at least backupInterval apart and for one part in backupShare of the time.
+const backupInterval, backupShare = time.Minute, 1000
+
+// backUp copies the known connections and clients, since the hash would misdirect those that are older than the pool after a flush. It
+// returns when to call it again.
+func (k *Kernel) backUp() (again <-chan time.Time) {
+	k.mu.Lock()
+	written := maps.Clone(k.written)
+	k.mu.Unlock()
+	for t, c := range written {
+		began, backup := time.Now(), map[string][]nftables.SetElement{}
+		if again = time.After(backupInterval); !c.held.IsValid() || began.Before(c.backupDue) {
+			continue
+		}
+		for _, name := range []string{flowsName, clientsName} {
+			backup[name] = liveElements(&t, name)
+		}
+		k.mu.Lock()
+		if c.intact(&t) {
+			c.backup, c.backupDue = backup, began.Add(max(backupInterval, backupShare*time.Since(began)))
+		}
+		k.mu.Unlock()
+	}
+	return again
+}
+
+// liveElements reads up to inheritedMax elements of a map that are not about to expire.
+func liveElements(t *nftables.Table, name string) (out []nftables.SetElement) {
+	all, _ := (&nftables.Conn{}).GetSetElements(&nftables.Set{Table: t, Name: name}) // it may not exist
+	for _, e := range all {
+		if e.Expires > closing && len(out) < inheritedMax {
+			out = append(out, nftables.SetElement{Key: e.Key, Val: e.Val, Timeout: e.Timeout})
+		}
+	}
+	return unique(out)
+}
+
 // intact reports whether a table has all of our rules, and no others.
 func (c *contents) intact(t *nftables.Table) bool {
 	conn, err := netlink.Dial(unix.NETLINK_NETFILTER, nil)
@@ -90,7 +140,7 @@ func (c *contents) intact(t *nftables.Table) bool {
 	}
 	// Closing waits until the kernel has freed the rules of the last change.
 	defer func() { go func() { _ = conn.Close() }() }()
-	rules, err := listRules(conn, t, "")
+	rules, err := listRules(conn, t)
 	return err == nil && len(rules) == c.rules &&
 		!slices.ContainsFunc(rules, func(rule []byte) bool { return !slices.Equal(attribute(rule, unix.NFTA_RULE_USERDATA), signature) })
 }
@@ -100,14 +150,12 @@ const inheritedMax = 50_000
 
 // inherit converts the connections and clients in the table of an earlier release. Those that it misses are assigned by their hash.
 func (s *script) inherit(h Holder) {
-	s.inherited = map[string][]nftables.SetElement{}
 	marks, numbers, n := map[string][]byte{}, numbersOf(h.Members), h.Service.Address.BitLen()/8
 	for at, former := range pool.Numbers(h.Members) {
 		marks[string(native(former))] = native(numbers[at])
 	}
 	for from, to := range map[string]string{formerFlowsName: flowsName, clientsName: clientsName} {
-		all, _ := (&nftables.Conn{}).GetSetElements(&nftables.Set{Table: s.table, Name: from}) // it may not exist
-		for _, e := range unique(all[:min(len(all), inheritedMax)]) {
+		for _, e := range liveElements(s.table, from) {
 			if mark := marks[string(e.Val)]; mark != nil && len(e.Key) >= n {
 				s.inherited[to] = append(s.inherited[to], nftables.SetElement{Key: slices.Concat(e.Key[n:], e.Key[:n]), Val: mark, Timeout: e.Timeout})
 			}

@@ -1,8 +1,11 @@
 package dataplane
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -69,8 +72,7 @@ func checkSavedRuleset(t *testing.T, params map[string]string, full bool) {
 	if by["host2"] != 10 {
 		t.Errorf("connections went to %v, want the current pool", by)
 	}
-	f.kernels[0].Close()
-	f.kernels[0].written = nil // the daemon restarts
+	f.kernels[0].Close() // the daemon restarts
 	f.repairs(t, 0, true)
 	alive(t, all)
 	shell(`nft flush ruleset; nft -f $0`)
@@ -85,4 +87,43 @@ func TestConnectionsOfAnEarlierRelease(t *testing.T) {
 	}; }`)
 	f.open(t, 100)
 	command(t, f.hosts[0], "", "sh", "-c", "nft list map ip paceline-front "+flowsName+" | grep 10.66.0.9 && ! nft list map ip paceline-front connections")
+}
+
+// Connections that send between a flush and the repair survive, also those that are older than the pool or newer than a saved copy.
+func TestFlushedByOthers(t *testing.T) {
+	every(t, func(t *testing.T, params map[string]string) {
+		f, file := newFarm(t, 2, params), filepath.Join(t.TempDir(), "saved")
+		nft(t, f.hosts[0], "flush ruleset")
+		f.open(t, 100, 100)
+		if f.kernels[0].written[Holders.table("front", f.service.Address)].guard == nil {
+			f.hosts[0].In(t, func() error {
+				if exec.CommandContext(t.Context(), "nft", "add table ip owned { flags owner; }").Run() == nil {
+					return errors.New("the table has no guard")
+				}
+				return nil
+			})
+			t.Skip("tables cannot have an owner before Linux 5.13")
+		}
+		command(t, f.hosts[0], "", "sh", "-c", "(echo flush ruleset; nft list ruleset) >$0", file)
+		older, _ := f.dials(t, 12, 80)
+		f.hold(t, 0, f.members(0, 100))
+		f.hosts[0].In(t, func() error { f.kernels[0].backUp(); return nil })
+		newer, _ := f.dials(t, 12, 80)
+		all := append(older, newer...)
+		saved, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		nft(t, f.hosts[1], "flush ruleset")
+		for _, rules := range []string{"flush ruleset", string(saved)} {
+			nft(t, f.hosts[0], rules)
+			for _, c := range all { // the start of the line that alive completes
+				if _, err := c.Write([]byte(" ")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f.repairs(t, len(f.kernels[0].written), true)
+			alive(t, all)
+		}
+	})
 }

@@ -47,12 +47,23 @@ func (s *script) addressRegisters() uint32 {
 	return 4
 }
 
-// chain creates or flushes a chain. One without a hook is a jump target.
-func (s *script) chain(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
-	c := &nftables.Chain{Name: name, Table: s.table, Type: kind, Hooknum: hook}
-	if hook != nil {
-		c.Priority = &priority
-	}
+// The types, hooks and priorities of chains, by their names in nft.
+var (
+	nat, filter               = nftables.ChainTypeNAT, nftables.ChainTypeFilter
+	prerouting, input, output = nftables.ChainHookPrerouting, nftables.ChainHookInput, nftables.ChainHookOutput
+	mangle                    = *nftables.ChainPriorityMangle
+)
+
+func newScript(conn *nftables.Conn, t *nftables.Table) *script {
+	return &script{conn: conn, table: t, chains: map[string]bool{}, setNames: map[string]bool{}, inherited: map[string][]nftables.SetElement{}}
+}
+
+// chain creates or flushes a jump target.
+func (s *script) chain(name string) *nftables.Chain { return s.hook(name, "", nil, 0) }
+
+// hook creates or flushes a base chain.
+func (s *script) hook(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
+	c := &nftables.Chain{Name: name, Table: s.table, Type: kind, Hooknum: hook, Priority: &priority}
 	s.conn.AddChain(c)
 	s.conn.FlushChain(c)
 	s.chains[name] = true
@@ -125,11 +136,11 @@ func payload(base expr.PayloadBase, offset, n, register uint32) expr.Any {
 }
 
 func network(offset, n, register uint32) expr.Any {
-	return payload(expr.PayloadBaseNetworkHeader, offset, n, register)
+	return payload(networkHeader, offset, n, register)
 }
 
 func transport(offset, n, register uint32) expr.Any {
-	return payload(expr.PayloadBaseTransportHeader, offset, n, register)
+	return payload(transportHeader, offset, n, register)
 }
 
 func is(value []byte) expr.Any  { return &expr.Cmp{Op: expr.CmpOpEq, Register: r0, Data: value} }
@@ -161,11 +172,14 @@ func portIn(load expr.Any, p pool.Port) part {
 	return part{protocolOf(r0), is([]byte{p.Protocol}), load, match}
 }
 
-// original loads a part of the connection as the client addressed it.
-func original(key expr.CtKey) expr.Any { return &expr.Ct{Key: key, Register: r0, Direction: 0} }
+// ct loads a property of the connection. Addresses and ports are those that the client used.
+func ct(key expr.CtKey) expr.Any { return &expr.Ct{Key: key, Register: r0} }
+
+// to matches a destination address.
+func (s *script) to(a netip.Addr) part { return part{s.destination(r0), is(a.AsSlice())} }
 
 // calling matches the packets of connections that a client opened to an address.
-func calling(a netip.Addr) part { return part{original(expr.CtKeyDST), is(a.AsSlice())} }
+func calling(a netip.Addr) part { return part{ct(expr.CtKeyDST), is(a.AsSlice())} }
 
 func constant(value []byte, register uint32) expr.Any {
 	return &expr.Immediate{Register: register, Data: value}
@@ -175,9 +189,14 @@ func constant(value []byte, register uint32) expr.Any {
 const (
 	tagUntracked = 0x70610010 // a probe or provocation that conntrack must ignore
 	tagAdmitted  = 0x70610020 // a first packet that the firewall has accepted
+	tagBalanced  = 0x70610030 // a packet for the virtual IP that the holder's rules have left on this node
 )
 
 func tag() expr.Any { return &expr.Meta{Key: expr.MetaKeyPRIORITY, Register: r0} }
+
+func tagAs(tag uint32) part {
+	return part{constant(native(tag), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0}}
+}
 
 // external matches packets that came from another host.
 var external = part{&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: r0}, not(nativeShort(unix.ARPHRD_LOOPBACK))}
