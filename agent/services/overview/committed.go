@@ -129,7 +129,7 @@ func (o *Overview) updateShared(ctx context.Context, newView bool) {
 	} else if epoch == 0 || epoch != f.epoch || shares {
 		current = false
 		if len(f.shared.Params) > 0 || !newView {
-			if s, err := o.askShared(ctx); err == nil { // otherwise the last known state stays in use
+			if s, err := sharedCall.Ask(ctx, node, nodeapi.None{}); err == nil { // otherwise the last known state stays in use
 				f.shared, f.epoch, current = s, epoch, true
 			}
 		}

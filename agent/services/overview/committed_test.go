@@ -2,7 +2,6 @@ package overview
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -16,13 +15,6 @@ import (
 	"paceline/agent/services/overview/summary"
 	"paceline/resources/cluster"
 )
-
-// What releases before the shared state send, and expect, for the state of balancedCluster.
-var earlierAnswers = map[string]string{
-	"/node/v1/pools":       `{"nodes":["alpha"],"balancers":{"front":{"ports":"80"}},"says":{"balancer-front":{"alpha":"weight=1"}}}`,
-	"/node/v1/units":       `["nginx"]`,
-	"/node/v1/connections": `{"front":5}`,
-}
 
 func balancedCluster() *cib.CIB {
 	c := &cib.CIB{}
@@ -44,56 +36,30 @@ func newCoordinator(node *nodeapitest.Node) *Overview {
 	return New(Config{Name: node.Name, Node: &machine{Node: node, c: balancedCluster()}, Sample: sample}, node.Server)
 }
 
-func rawCall(path string) nodeapi.Call[nodeapi.None, json.RawMessage] {
-	return nodeapi.Call[nodeapi.None, json.RawMessage]{Method: "GET", Path: path}
-}
-
-// A node without a vote learns the same from a coordinator of this release and of an earlier one.
+// A node without a vote learns the shared state from the coordinator.
 func TestSharedStateWithoutAVote(t *testing.T) {
-	for _, earlier := range []bool{false, true} {
-		var c nodeapitest.Cluster
-		c.Lead("alpha")
-		alpha, beta := c.Add("alpha"), c.Add("beta")
-		if earlier {
-			for path, answer := range earlierAnswers {
-				rawCall(path).Handle(alpha.Server, func(context.Context, peer.Identity, nodeapi.None) (json.RawMessage, error) {
-					return []byte(answer), nil
-				})
-			}
-		} else {
-			newCoordinator(alpha)
-		}
-		o := New(Config{Name: "beta", Node: &machine{Node: beta}}, beta.Server)
-		o.updateShared(t.Context(), false)
-		state, changed := o.Committed()
-		units, known := o.Units()
-		got := fmt.Sprint(state, units, known, o.Samples(t.Context()))
-		if want := "{[alpha] map[balancer:map[front:map[ports:80]]] map[balancer-front:map[alpha:weight=1]] [] false map[]} [nginx] true [{connections alpha [front] 5}]"; got != want {
-			t.Errorf("earlier release %v: got\n%s, want\n%s", earlier, got, want)
-		}
-		alpha.Lose(true)
-		o.updateShared(t.Context(), true)
-		select {
-		case <-changed:
-		default:
-			t.Error("the loss of a node wakes no agent")
-		}
-		state, _ = o.Committed()
-		if _, known := o.Units(); known || !slices.Equal(state.Lost, []string{"alpha"}) || len(state.Params) == 0 {
-			t.Errorf("without a coordinator the state is %+v, and the units are current: %v", state, known)
-		}
-	}
-}
-
-func TestEarlierReleasesAreAnswered(t *testing.T) {
 	var c nodeapitest.Cluster
 	c.Lead("alpha")
-	newCoordinator(c.Add("alpha"))
-	beta := c.Add("beta")
-	for path, want := range earlierAnswers {
-		if got, err := rawCall(path).Ask(t.Context(), beta, nodeapi.None{}); err != nil || string(got) != want {
-			t.Errorf("%s: got %s, %v; want %s", path, got, err, want)
-		}
+	alpha, beta := c.Add("alpha"), c.Add("beta")
+	newCoordinator(alpha)
+	o := New(Config{Name: "beta", Node: &machine{Node: beta}}, beta.Server)
+	o.updateShared(t.Context(), false)
+	state, changed := o.Committed()
+	units, known := o.Units()
+	got := fmt.Sprint(state, units, known, o.Samples(t.Context()))
+	if want := "{[alpha] map[balancer:map[front:map[ports:80]]] map[balancer-front:map[alpha:weight=1]] [] false map[]} [nginx] true [{connections alpha [front] 5}]"; got != want {
+		t.Errorf("got\n%s, want\n%s", got, want)
+	}
+	alpha.Lose(true)
+	o.updateShared(t.Context(), true)
+	select {
+	case <-changed:
+	default:
+		t.Error("the loss of a node wakes no agent")
+	}
+	state, _ = o.Committed()
+	if _, known := o.Units(); known || !slices.Equal(state.Lost, []string{"alpha"}) || len(state.Params) == 0 {
+		t.Errorf("without a coordinator the state is %+v, and the units are current: %v", state, known)
 	}
 }
 

@@ -24,7 +24,7 @@ func (o *Overview) Configured(ctx context.Context, resource string, revision uin
 	for {
 		is, err := o.handleConfigured(ctx, peer.Identity{}, q)
 		if err != nil {
-			is, err = o.askConfigured(ctx, q)
+			is, err = configuredCall.Ask(ctx, o.c.Node, q)
 		}
 		if err == nil || !clock.Sleep(ctx, retryPause) {
 			return is, err
@@ -38,15 +38,4 @@ func (o *Overview) handleConfigured(_ context.Context, _ peer.Identity, q config
 		return false, fmt.Errorf("%s has not applied revision %d yet", o.c.Name, q.Revision)
 	}
 	return snap.CIB.Configuration.Resource(q.Resource) != nil, nil
-}
-
-// askConfigured falls back to the current overview of a coordinator of an earlier release, which has no revision.
-func (o *Overview) askConfigured(ctx context.Context, q configuredRequest) (bool, error) {
-	is, err := configuredCall.Ask(ctx, o.c.Node, q)
-	if !unknownCall(err) {
-		return is, err
-	}
-	view, err := pollCall.Ask(ctx, o.c.Node, pollRequest{})
-	_, is = cluster.State{Resources: view.Resources}.Find(q.Resource)
-	return is || len(view.Resources) == 0, err // the oldest releases list no resources
 }

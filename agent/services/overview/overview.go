@@ -128,7 +128,6 @@ func New(c Config, s *nodeapi.Server) *Overview {
 	sharedCall.Handle(s, o.handleShared)
 	samplesCall.Handle(s, func(_ context.Context, _ peer.Identity, name string) ([]cluster.Sample, error) { return c.Sample(name) })
 	configuredCall.Handle(s, o.handleConfigured)
-	o.handleEarlierCalls(s)
 	return o
 }
 

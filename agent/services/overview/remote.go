@@ -3,6 +3,7 @@ package overview
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"sync/atomic"
 
@@ -35,7 +36,7 @@ type Remote struct {
 func (r *Remote) Units(ctx context.Context, member http.RoundTripper, epoch int64) (names []string, ok bool) {
 	if epoch != 0 && epoch != r.epoch {
 		s, err := sharedCall.Over(ctx, member, "cluster", nodeapi.None{})
-		if err == nil || unknownCall(err) {
+		if refusal, ok := errors.AsType[*nodeapi.Refusal](err); err == nil || ok && (refusal.Status == http.StatusForbidden || refusal.Status == http.StatusNotFound) {
 			r.owners.Store(s.Owners) // none through a member of an earlier release, which would not report their removal
 		}
 		if err != nil {

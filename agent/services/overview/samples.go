@@ -50,7 +50,7 @@ func (o *Overview) Samples(ctx context.Context) []cluster.Sample {
 	for _, x := range extensions.All {
 		for node := range sampledNodes(state, x.Share) {
 			wg.Go(func() {
-				samples, _ := o.askSamples(ctx, node, x.Share.Sample)
+				samples, _ := o.NodeSamples(ctx, node, x.Share.Sample)
 				mu.Lock()
 				defer mu.Unlock()
 				for _, s := range samples {
@@ -65,13 +65,9 @@ func (o *Overview) Samples(ctx context.Context) []cluster.Sample {
 	return all
 }
 
-// NodeSamples returns one node's current samples with a name; none if its release has no samples.
+// NodeSamples returns one node's current samples with a name.
 func (o *Overview) NodeSamples(ctx context.Context, node, name string) ([]cluster.Sample, error) {
-	samples, err := o.askSamples(ctx, node, name)
-	if unknownCall(err) {
-		return nil, nil
-	}
-	return samples, err
+	return samplesCall.AskNode(ctx, o.c.Node, node, name)
 }
 
 func sampledNodes(state cluster.Committed, share extension.Share) map[string]bool {
