@@ -184,14 +184,16 @@ func (s *Service) test(ctx context.Context, c *cib.CIB, all []settings.LinkRepor
 		s.published = s.published && s.c.Publish(ctx, "") != nil
 		return
 	}
+	if !s.c.Connected() { // an outage would be over by the time that it is committed
+		for _, l := range s.links {
+			l.misses = 0
+		}
+		return
+	}
 	reports := make([]settings.LinkReport, len(s.order))
 	var wg sync.WaitGroup
 	for i, at := range s.order {
 		l := s.links[at]
-		if !s.c.Connected() { // an outage would be over by the time that it is committed
-			l.misses = 0
-			continue
-		}
 		others := slices.DeleteFunc(slices.Clone(all), func(o settings.LinkReport) bool { return !slices.Contains(o.Resources, l.Resources[0]) })
 		wg.Go(func() {
 			targets, mac := l.targets(others, at.Neighbors, s.except)
@@ -204,8 +206,7 @@ func (s *Service) test(ctx context.Context, c *cib.CIB, all []settings.LinkRepor
 	if len(reports) > 0 {
 		text, _ = json.Marshal(reports) // cannot fail for this type
 	}
-	complete := !slices.ContainsFunc(reports, func(r settings.LinkReport) bool { return r.Name == "" })
-	if s.published = len(reports) > 0; complete && string(text) != settings.Transient(c, c.NodeState(s.c.ID), settings.NetworkAttribute) && s.c.Connected() {
+	if s.published = len(reports) > 0; string(text) != settings.Transient(c, c.NodeState(s.c.ID), settings.NetworkAttribute) && s.c.Connected() {
 		_ = s.c.Publish(ctx, string(text)) // the next round repeats it
 	}
 }

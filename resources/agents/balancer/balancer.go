@@ -10,11 +10,9 @@ package balancer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"os"
 	"strings"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/vip"
 	"paceline/resources/cluster"
+	"paceline/resources/host/netinfo"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
@@ -118,7 +117,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		h.installed = old.retire()
 	}
 	if err := r.reconcile(h); err != nil {
-		return failure(err)
+		return supervisor.PrivilegedResult(err)
 	}
 	res := r.runAddress(ctx, req, resources.Start)
 	if res.Code != resources.OK {
@@ -131,22 +130,14 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	return res
 }
 
-func failure(err error) resources.Result {
-	if errors.Is(err, os.ErrPermission) {
-		return resources.Errorf(resources.InsufficientPriv, "%v", err)
-	}
-	return resources.Errorf(resources.GenericError, "%v", err)
-}
-
 // checkForwarding returns an error if the service uses NAT and IP forwarding is off.
 func checkForwarding(s pool.Service) error {
-	name := "net.ipv4.ip_forward"
-	file := "/proc/sys/net/ipv4/ip_forward"
+	name := "ipv4.ip_forward"
 	if s.Address.Is6() {
-		name, file = "net.ipv6.conf.all.forwarding", "/proc/sys/net/ipv6/conf/all/forwarding"
+		name = "ipv6.conf.all.forwarding"
 	}
-	if b, err := os.ReadFile(file); s.NAT && err == nil && len(b) > 0 && b[0] == '0' {
-		return fmt.Errorf("way=nat requires IP forwarding on this node: set %s=1 (sysctl)", name)
+	if s.NAT && netinfo.Sysctl(strings.ReplaceAll(name, ".", "/")) == "0" {
+		return fmt.Errorf("way=nat requires IP forwarding on this node: set net.%s=1 (sysctl)", name)
 	}
 	return nil
 }
@@ -175,10 +166,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 			}
 		}
 	}
-	if err := r.kernel.RemoveHolder(req.Resource, address); err != nil {
-		return failure(err)
-	}
-	return res
+	return supervisor.PrivilegedResult(r.kernel.RemoveHolder(req.Resource, address))
 }
 
 // removeExpired removes the rules of a stopped balancer, and the faults that its next holder has read by now.
@@ -200,7 +188,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	there, err := r.kernel.HasHolder(req.Resource, s.Address)
 	if err != nil {
-		return failure(err)
+		return supervisor.PrivilegedResult(err)
 	}
 	if !there {
 		return resources.Errorf(resources.GenericError, "%s is on this node, but its load-balancing rules were removed outside the cluster", s.Address)
@@ -215,9 +203,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	if h != nil {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.err != nil {
-			return failure(h.err)
-		}
+		return supervisor.PrivilegedResult(h.err)
 	}
 	return res
 }
@@ -237,12 +223,8 @@ func (r *Runner) reload(ctx context.Context, req resources.Request) resources.Re
 	} else {
 		h.inherited = true
 	}
-	err = r.reconcile(h)
-	r.supervise(ctx, h)
-	if err != nil {
-		return failure(err)
-	}
-	return resources.Result{}
+	defer r.supervise(ctx, h)
+	return supervisor.PrivilegedResult(r.reconcile(h))
 }
 
 // isShared reports whether something else holds the address.
@@ -266,10 +248,7 @@ func (r *Runner) runAddress(ctx context.Context, req resources.Request, operatio
 	case !r.notes.Load(req.Resource, &note):
 		return resources.Result{Code: resources.NotRunning}
 	}
-	if err != nil {
-		return failure(err)
-	}
-	return resources.Result{}
+	return supervisor.PrivilegedResult(err)
 }
 
 // Watch calls changed when the address is removed, or its link goes down or away.

@@ -9,10 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"paceline/resources"
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/vip"
+	"paceline/resources/host/netinfo"
 )
 
 // instance is the state of a balancer that runs on this node with one set of parameters.
@@ -132,12 +135,12 @@ func (r *Runner) wanted(h *instance, nodes []string, members []pool.Member) (dat
 	} else if !s.NAT || !s.Shared { // NAT rules name no interface
 		return want, err
 	}
-	local, err := dataplane.LocalAddresses(s.Address)
+	local, err := netinfo.Addresses(nil, s.Address)
 	if err != nil {
 		return want, err
 	}
 	for _, m := range want.Members {
-		switch here := slices.Contains(local, m.Address) || m.Address == s.Address; {
+		switch here := slices.ContainsFunc(local, func(a netlink.Addr) bool { return netinfo.Addr(a.IP) == m.Address }) || m.Address == s.Address; {
 		case here && m.Server:
 			want.Local = append(want.Local, m.Address)
 		case here:

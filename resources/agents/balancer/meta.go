@@ -5,6 +5,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/agents/balancer/pool"
+	"paceline/resources/host/supervisor"
 )
 
 var meta = resources.MetaData{
@@ -60,12 +61,5 @@ var meta = resources.MetaData{
 		{Name: "dad", Type: "boolean", Default: "yes", ShortDesc: "Duplicate address detection: refuse the address if another host already uses it"},
 		{Name: "announce_interval", Type: "time", ShortDesc: "Interval at which the address is announced again while it is on this node; off by default"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ReloadAgent, Timeout: 20 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.ReloadAgent: 20 * time.Second}),
 }

@@ -30,13 +30,7 @@ var meta = resources.MetaData{
 		{Name: "alone", Default: "empty", ShortDesc: "What a start does if no other site can report missed purges: empty the cache, or keep it",
 			LongDesc: "With keep, an edge site that starts in isolation serves its cached pages, including those purged elsewhere, until it reaches another site."},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: time.Minute},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 20 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.Start: time.Minute, resources.ValidateAll: 20 * time.Second}),
 }
 
 // Config configures the agent.
@@ -88,10 +82,10 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	c := newPurger(r, req)
 	native.Doing(ctx, "waiting for the list of purges from the coordinator")
 	if err := c.catchUp(ctx, req.Params["alone"] == "keep"); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if err := r.notes.Save(req.Resource, c.dir); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	r.supervise(ctx, c)
 	return resources.Result{}
@@ -105,10 +99,7 @@ func (r *Runner) supervise(ctx context.Context, c *purger) {
 func (r *Runner) stop(_ context.Context, req resources.Request) resources.Result {
 	r.loops.Stop(req.Resource)
 	r.reports.forget(req.Resource)
-	if err := r.notes.Forget(req.Resource); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
+	return supervisor.Result(r.notes.Forget(req.Resource))
 }
 
 // monitor also resumes the purge loop after a daemon restart.

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -51,14 +50,7 @@ var meta = resources.MetaData{
 			LongDesc: "The cluster's virtual IPs match, too: the node that has one answers on it. Other addresses that a node gains are used from the next monitor."},
 		{Name: "port", Type: "integer", Default: "53", ShortDesc: "UDP and TCP port to listen on"},
 	}...),
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ReloadAgent, Timeout: 20 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.ReloadAgent: 20 * time.Second}),
 }
 
 // config holds a resource's parsed parameters.
@@ -179,7 +171,7 @@ func New(c Config) *Runner {
 func (r *Runner) validate(_ context.Context, req resources.Request) resources.Result {
 	c, err := readConfig(req.Params)
 	if err != nil {
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return native.Refuse(err)
 	}
 	if r.view == nil {
 		return resources.Result{}
@@ -211,7 +203,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	c, err := readConfig(req.Params)
 	if err != nil {
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return native.Refuse(err)
 	}
 	if r.loops.Get(req.Resource) != nil {
 		return resources.Result{}
@@ -239,21 +231,14 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	v.reconcile(ctx, s.For(v.resource))
 	if v.err != nil {
 		v.shutdown()
-		return failure(v.err)
+		return supervisor.PrivilegedResult(v.err)
 	}
 	if err := r.notes.Save(req.Resource, c.Origin); err != nil {
 		v.shutdown()
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	r.supervise(ctx, v)
 	return resources.Result{}
-}
-
-func failure(err error) resources.Result {
-	if errors.Is(err, os.ErrPermission) {
-		return resources.Errorf(resources.InsufficientPriv, "%v", err)
-	}
-	return resources.Errorf(resources.GenericError, "%v", err)
 }
 
 func (r *Runner) newInstance(resource string, c config) *instance {
@@ -374,10 +359,7 @@ func (v *instance) shutdown() {
 
 func (r *Runner) stop(_ context.Context, req resources.Request) resources.Result {
 	r.loops.Stop(req.Resource)
-	if err := r.notes.Forget(req.Resource); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
+	return supervisor.Result(r.notes.Forget(req.Resource))
 }
 
 // monitor also resumes serving after a daemon restart.
@@ -386,14 +368,11 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	if v := r.loops.Get(req.Resource); v != nil {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		watch.Wake(v.wake) // files and addresses may have changed
-		switch {
-		case v.err != nil && len(v.bound) > 0: // a restart would fail, and end the service at the other addresses
+		watch.Wake(v.wake)                    // files and addresses may have changed
+		if v.err != nil && len(v.bound) > 0 { // a restart would fail, and end the service at the other addresses
 			return resources.Errorf(resources.Degraded, "%v", v.err)
-		case v.err != nil:
-			return failure(v.err)
 		}
-		return resources.Result{}
+		return supervisor.PrivilegedResult(v.err)
 	}
 	if !r.notes.Load(req.Resource, &zone) {
 		return resources.Errorf(resources.NotRunning, "the DNS server is not running on this node")
@@ -403,7 +382,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	c, err := readConfig(req.Params)
 	if err != nil {
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return native.Refuse(err)
 	}
 	r.supervise(ctx, r.newInstance(req.Resource, c))
 	return resources.Result{}
@@ -413,7 +392,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 func (r *Runner) reload(_ context.Context, req resources.Request) resources.Result {
 	c, err := readConfig(req.Params)
 	if err != nil {
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return native.Refuse(err)
 	}
 	if _, err := ReadPlaces(req.Params, nil); err != nil {
 		return resources.Errorf(resources.NotInstalled, "%v", err)

@@ -2,7 +2,6 @@ package hook
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -10,12 +9,7 @@ import (
 	"time"
 
 	"paceline/resources/cluster/attribute"
-	"paceline/resources/host/clock"
-	"paceline/resources/host/watch"
-
-	socket "github.com/mdlayher/netlink"
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
+	"paceline/resources/host/netinfo"
 )
 
 const (
@@ -25,44 +19,11 @@ const (
 	retryPause = 200 * time.Millisecond
 )
 
-// addressEvents reports changes of this node's addresses.
-type addressEvents struct{ conn *socket.Conn }
-
-func subscribe() (*addressEvents, error) {
-	conn, err := socket.Dial(unix.NETLINK_ROUTE, &socket.Config{Groups: unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR})
-	if err != nil {
-		return nil, fmt.Errorf("subscribe to address events: %w", err)
-	}
-	return &addressEvents{conn}, nil
-}
-
-// until returns a channel that receives a value after each change, and ends the subscription with ctx.
-func (e *addressEvents) until(ctx context.Context) <-chan struct{} {
-	changed := make(chan struct{}, 1)
-	context.AfterFunc(ctx, func() { _ = e.conn.Close() })
-	go func() {
-		for {
-			_, err := e.conn.Receive()
-			watch.Wake(changed) // an error means that events were lost
-			if err != nil && !clock.Sleep(ctx, retryPause) {
-				return
-			}
-		}
-	}()
-	return changed
-}
-
 // hasAddress reports whether the address is on the interface, or without one on any but the loopback interface, where the servers behind
 // a balancer have it all the time.
 func hasAddress(ip netip.Addr, nic string) (bool, error) {
-	list, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
-	if err != nil {
-		return false, err
-	}
+	list, err := netinfo.Find(ip.Unmap())
 	for _, a := range list {
-		if !a.IP.Equal(ip.AsSlice()) {
-			continue
-		}
 		link, err := net.InterfaceByIndex(a.LinkIndex)
 		if err != nil {
 			return false, err
@@ -71,7 +32,7 @@ func hasAddress(ip netip.Addr, nic string) (bool, error) {
 			return true, nil
 		}
 	}
-	return false, nil
+	return false, err
 }
 
 // nextState returns the state for the address and the trackers' results. A tracker without a result neither begins nor ends a fault.
@@ -108,8 +69,8 @@ func (m *machine) observe(last bool) error {
 }
 
 // follow observes after every change until ctx ends.
-func (m *machine) follow(ctx context.Context, events *addressEvents, tracked *attribute.Local) {
-	addresses, waited := events.until(ctx), time.After(trackerWait)
+func (m *machine) follow(ctx context.Context, addresses <-chan struct{}, tracked *attribute.Local) {
+	waited := time.After(trackerWait)
 	for {
 		results, reloaded := tracked.Changed(), m.changed.Next()
 		var retry <-chan time.Time

@@ -14,8 +14,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"paceline/resources"
 	"paceline/resources/cluster/attribute"
+	"paceline/resources/host/netinfo"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
@@ -212,14 +215,17 @@ func (h *hook) resume(ctx context.Context) (*machine, error) {
 	if !m.notes.Load(req.Resource, &m.note) {
 		return nil, nil
 	}
-	var events *addressEvents
+	var events <-chan struct{}
+	subscription, unsubscribe := context.WithCancel(context.Background())
 	if h.watches() && req.Operation != resources.Stop {
 		var err error
-		if events, err = subscribe(); err != nil {
+		if events, err = netinfo.Changes(subscription, unix.NETLINK_ROUTE, unix.RTMGRP_IPV4_IFADDR|unix.RTMGRP_IPV6_IFADDR, 0); err != nil {
+			unsubscribe()
 			return nil, err
 		}
 	}
 	h.r.loops.Start(ctx, req.Resource, m, func(ctx context.Context) {
+		defer unsubscribe()
 		var observer sync.WaitGroup
 		if events != nil {
 			observer.Go(func() { m.follow(ctx, events, h.r.config.Tracked) })

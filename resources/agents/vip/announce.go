@@ -2,21 +2,17 @@ package vip
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"paceline/resources"
 	"paceline/resources/host/clock"
-
-	"github.com/vishvananda/netlink"
+	"paceline/resources/host/netinfo"
 )
 
 // announce tells the segment about the new owner: the first time now, the others in the background. It takes over seg.
 func (r *Runner) announce(ctx context.Context, resource string, seg *segment, s settings) {
 	if len(s.intervals) > 0 {
-		if err := seg.announce(); err != nil { // the address works all the same: neighbours ask when their entry ages
-			r.log.Warn("cannot announce the address", "res", resource, "cause", err)
-		}
+		r.announced(resource, seg.announce()) // the address works all the same: neighbours ask when their entry ages
 	}
 	if r.oneShot {
 		for range min(len(s.intervals)-1, 2) {
@@ -40,9 +36,8 @@ func (r *Runner) keepAnnouncing(ctx context.Context, req resources.Request, s se
 	case !r.oneShot:
 		r.announcers.Start(ctx, req.Resource, struct{}{}, func(ctx context.Context) { r.periodic(ctx, req.Resource, s) })
 	case req.Interval > 0:
-		if _, err := r.again(req.Resource, s); err != nil {
-			r.log.Warn("cannot announce the address", "res", req.Resource, "cause", err)
-		}
+		_, err := r.again(req.Resource, s)
+		r.announced(req.Resource, err)
 	}
 }
 
@@ -63,9 +58,7 @@ func (r *Runner) first(ctx context.Context, resource string, seg *segment, at []
 		if err != nil {
 			r.log.Warn("cannot listen for duplicates of the address", "res", resource, "cause", err)
 		}
-		if err := seg.announce(); err != nil {
-			r.log.Warn("cannot announce the address", "res", resource, "cause", err)
-		}
+		r.announced(resource, seg.announce())
 	}
 }
 
@@ -76,9 +69,7 @@ func (r *Runner) periodic(ctx context.Context, resource string, s settings) {
 	}
 	for sleep(ctx, s.every) {
 		here, err := r.again(resource, s)
-		if err != nil {
-			r.log.Warn("cannot announce the address", "res", resource, "cause", err)
-		}
+		r.announced(resource, err)
 		if !here {
 			return
 		}
@@ -91,9 +82,9 @@ func (r *Runner) again(resource string, s settings) (here bool, err error) {
 	if err != nil || len(have) == 0 {
 		return err != nil, err // unknown is not gone
 	}
-	l, err := netlink.LinkByIndex(have[0].LinkIndex)
+	l, err := netinfo.Link(have[0].LinkIndex)
 	if err != nil {
-		return true, fmt.Errorf("look up interface %d: %w", have[0].LinkIndex, err)
+		return true, err
 	}
 	if !speaks(l) || down(l) != "" {
 		return true, nil
@@ -109,4 +100,11 @@ func (r *Runner) again(resource string, s settings) (here bool, err error) {
 // sleep waits, and says whether that was to its end.
 func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && clock.Sleep(ctx, d)
+}
+
+// announced logs the failure of an announcement.
+func (r *Runner) announced(resource string, err error) {
+	if err != nil {
+		r.log.Warn("cannot announce the address", "res", resource, "cause", err)
+	}
 }

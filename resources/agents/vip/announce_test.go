@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
+
+	"paceline/resources/host/netinfo"
 )
 
 // forget makes the other host believe that an address is at an owner that is no more, as after a failover.
@@ -15,7 +17,7 @@ func (w wire) forget(t testing.TB, ip string) {
 	t.Helper()
 	a := netip.MustParseAddr(ip)
 	must(t, w.host.NeighSet(&netlink.Neigh{
-		LinkIndex: w.far.Attrs().Index, IP: a.AsSlice(), HardwareAddr: net.HardwareAddr{2, 0, 0, 0, 0, 1}, State: netlink.NUD_STALE, Family: family(a),
+		LinkIndex: w.far.Attrs().Index, IP: a.AsSlice(), HardwareAddr: net.HardwareAddr{2, 0, 0, 0, 0, 1}, State: netlink.NUD_STALE, Family: netinfo.Family(a),
 	}))
 }
 
@@ -25,7 +27,7 @@ func (w wire) learns(t testing.TB, ip string) {
 	a := netip.MustParseAddr(ip)
 	known := ""
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); runtime.Gosched() {
-		ns, err := w.host.NeighList(w.far.Attrs().Index, family(a))
+		ns, err := w.host.NeighList(w.far.Attrs().Index, netinfo.Family(a))
 		must(t, err)
 		for _, n := range ns {
 			if n.IP.Equal(a.AsSlice()) {
@@ -79,7 +81,7 @@ func TestAnnouncesForAsLongAsItRuns(t *testing.T) {
 				t.Error("the address is not announced")
 			}
 			// Somebody takes it: the announcer ends by itself, lest it contradict the next owner.
-			have, err := where(netip.MustParseAddr(ip))
+			have, err := netinfo.Find(netip.MustParseAddr(ip))
 			must(t, err)
 			must(t, netlink.AddrDel(w.near, &have[0]))
 			for end := time.Now().Add(30 * time.Second); restarted.announcers.Running(req.Resource); time.Sleep(10 * time.Millisecond) {

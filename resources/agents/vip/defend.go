@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
+
+	"paceline/resources/host/netinfo"
 )
 
 // The kernel of a node that hangs still answers probes. So the daemon answers a peer's probe as well, by sending the same probe back to
@@ -20,11 +22,7 @@ func (s settings) peersNote() string { return "peers-" + s.ip.String() + "-" + s
 
 // DefendAddress implements cluster.Segment.
 func (r *Runner) DefendAddress(ctx context.Context, params map[string]string, peers []string, claimed func()) error {
-	s, err := placement(params)
-	if err != nil {
-		return err
-	}
-	link, err := Interface(s.ip, s.nic)
+	s, link, err := locate(params)
 	if err != nil {
 		return err
 	}
@@ -51,7 +49,7 @@ func (r *Runner) DefendAddress(ctx context.Context, params map[string]string, pe
 		if !owns && !wants || isUnicast(frame) || !slices.Contains(peers, mac.String()) {
 			return false
 		}
-		have, _ := where(s.ip) // the peer repeats its frame
+		have, _ := netinfo.Find(s.ip) // the peer repeats its frame
 		switch {
 		case !slices.ContainsFunc(have, func(a netlink.Addr) bool { return a.LinkIndex == link.Attrs().Index }):
 		case owns:

@@ -12,13 +12,8 @@ import (
 // takeOver adds an address whose previous owner is known to be gone, announces it, and only then probes for duplicates. A switch with ARP
 // suppression learns from the announcements. A reply after handoverPatience is from another machine, and the address is removed again.
 func (r *Runner) takeOver(ctx context.Context, resource string, s settings, add func() error, seg *segment) error {
-	// Linux answers ARP for an address on all interfaces, so another port of this machine on the same segment will answer the probes.
-	nics, err := net.Interfaces()
-	if err != nil {
-		return fmt.Errorf("list the network interfaces: %w", err)
-	}
-	for _, nic := range nics {
-		seg.local = append(seg.local, nic.HardwareAddr)
+	if err := seg.ignoreOwnPorts(); err != nil {
+		return err
 	}
 	if err := add(); err != nil {
 		return err

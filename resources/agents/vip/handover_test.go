@@ -10,6 +10,7 @@ import (
 	"github.com/vishvananda/netns"
 
 	"paceline/resources"
+	"paceline/resources/host/netinfo"
 )
 
 func handedOver(params ...string) resources.Request {
@@ -33,7 +34,7 @@ func TestHandoverAddsAndAnnouncesBeforeItProbes(t *testing.T) {
 				t.Fatalf("%s: the start ended while the other host answers: %+v", ip, res)
 			case <-time.After(time.Millisecond):
 			}
-			have, err := where(netip.MustParseAddr(ip))
+			have, err := netinfo.Find(netip.MustParseAddr(ip))
 			must(t, err)
 			here = len(have) > 0
 		}

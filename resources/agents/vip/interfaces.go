@@ -5,43 +5,18 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
-	"strings"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/netinfo"
 )
-
-func family(a netip.Addr) int {
-	if a.Is4() {
-		return netlink.FAMILY_V4
-	}
-	return netlink.FAMILY_V6
-}
-
-// addresses lists all addresses of a family, of one link or of all (nil).
-func addresses(l netlink.Link, fam int) (out []netlink.Addr, err error) {
-	for range dumpRetries {
-		if out, err = netlink.AddrList(l, fam); !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list addresses: %w", err)
-	}
-	return out, nil
-}
-
-func ipOf(a netlink.Addr) netip.Addr {
-	ip, _ := netip.AddrFromSlice(a.IP)
-	return ip.Unmap()
-}
 
 // where finds all interfaces that have the address: where nic is set, among those of its VRF, because another VRF may have the
 // same address as another's. An address of one link alone (fe80::) is another on each.
 func (s settings) where() ([]netlink.Addr, error) {
-	have, err := where(s.ip)
+	have, err := netinfo.Find(s.ip)
 	if err != nil || len(have) == 0 || s.nic == "" {
 		return have, err
 	}
@@ -74,21 +49,6 @@ func sameVRF(a, b *netlink.Vrf) bool {
 	return a == nil && b == nil || a != nil && b != nil && a.Index == b.Index
 }
 
-// where finds all interfaces that have the address.
-func where(ip netip.Addr) ([]netlink.Addr, error) {
-	all, err := addresses(nil, family(ip))
-	if err != nil {
-		return nil, err
-	}
-	var out []netlink.Addr
-	for _, a := range all {
-		if ipOf(a) == ip.WithZone("") {
-			out = append(out, a)
-		}
-	}
-	return out, nil
-}
-
 // local asks the kernel for one address: by its route, which costs the same however many addresses there are. It returns the interface that
 // has it, or nil where that does not say: then the list of all must.
 func local(ip netip.Addr) netlink.Link {
@@ -104,10 +64,7 @@ func local(ip netip.Addr) netlink.Link {
 	if ones, bits := r.Dst.Mask.Size(); ones != bits || !r.Dst.IP.Equal(ip.AsSlice()) {
 		return nil
 	}
-	l, err := netlink.LinkByIndex(r.LinkIndex)
-	if err != nil {
-		return nil
-	}
+	l, _ := netinfo.Link(r.LinkIndex)
 	return l
 }
 
@@ -120,7 +77,7 @@ func Interface(ip netip.Addr, nic string) (netlink.Link, error) {
 		}
 		return l, nil
 	}
-	if have, err := where(ip); err == nil {
+	if have, err := netinfo.Find(ip); err == nil {
 		if have = slices.DeleteFunc(have, settings{ip: ip}.servesBehindBalancer); len(have) > 0 {
 			return netlink.LinkByIndex(have[0].LinkIndex)
 		}
@@ -142,36 +99,32 @@ func (*Runner) CheckAddress(ip netip.Addr) error {
 
 // choose finds the interface on whose subnet an address lies, and that subnet's length.
 func choose(ip netip.Addr) (netlink.Link, int, error) {
-	all, err := addresses(nil, family(ip))
+	all, err := netinfo.Addresses(nil, ip)
 	if err != nil {
 		return nil, 0, err
 	}
 	best, bits := -1, -1
 	for _, a := range all {
 		ones, size := a.Mask.Size()
-		if ones < size && ones > bits && a.Contains(ip.AsSlice()) && ipOf(a) != ip {
+		if ones < size && ones > bits && a.Contains(ip.AsSlice()) && netinfo.Addr(a.IP) != ip {
 			best, bits = a.LinkIndex, ones
 		}
 	}
 	if best < 0 { // a route to the subnet without an address of ours in it
-		routes, err := netlink.RouteGet(ip.AsSlice())
-		if err == nil && len(routes) > 0 && len(routes[0].Gw) == 0 && routes[0].Type == unix.RTN_UNICAST && routes[0].Via == nil {
-			best, bits = routes[0].LinkIndex, ip.BitLen()
+		if r := netinfo.Route(ip); len(r.Gw) == 0 && r.Type == unix.RTN_UNICAST && r.Via == nil {
+			best, bits = r.LinkIndex, ip.BitLen()
 		}
 	}
 	if best < 0 {
 		return nil, 0, fmt.Errorf("no interface has a subnet that contains %s: set nic and cidr_netmask", ip)
 	}
-	l, err := netlink.LinkByIndex(best)
-	if err != nil {
-		return nil, 0, fmt.Errorf("look up interface %d: %w", best, err)
-	}
-	return l, bits, nil
+	l, err := netinfo.Link(best)
+	return l, bits, err
 }
 
 // subnetBits is the length of the subnet that a link has for an address; a host address' if it has none.
 func subnetBits(l netlink.Link, ip netip.Addr) int {
-	all, err := addresses(l, family(ip))
+	all, err := netinfo.Addresses(l, ip)
 	if lengths := subnets(all, ip)[l.Attrs().Index]; err == nil && len(lengths) > 0 {
 		return slices.Max(lengths)
 	}
@@ -182,7 +135,7 @@ func subnetBits(l netlink.Link, ip netip.Addr) int {
 func subnets(all []netlink.Addr, ip netip.Addr) map[int][]int {
 	out := map[int][]int{}
 	for _, a := range all {
-		if ones, size := a.Mask.Size(); ones < size && a.Contains(ip.AsSlice()) && ipOf(a) != ip {
+		if ones, size := a.Mask.Size(); ones < size && a.Contains(ip.AsSlice()) && netinfo.Addr(a.IP) != ip {
 			out[a.LinkIndex] = append(out[a.LinkIndex], ones)
 		}
 	}
@@ -209,13 +162,13 @@ func down(l netlink.Link) string {
 // remove takes an address away. Where it is the first of its subnet the kernel would remove the others of that subnet with it,
 // unless told to promote the next one: those are put back.
 func remove(a netlink.Addr) error {
-	l, err := netlink.LinkByIndex(a.LinkIndex)
+	l, err := netinfo.Link(a.LinkIndex)
 	if err != nil {
-		return fmt.Errorf("look up interface %d: %w", a.LinkIndex, err)
+		return err
 	}
 	var others []netlink.Addr
-	if a.IP.To4() != nil && a.Flags&unix.IFA_F_SECONDARY == 0 && !promotes(l.Attrs().Name) {
-		if others, err = addresses(l, netlink.FAMILY_V4); err != nil {
+	if a.IP.To4() != nil && a.Flags&unix.IFA_F_SECONDARY == 0 && !promotes("all") && !promotes(l.Attrs().Name) {
+		if others, err = netinfo.Addresses(l, netip.IPv4Unspecified()); err != nil {
 			return err
 		}
 	}
@@ -233,12 +186,4 @@ func remove(a netlink.Addr) error {
 	return nil
 }
 
-func promotes(nic string) bool {
-	for _, n := range []string{"all", nic} {
-		b, err := os.ReadFile("/proc/sys/net/ipv4/conf/" + n + "/promote_secondaries")
-		if err == nil && strings.TrimSpace(string(b)) == "1" {
-			return true
-		}
-	}
-	return false
-}
+func promotes(nic string) bool { return netinfo.Sysctl("ipv4/conf/"+nic+"/promote_secondaries") == "1" }

@@ -9,10 +9,8 @@ const (
 	handoverPatience = 2 * time.Second
 	// handoverPause is waited between such an answer and the next announcement.
 	handoverPause = 100 * time.Millisecond
-	// dumpRetries bounds the repetitions of a netlink dump that changed while it was read.
-	dumpRetries = 10
-	// resubscribePause is the wait before netlink events are subscribed anew after an error.
-	resubscribePause = 100 * time.Millisecond
+	// errorPause is the wait after an error on the socket for netlink events.
+	errorPause = 100 * time.Millisecond
 	// eventBuffer is the kernel's buffer for netlink events in bytes: a link that flaps with a thousand addresses fits.
 	eventBuffer = 1 << 20
 	// frameMax bounds a received frame: ARP and neighbour discovery are far shorter.

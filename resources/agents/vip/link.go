@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/resources/cluster"
+	"paceline/resources/host/netinfo"
 )
 
 // namedLink implements cluster.Link. It looks its interface up each time, because that may be created again. Errors count as silence.
@@ -22,11 +23,7 @@ type namedLink struct {
 
 // LinkOf implements cluster.Segment.
 func (*Runner) LinkOf(params map[string]string) cluster.Link {
-	s, err := placement(params)
-	if err != nil {
-		return nil
-	}
-	l, err := Interface(s.ip, s.nic)
+	s, l, err := locate(params)
 	if err != nil || !speaks(l) {
 		return nil
 	}
@@ -46,9 +43,9 @@ func (n namedLink) Describe(except []netip.Addr) (macs []string, own netip.Addr,
 			continue
 		}
 		hops, _ = gateways(l, except)
-		list, _ := addresses(l, family(n.family))
+		list, _ := netinfo.Addresses(l, n.family)
 		for _, a := range slices.Backward(list) {
-			if ip := ipOf(a); !slices.Contains(except, ip) && (ip.Is4() || ip.IsLinkLocalUnicast() || !own.IsValid()) {
+			if ip := netinfo.Addr(a.IP); !slices.Contains(except, ip) && (ip.Is4() || ip.IsLinkLocalUnicast() || !own.IsValid()) {
 				own = ip
 			}
 		}
@@ -69,11 +66,11 @@ func (n namedLink) Neighbors() (out []netip.Addr) {
 	if err != nil {
 		return nil
 	}
-	list, _ := netlink.NeighList(l.Attrs().Index, family(n.family))
+	list, _ := netlink.NeighList(l.Attrs().Index, netinfo.Family(n.family))
 	slices.SortFunc(list, func(a, b netlink.Neigh) int { return cmp.Compare(a.Confirmed, b.Confirmed) })
 	for _, x := range list {
-		if a, ok := netip.AddrFromSlice(x.IP); ok && len(x.HardwareAddr) > 0 && x.State&unix.NUD_NOARP == 0 {
-			out = append(out, a.Unmap())
+		if len(x.HardwareAddr) > 0 && x.State&unix.NUD_NOARP == 0 {
+			out = append(out, netinfo.Addr(x.IP))
 		}
 	}
 	return out
@@ -98,27 +95,13 @@ func (n namedLink) Ask(ctx context.Context, source netip.Addr, targets []netip.A
 	}
 	_ = exchange(ctx, l, n.family, requests, 1, wait, func(frame []byte) bool {
 		// Only a reply proves that this node can send.
-		switch from, replies := sender(frame); {
-		case replies && slices.Contains(targets, from):
-			reply.From, reply.MAC = from, slices.Clone(frame[6:12])
-		case !replies && from.IsValid() && !from.IsUnspecified():
-			reply.Overheard = from
+		switch m := parseFrame(frame); {
+		case m.reply && slices.Contains(targets, m.sender):
+			reply.From, reply.MAC = m.sender, slices.Clone(frame[6:12])
+		case !m.reply && m.sender.IsValid() && !m.sender.IsUnspecified():
+			reply.Overheard = m.sender
 		}
 		return reply.From.IsValid()
 	})
 	return reply
-}
-
-// sender returns the address for which an ARP or neighbor discovery frame speaks, and whether it is a reply.
-func sender(frame []byte) (from netip.Addr, replies bool) {
-	switch b := frame[14:]; {
-	case frame[12] == etherARP>>8 && len(b) >= 28:
-		return netip.AddrFrom4([4]byte(b[14:])), b[7] == arpReply
-	case len(b) < 40+24:
-		return from, false
-	case b[40] == icmpNeighborAdvertisement:
-		return netip.AddrFrom16([16]byte(b[48:])), true
-	default:
-		return netip.AddrFrom16([16]byte(b[8:])), false
-	}
 }

@@ -6,9 +6,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"paceline/resources"
-
 	"github.com/vishvananda/netlink"
+
+	"paceline/resources"
+	"paceline/resources/host/netinfo"
 )
 
 // addressRecord is what a start records about the address that it adds.
@@ -76,7 +77,7 @@ func split(all []netlink.Addr, of func(netlink.Addr) bool) (yes, no []netlink.Ad
 // matcher returns a predicate for the addresses that a start with these settings would have added, by interface and prefix length. Unset
 // values follow from the subnets that contain the address.
 func (s settings) matcher() (func(netlink.Addr) bool, error) {
-	all, err := addresses(nil, family(s.ip))
+	all, err := netinfo.Addresses(nil, s.ip)
 	if err != nil {
 		return nil, err
 	}

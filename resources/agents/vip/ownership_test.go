@@ -9,12 +9,14 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/netinfo"
 )
 
 // on lists where an address is, as "vip0 10.88.0.9/24".
 func on(t testing.TB, ip string) string {
 	t.Helper()
-	have, err := where(netip.MustParseAddr(ip))
+	have, err := netinfo.Find(netip.MustParseAddr(ip))
 	must(t, err)
 	var out []string
 	for _, a := range have {

@@ -2,7 +2,6 @@ package vip
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -15,20 +14,20 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/cluster"
+	"paceline/resources/host/netinfo"
 )
 
 const (
 	// ownerWait is how long ProbeAddress waits for another owner, and gatewayWait for a gateway, which may answer from a slow control plane.
 	ownerWait, gatewayWait = 100 * time.Millisecond, 450 * time.Millisecond
 	// probeAttempts is the number of requests within each wait.
-	probeAttempts    = 3
-	optionSourceLink = 1
+	probeAttempts = 3
 )
 
 var _ cluster.Segment = (*Runner)(nil)
 
-// placement reads the parameters that say where an address is. The resource may be of another agent that embeds this one.
-func placement(params map[string]string) (settings, error) {
+// locate reads the parameters that say where an address is. The resource may be of another agent that embeds this one.
+func locate(params map[string]string) (settings, netlink.Link, error) {
 	own := map[string]string{}
 	for _, name := range []string{"ip", "nic", "cidr_netmask", "arp_count", "dad"} {
 		if value, ok := params[name]; ok {
@@ -37,14 +36,15 @@ func placement(params map[string]string) (settings, error) {
 	}
 	s, res := read(resources.Request{Params: own})
 	if res.Code != resources.OK {
-		return s, errors.New(res.Reason)
+		return s, nil, errors.New(res.Reason)
 	}
-	return s, nil
+	link, err := Interface(s.ip, s.nic)
+	return s, link, err
 }
 
 // AnnounceAddress implements cluster.Segment.
 func (r *Runner) AnnounceAddress(resource string, params map[string]string) error {
-	s, err := placement(params)
+	s, _, err := locate(params)
 	if err == nil && len(s.intervals) > 0 {
 		_, err = r.again(resource, s)
 	}
@@ -53,11 +53,7 @@ func (r *Runner) AnnounceAddress(resource string, params map[string]string) erro
 
 // ProbeAddress implements cluster.Segment.
 func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, except []netip.Addr, peers []string) (string, bool, error) {
-	s, err := placement(params)
-	if err != nil {
-		return "", false, err
-	}
-	link, err := Interface(s.ip, s.nic)
+	s, link, err := locate(params)
 	switch {
 	case err != nil:
 		return "", false, err
@@ -94,17 +90,13 @@ func reachGateway(ctx context.Context, link netlink.Link, except []netip.Addr) e
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	own, err := addresses(link, netlink.FAMILY_ALL)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
 	answers := make([]bool, len(list))
 	for i, gateway := range list {
 		wg.Go(func() {
-			request := solicitation(link.Attrs().HardwareAddr, sourceFor(gateway, own, except), gateway)
+			request := solicitation(link.Attrs().HardwareAddr, sourceFor(gateway, link, except), gateway)
 			_ = exchange(ctx, link, gateway, [][]byte{request}, probeAttempts, gatewayWait, func(frame []byte) bool { // an error counts as silence
 				if _, answers[i], _ = claim(frame, gateway); answers[i] {
 					cancel()
@@ -124,8 +116,7 @@ func reachGateway(ctx context.Context, link netlink.Link, except []netip.Addr) e
 func gateways(link netlink.Link, except []netip.Addr) ([]netip.Addr, error) {
 	var out []netip.Addr
 	add := func(index int, hop net.IP) {
-		a, ok := netip.AddrFromSlice(hop)
-		if a = a.Unmap(); ok && index == link.Attrs().Index && !slices.Contains(except, a) && !slices.Contains(out, a) {
+		if a := netinfo.Addr(hop); a.IsValid() && index == link.Attrs().Index && !slices.Contains(except, a) && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
 	}
@@ -149,47 +140,26 @@ func gateways(link netlink.Link, except []netip.Addr) ([]netip.Addr, error) {
 
 // sourceFor returns an address of this node from which to ask for a neighbor: one in its subnet if there is one. It is invalid if there is
 // none. A virtual IP is not used, because the request would claim it.
-func sourceFor(neighbor netip.Addr, own []netlink.Addr, except []netip.Addr) (source netip.Addr) {
+func sourceFor(neighbor netip.Addr, link netlink.Link, except []netip.Addr) (source netip.Addr) {
+	own, _ := netinfo.Addresses(link, neighbor)
 	for _, a := range own {
-		ip := ipOf(a)
-		if ip.Is4() == neighbor.Is4() && !slices.Contains(except, ip) && (!source.IsValid() || a.Contains(neighbor.AsSlice())) {
+		ip := netinfo.Addr(a.IP)
+		if !slices.Contains(except, ip) && (!source.IsValid() || a.Contains(neighbor.AsSlice())) {
 			source = ip
 		}
 	}
 	return source
 }
 
-// solicitation is an ordinary request for a neighbor's hardware address. Without a source, it is a probe.
-func solicitation(mac net.HardwareAddr, source, target netip.Addr) []byte {
-	if !source.IsValid() {
-		return question(mac, target)
-	}
-	if target.Is4() {
-		return arpFrame(arpRequest, mac, source, make(net.HardwareAddr, 6), target)
-	}
-	// The probe gets a source address, and the option that a multicast solicitation from one must have (RFC 4861, 4.3).
-	frame := append(append(question(mac, target), optionSourceLink, 1), mac...)
-	header, body := frame[14:14+40], frame[14+40:]
-	binary.BigEndian.PutUint16(header[4:], uint16(len(body)))
-	copy(header[8:24], source.AsSlice())
-	clear(body[2:4])
-	binary.BigEndian.PutUint16(body[2:], icmpChecksum(source.As16(), [16]byte(header[24:]), body))
-	return frame
-}
-
 // exchange sends requests a number of times within wait, until done accepts a frame from another machine.
 func exchange(ctx context.Context, link netlink.Link, family netip.Addr, requests [][]byte, attempts int, wait time.Duration, done func([]byte) bool) error {
-	nics, err := net.Interfaces()
-	if err != nil {
-		return fmt.Errorf("list the network interfaces: %w", err)
-	}
 	seg, err := openSegment(link, family)
 	if err != nil {
 		return err
 	}
 	defer func() { go seg.conn.Close() }() // closing a packet socket takes tens of milliseconds
-	for _, nic := range nics {
-		seg.local = append(seg.local, nic.HardwareAddr)
+	if err := seg.ignoreOwnPorts(); err != nil {
+		return err
 	}
 	for range attempts {
 		for _, request := range requests {

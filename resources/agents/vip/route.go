@@ -8,10 +8,11 @@ import (
 	"net/netip"
 	"strings"
 
-	"paceline/resources"
-
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources"
+	"paceline/resources/host/netinfo"
 )
 
 // sourceRoute is the route whose preferred source the address is while it runs.
@@ -46,10 +47,7 @@ func readSourceRoute(v *resources.Values, ip netip.Addr) *sourceRoute {
 		w.table = v.Int("source_route_table", 1, math.MaxInt32)
 	}
 	if to == "default" {
-		w.dst = netip.PrefixFrom(netip.IPv4Unspecified(), 0)
-		if ip.Is6() {
-			w.dst = netip.PrefixFrom(netip.IPv6Unspecified(), 0)
-		}
+		w.dst = netip.PrefixFrom(ip, 0).Masked()
 	} else {
 		dst, err := netip.ParsePrefix(to)
 		switch {
@@ -85,24 +83,17 @@ func (w *sourceRoute) in(table int) string {
 }
 
 // routes lists the routes of a family that take packets somewhere, of one table or of all (RT_TABLE_UNSPEC).
-func routes(fam, table int) (out []netlink.Route, err error) {
+func routes(fam, table int) ([]netlink.Route, error) {
 	filter := &netlink.Route{Table: table, Type: unix.RTN_UNICAST}
-	for range dumpRetries {
-		out, err = netlink.RouteListFiltered(fam, filter, netlink.RT_FILTER_TABLE|netlink.RT_FILTER_TYPE)
-		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list routes: %w", err)
-	}
-	return out, nil
+	return netinfo.Dump("routes", func() ([]netlink.Route, error) {
+		return netlink.RouteListFiltered(fam, filter, netlink.RT_FILTER_TABLE|netlink.RT_FILTER_TYPE)
+	})
 }
 
 // copies reads the table: the copy that there should be, and those of ours that there are.
 func (w *sourceRoute) copies(ip netip.Addr, l netlink.Link) (want netlink.Route, ours []netlink.Route, err error) {
 	table := w.tableFor(l)
-	all, err := routes(family(ip), table)
+	all, err := routes(netinfo.Family(ip), table)
 	if err != nil {
 		return want, nil, err
 	}
@@ -186,7 +177,7 @@ func (w *sourceRoute) set(ip netip.Addr, l netlink.Link) error {
 
 // unset removes our copies with this source, wherever they are, and those that lost it together with an address (IPv6).
 func unset(ip netip.Addr) error {
-	all, err := routes(family(ip), unix.RT_TABLE_UNSPEC)
+	all, err := routes(netinfo.Family(ip), unix.RT_TABLE_UNSPEC)
 	if err != nil {
 		return err
 	}

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"testing"
 
-	"paceline/resources"
-
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources"
+	"paceline/resources/host/netinfo"
 )
 
 // family4and6 is what a test of routes needs in both.
@@ -49,7 +50,7 @@ func source(t testing.TB, to string) string {
 // table is a routing table in words.
 func table(t testing.TB, ip string, id int) (out []string) {
 	t.Helper()
-	rs, err := routes(family(netip.MustParseAddr(ip)), id)
+	rs, err := routes(netinfo.Family(netip.MustParseAddr(ip)), id)
 	must(t, err)
 	for _, r := range rs {
 		out = append(out, r.String())
@@ -102,7 +103,7 @@ func TestSourceRouteOutlivesTheAddress(t *testing.T) {
 		before := table(t, f.ip, unix.RT_TABLE_MAIN)
 		req := request("ip", f.ip, "source_route", "default", "dad", "no")
 		run(t, r, req, "start", 0)
-		have, err := where(netip.MustParseAddr(f.ip))
+		have, err := netinfo.Find(netip.MustParseAddr(f.ip))
 		must(t, err)
 		must(t, netlink.AddrDel(w.near, &have[0]))
 		wantSource(t, f.faraway, f.plain)
@@ -135,7 +136,7 @@ func TestSourceRouteChanged(t *testing.T) {
 		run(t, r, req, "start", 0)
 		run(t, r, req, "monitor", 0)
 
-		rs, err := routes(family(netip.MustParseAddr(f.ip)), unix.RT_TABLE_MAIN)
+		rs, err := routes(netinfo.Family(netip.MustParseAddr(f.ip)), unix.RT_TABLE_MAIN)
 		must(t, err)
 		for _, x := range rs { // the administrator's, not the first that the kernel finds
 			if x.Dst.String() == f.all && x.Protocol != routeProtocol {
@@ -177,7 +178,7 @@ func TestSourceRouteOfATable(t *testing.T) {
 		run(t, r, req, "start", 0)
 		run(t, r, req, "start", 0)
 		run(t, r, req, "monitor", 0)
-		rs, err := routes(family(netip.MustParseAddr(f.ip)), 100)
+		rs, err := routes(netinfo.Family(netip.MustParseAddr(f.ip)), 100)
 		must(t, err)
 		var ours []netlink.Route
 		for _, x := range rs {
@@ -231,7 +232,7 @@ func TestVRF(t *testing.T) {
 		run(t, r, req, "monitor", 7)
 		run(t, r, req, "start", 0)
 		run(t, r, req, "monitor", 0)
-		rs, err := routes(family(netip.MustParseAddr(f.ip)), 77)
+		rs, err := routes(netinfo.Family(netip.MustParseAddr(f.ip)), 77)
 		must(t, err)
 		if !slices.ContainsFunc(rs, func(x netlink.Route) bool { return x.Protocol == routeProtocol && x.Src.String() == f.ip }) {
 			t.Errorf("there are %v", rs)
@@ -240,7 +241,7 @@ func TestVRF(t *testing.T) {
 		wantReason(t, run(t, r, req, "monitor", 1), "interface vip0 is up, but its VRF blue is down")
 		must(t, netlink.LinkSetUp(blue))
 		run(t, r, req, "stop", 0)
-		if have, err := where(netip.MustParseAddr(f.ip)); err != nil || len(have) != 1 || have[0].LinkIndex != lo.Attrs().Index {
+		if have, err := netinfo.Find(netip.MustParseAddr(f.ip)); err != nil || len(have) != 1 || have[0].LinkIndex != lo.Attrs().Index {
 			t.Errorf("the address of the other VRF: %v, %v", have, err)
 		}
 	})

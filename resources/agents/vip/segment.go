@@ -2,6 +2,7 @@ package vip
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,12 +10,13 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
+
+	"paceline/resources/host/netinfo"
 )
 
 // neighborsOnly lets only ICMPv6 neighbour solicitations and advertisements pass, lest a busy interface drown them.
@@ -34,15 +36,21 @@ type segment struct {
 	nic  string
 	mac  net.HardwareAddr
 	addr netip.Addr
-	// local are the hardware addresses of this machine's other interfaces, if their answers are to be ignored too.
-	local []net.HardwareAddr
-	// peers are the hardware addresses of nodes that may have the address too.
-	peers []string
+	// ignored are the hardware addresses whose frames do not count: this machine's, and those of nodes that may have the address too.
+	ignored []string
 }
 
-// own reports whether a claim comes from this machine.
-func (s *segment) own(mac net.HardwareAddr) bool {
-	return bytes.Equal(mac, s.mac) || slices.ContainsFunc(s.local, func(l net.HardwareAddr) bool { return bytes.Equal(mac, l) })
+// ignoreOwnPorts ignores this machine's other ports on the same segment, since Linux answers ARP for an address on all of them.
+func (s *segment) ignoreOwnPorts() error {
+	nics, err := net.Interfaces()
+	for _, nic := range nics {
+		s.ignored = append(s.ignored, nic.HardwareAddr.String())
+	}
+	return err
+}
+
+func (s *segment) ignores(mac net.HardwareAddr) bool {
+	return bytes.Equal(mac, s.mac) || slices.Contains(s.ignored, mac.String())
 }
 
 // speaks says whether addresses on a link are found by ARP or neighbour discovery at all.
@@ -75,8 +83,7 @@ func (s *segment) send(frame []byte) error {
 
 // forwards says whether the kernel is a router on an interface (IPv6), as it says in advertisements of its own.
 func forwards(nic string) bool {
-	b, err := os.ReadFile("/proc/sys/net/ipv6/conf/" + nic + "/forwarding")
-	return err == nil && strings.TrimSpace(string(b)) != "0"
+	return cmp.Or(netinfo.Sysctl("ipv6/conf/"+nic+"/forwarding"), "0") != "0"
 }
 
 func (s *segment) announce() error {
@@ -106,7 +113,7 @@ func (s *segment) ask(ctx context.Context, total time.Duration) (net.HardwareAdd
 // wanting is true: then nobody has it yet, and both must step back.
 func (s *segment) foreign(ctx context.Context, wanting bool, deadline time.Time) (owner net.HardwareAddr, err error) {
 	_, err = s.listen(ctx, deadline, func(frame []byte) bool {
-		if mac, owns, wants := claim(frame, s.addr); (owns || wants && wanting) && !s.own(mac) && !slices.Contains(s.peers, mac.String()) {
+		if mac, owns, wants := claim(frame, s.addr); (owns || wants && wanting) && !s.ignores(mac) {
 			owner = mac
 		}
 		return owner != nil
@@ -131,7 +138,7 @@ func (s *segment) listen(ctx context.Context, deadline time.Time, done func(fram
 			return false, nil
 		case err != nil:
 			return false, fmt.Errorf("listen for duplicates of %s: %w", s.addr, err)
-		case n >= 14 && !s.own(b[6:12]) && done(b[:n]):
+		case n >= 14 && !s.ignores(b[6:12]) && done(b[:n]):
 			return true, nil
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/resources"
+	"paceline/resources/host/netinfo"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
@@ -57,13 +58,7 @@ var meta = resources.MetaData{
 				"they do not hang when the virtual IP moves. This does not apply to IPv4."},
 		{Name: "source_route_table", Type: "integer", ShortDesc: "Routing table of source_route; by default the table of the interface's VRF, or else the main table"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(nil),
 }
 
 // Config is how the agent runs.
@@ -150,7 +145,7 @@ func read(req resources.Request) (settings, resources.Result) {
 	v := resources.NewValues(&meta, req.Params)
 	s := settings{ip: v.Addr("ip"), bits: -1, nic: v.String("nic"), label: v.String("label")}
 	if v.Err() != nil {
-		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
+		return s, native.Refuse(v.Err())
 	}
 	if zone := s.ip.Zone(); zone != "" { // fe80::1%eth0 names the interface
 		if s.nic != "" && s.nic != zone {
@@ -192,10 +187,7 @@ func read(req resources.Request) (settings, resources.Result) {
 	}
 	s.source = readSourceRoute(v, s.ip)
 	s.preferred = readPreferred(v, s.source != nil)
-	if v.Err() != nil {
-		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
-	}
-	return s, resources.Result{}
+	return s, native.Refuse(v.Err())
 }
 
 // failure makes a Result of an error, with the code that its cause asks for.
@@ -203,7 +195,7 @@ func failure(err error) resources.Result {
 	if errors.Is(err, os.ErrPermission) {
 		return resources.Errorf(resources.InsufficientPriv, "%v: requires root, or CAP_NET_ADMIN and CAP_NET_RAW", err)
 	}
-	return resources.Errorf(resources.GenericError, "%v", err)
+	return supervisor.Result(err)
 }
 
 // monitor says whether the address is on its interface, the interface works, and the route that shall have it as its source does.
@@ -239,9 +231,9 @@ func (r *Runner) works(req resources.Request, s settings) (netlink.Link, resourc
 	if len(ours) == 0 {
 		return nil, notRunning(foreign)
 	}
-	l, err := netlink.LinkByIndex(ours[0].LinkIndex)
+	l, err := netinfo.Link(ours[0].LinkIndex)
 	if err != nil {
-		return nil, failure(fmt.Errorf("look up interface %d: %w", ours[0].LinkIndex, err))
+		return nil, failure(err)
 	}
 	if !noted && req.Interval > 0 { // the cluster takes it for running: so it is ours, whatever becomes of the subnets
 		r.note(req.Resource, s.ip, bitsOf(ours[0]), l.Attrs().Index)
@@ -312,7 +304,7 @@ func (r *Runner) take(ctx context.Context, req resources.Request, s settings, li
 	name := link.Attrs().Name
 	add := func() error { return s.add(ctx, link, bits) }
 	if seg != nil && s.dad > 0 {
-		r.node.Load(s.peersNote(), &seg.peers)
+		r.node.Load(s.peersNote(), &seg.ignored)
 		if req.Meta[resources.HandoverMeta] == "true" {
 			return r.takeOver(ctx, req.Resource, s, add, seg)
 		}
@@ -355,8 +347,8 @@ func (s settings) place(have []netlink.Addr) (netlink.Link, int, resources.Resul
 	bits := s.bits
 	switch {
 	case len(have) > 0:
-		if link, err = netlink.LinkByIndex(have[0].LinkIndex); err != nil {
-			return nil, 0, failure(fmt.Errorf("look up interface %d: %w", have[0].LinkIndex, err))
+		if link, err = netinfo.Link(have[0].LinkIndex); err != nil {
+			return nil, 0, failure(err)
 		}
 		if bits = bitsOf(have[0]); s.nic != "" && !hasName(link, s.nic) {
 			return nil, 0, resources.Errorf(resources.GenericError, "%s is already on %s, but is configured for %s", s.ip, link.Attrs().Name, s.nic)

@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"paceline/resources"
-	"paceline/resources/nstest"
-
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources"
+	"paceline/resources/host/netinfo"
+	"paceline/resources/nstest"
 )
 
 func TestMain(m *testing.M) { os.Exit(nstest.Main(m)) }
@@ -133,7 +134,7 @@ func TestLife(t *testing.T) {
 		began := time.Now()
 		run(t, r, req, "start", 0)
 		t.Logf("start of %s took %v", ip, time.Since(began))
-		have, err := where(netip.MustParseAddr(ip))
+		have, err := netinfo.Find(netip.MustParseAddr(ip))
 		must(t, err)
 		want := map[string]string{"10.88.0.9": "10.88.0.9/24", "fd88::9": "fd88::9/64"}[ip]
 		if len(have) != 1 || have[0].IPNet.String() != want {
@@ -250,7 +251,7 @@ func TestLabelAndNetmask(t *testing.T) {
 	r := newRunner(t)
 	req := request("ip", "10.88.0.9", "cidr_netmask", "32", "nic", "vip0", "label", "vip0:web", "arp_count", "1", "dad_time", "10ms")
 	run(t, r, req, "start", 0)
-	have, err := where(netip.MustParseAddr("10.88.0.9"))
+	have, err := netinfo.Find(netip.MustParseAddr("10.88.0.9"))
 	must(t, err)
 	if len(have) != 1 || have[0].IPNet.String() != "10.88.0.9/32" || have[0].Label != "vip0:web" {
 		t.Errorf("has %v", have)
@@ -315,7 +316,7 @@ func TestChecksumByKnownFrame(t *testing.T) {
 	// An advertisement made by a kernel: fd88::2 at 02:42:ac:11:00:02, override. Sums to zero with its checksum in place.
 	f := neighborFrame(icmpNeighborAdvertisement, net.HardwareAddr{2, 0x42, 0xac, 0x11, 0, 2}, netip.MustParseAddr("fd88::2"),
 		netip.IPv6LinkLocalAllNodes(), netip.MustParseAddr("fd88::2"), flagOverride)
-	if sum := icmpChecksum([16]byte(f[22:38]), [16]byte(f[38:54]), f[54:]); sum != 0 {
+	if sum := netinfo.Checksum(netinfo.Addr(f[22:38]), netinfo.Addr(f[38:54]), 58, f[54:]); sum != 0 {
 		t.Errorf("sum with checksum is %#x", sum)
 	}
 	if mac, owns, _ := claim(f, netip.MustParseAddr("fd88::2")); !owns || mac.String() != "02:42:ac:11:00:02" {

@@ -2,30 +2,33 @@ package vip
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
 
-	"paceline/resources"
-
+	socket "github.com/mdlayher/netlink"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources"
+	"paceline/resources/host/netinfo"
 )
 
 // events is the one netlink subscription that all watched addresses share. It lives while somebody listens.
 type events struct {
 	mu        sync.Mutex
-	next      int
-	listeners map[int]func(event)
-	stop      chan struct{}
+	listeners map[*func(event)]bool
+	conn      *socket.Conn
 }
 
 // event is a change of an address or of a link.
 type event struct {
-	addr  *netlink.AddrUpdate
-	link  *netlink.LinkUpdate
+	index int // of the link
+	gone  bool
+	addr  netip.Addr
+	link  netlink.Link
 	fault error // events may have been lost: look again
 }
 
@@ -34,107 +37,68 @@ func (e *events) listen(f func(event)) (func(), error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.listeners) == 0 {
-		stop := make(chan struct{})
-		if err := e.subscribe(stop); err != nil {
-			return nil, err
+		conn, err := socket.Dial(unix.NETLINK_ROUTE, &socket.Config{Groups: unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR})
+		if err != nil {
+			return nil, fmt.Errorf("subscribe to address and link events: %w", err)
 		}
-		e.stop, e.listeners = stop, map[int]func(event){}
+		_ = conn.SetReadBuffer(eventBuffer) // an overflow is reported as a fault
+		e.conn, e.listeners = conn, map[*func(event)]bool{}
+		go e.receive(conn)
 	}
-	e.next++
-	id := e.next
-	e.listeners[id] = f
+	e.listeners[&f] = true
 	return func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		delete(e.listeners, id)
-		if len(e.listeners) == 0 {
-			close(e.stop)
+		if delete(e.listeners, &f); len(e.listeners) == 0 {
+			_, e.conn = e.conn.Close(), nil
 		}
 	}, nil
 }
 
-// subscribe begins a subscription that lasts until stop is closed and renews itself after errors.
-func (e *events) subscribe(stop chan struct{}) error {
-	// One failure ends the pair: both are renewed together, and everybody looks again.
-	once := make(chan struct{})
-	faults := make(chan error, 2)
-	fault := func(err error) {
-		select {
-		case faults <- err:
-		default: // one is enough
+// receive passes on the events of a socket until it is closed.
+func (e *events) receive(conn *socket.Conn) {
+	for {
+		messages, err := conn.Receive()
+		for _, m := range messages {
+			e.tell(conn, parseEvent(m))
 		}
-	}
-	addrs, links := make(chan netlink.AddrUpdate, 64), make(chan netlink.LinkUpdate, 64)
-	if err := netlink.AddrSubscribeWithOptions(addrs, once, netlink.AddrSubscribeOptions{ErrorCallback: fault, ReceiveBufferSize: eventBuffer}); err != nil {
-		close(once)
-		return fmt.Errorf("subscribe to address events: %w", err)
-	}
-	if err := netlink.LinkSubscribeWithOptions(links, once, netlink.LinkSubscribeOptions{ErrorCallback: fault, ReceiveBufferSize: eventBuffer}); err != nil {
-		close(once)
-		go drain(addrs)
-		return fmt.Errorf("subscribe to link events: %w", err)
-	}
-	go func() {
-		defer func() {
-			close(once)
-			go drain(addrs)
-			go drain(links)
-		}()
-		for {
-			var err error
-			select {
-			case <-stop:
-				return
-			case u, ok := <-addrs:
-				if ok {
-					e.tell(event{addr: &u})
-					continue
-				}
-				err = fmt.Errorf("the address event stream closed")
-			case u, ok := <-links:
-				if ok {
-					e.tell(event{link: &u})
-					continue
-				}
-				err = fmt.Errorf("the link event stream closed")
-			case err = <-faults:
-			}
-			e.renew(stop, err)
-			return
-		}
-	}()
-	return nil
-}
-
-// renew subscribes again, as often as it takes.
-func (e *events) renew(stop chan struct{}, why error) {
-	go func() {
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(resubscribePause):
-			}
-			if e.subscribe(stop) == nil {
-				e.tell(event{fault: why})
+		if err != nil {
+			if time.Sleep(errorPause); !e.tell(conn, event{fault: err}) {
 				return
 			}
 		}
-	}()
-}
-
-// drain lets the library's reader, which blocks on a full channel, come to its end.
-func drain[T any](ch <-chan T) {
-	for range ch {
 	}
 }
 
-func (e *events) tell(ev event) {
+// parseEvent reads a message from the kernel. Those about links and about addresses have the index in the same place.
+func parseEvent(m socket.Message) (ev event) {
+	kind := m.Header.Type
+	ev.index, ev.gone = int(binary.NativeEndian.Uint32(m.Data[4:])), kind == unix.RTM_DELLINK || kind == unix.RTM_DELADDR
+	if kind == unix.RTM_NEWLINK || kind == unix.RTM_DELLINK {
+		ev.link, ev.fault = netlink.LinkDeserialize(nil, m.Data)
+		return ev
+	}
+	var list []socket.Attribute
+	list, ev.fault = socket.UnmarshalAttributes(m.Data[unix.SizeofIfAddrmsg:])
+	for _, a := range list {
+		if a.Type == unix.IFA_LOCAL || a.Type == unix.IFA_ADDRESS && !ev.addr.IsValid() {
+			ev.addr = netinfo.Addr(a.Data)
+		}
+	}
+	return ev
+}
+
+// tell returns false if the socket has been closed.
+func (e *events) tell(from *socket.Conn, ev event) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, f := range e.listeners {
-		f(ev)
+	if from != e.conn {
+		return false
 	}
+	for f := range e.listeners {
+		(*f)(ev)
+	}
+	return true
 }
 
 // Watch calls changed when the address is removed, or its link goes down or away.
@@ -146,8 +110,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 	var mu sync.Mutex
 	index := 0 // of the interface that has the address; 0: none has
 	var name string
-	// look finds the interface and says what is wrong now. Events of addresses and of links come by two sockets in no
-	// common order, so that a link may be down before its address is known here. mu is held.
+	// look finds the interface and says what is wrong now. mu is held.
 	look := func() string {
 		index = 0
 		if have, _, err := r.find(req.Resource, s); err == nil && len(have) > 0 {
@@ -165,28 +128,24 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 		case ev.fault != nil:
 			_ = look()
 			changed(fmt.Sprintf("events for %s may have been lost: %v", s.ip, ev.fault))
-		case ev.addr != nil:
-			ip, _ := netip.AddrFromSlice(ev.addr.LinkAddress.IP)
-			if ip.Unmap() != s.ip {
-				return
-			}
-			if ev.addr.NewAddr {
+		case ev.addr == s.ip:
+			if !ev.gone {
 				if why := look(); why != "" {
 					changed(why)
 				}
-			} else if index == 0 || ev.addr.LinkIndex == index { // another VRF may have the same address
+			} else if index == 0 || ev.index == index { // another VRF may have the same address
 				on := name
-				if l, err := netlink.LinkByIndex(ev.addr.LinkIndex); err == nil {
+				if l, err := netlink.LinkByIndex(ev.index); err == nil {
 					on = l.Attrs().Name
 				}
 				changed(fmt.Sprintf("%s was removed from %s", s.ip, on))
 				index = 0
 			}
-		case ev.link != nil && int(ev.link.Index) == index:
-			if ev.link.Header.Type == unix.RTM_DELLINK {
+		case ev.link != nil && ev.index == index:
+			if ev.gone {
 				changed(fmt.Sprintf("interface %s has disappeared", name))
-			} else if ev.link.Flags&unix.IFF_UP == 0 || ev.link.Attrs().Flags&net.FlagUp == 0 || down(ev.link.Link) != "" {
-				changed(down(ev.link.Link))
+			} else if why := down(ev.link); why != "" {
+				changed(why)
 			}
 		}
 	})

@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"slices"
 
-	"paceline/resources/agents/balancer/pool"
-
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
-	"golang.org/x/sys/unix"
+
+	"paceline/resources/agents/balancer/pool"
+	"paceline/resources/host/netinfo"
 )
 
 // tracked is a connection to a service that conntrack knows.
@@ -27,26 +27,20 @@ type trackedFilter struct {
 
 // MatchConntrackFlow is called for each connection that the kernel tracks.
 func (f trackedFilter) MatchConntrackFlow(c *netlink.ConntrackFlow) bool {
-	called, _ := netip.AddrFromSlice(c.Forward.DstIP)
-	if called.Unmap() != f.service.Address || !f.service.Serves(c.Forward.Protocol, c.Forward.DstPort) {
+	if netinfo.Addr(c.Forward.DstIP) != f.service.Address || !f.service.Serves(c.Forward.Protocol, c.Forward.DstPort) {
 		return false
 	}
-	client, _ := netip.AddrFromSlice(c.Forward.SrcIP)
-	backend, _ := netip.AddrFromSlice(c.Reverse.SrcIP)
 	state, _ := c.ProtoInfo.(*netlink.ProtoInfoTCP)
 	return f.match(tracked{
-		flow:    flow{client.Unmap(), c.Forward.Protocol, c.Forward.SrcPort, c.Forward.DstPort},
-		backend: netip.AddrPortFrom(backend.Unmap(), c.Reverse.SrcPort),
+		flow:    flow{netinfo.Addr(c.Forward.SrcIP), c.Forward.Protocol, c.Forward.SrcPort, c.Forward.DstPort},
+		backend: netip.AddrPortFrom(netinfo.Addr(c.Reverse.SrcIP), c.Reverse.SrcPort),
 		opening: state != nil && state.State == nl.TCP_CONNTRACK_SYN_SENT,
 	})
 }
 
 // untrack deletes matching connections to a service from conntrack, so that their next packet is translated anew.
 func untrack(s pool.Service, match func(tracked) bool) error {
-	family := netlink.InetFamily(unix.AF_INET)
-	if s.Address.Is6() {
-		family = unix.AF_INET6
-	}
+	family := netlink.InetFamily(netinfo.Family(s.Address))
 	if _, err := netlink.ConntrackDeleteFilters(netlink.ConntrackTable, family, trackedFilter{s, match}); err != nil {
 		return fmt.Errorf("delete conntrack entries for %s: %w", s.Address, err)
 	}
@@ -119,10 +113,7 @@ func owners(h Holder) func(tracked) (pool.Member, bool) {
 
 // isContainer reports whether an address is directly behind a bridge or veth interface other than the service's.
 func isContainer(a netip.Addr, serviceLink int) bool {
-	routes, err := netlink.RouteGet(a.AsSlice())
-	if err != nil || len(routes) == 0 || routes[0].Gw != nil || routes[0].LinkIndex == serviceLink {
-		return false
-	}
-	l, err := netlink.LinkByIndex(routes[0].LinkIndex)
-	return err == nil && (l.Type() == "bridge" || l.Type() == "veth")
+	r := netinfo.Route(a)
+	l, err := netinfo.Link(r.LinkIndex)
+	return err == nil && r.Gw == nil && r.LinkIndex != serviceLink && (l.Type() == "bridge" || l.Type() == "veth")
 }

@@ -141,7 +141,7 @@ func (s *script) gate(local netip.Addr) (c *nftables.Chain, admit part) {
 		// nft has no name for this type, so the map is anonymous, and can serve only one rule.
 		increment := &nftables.Set{Table: s.table, Anonymous: true, Constant: true, IsMap: true, KeyType: octet, DataType: octet}
 		s.errs = append(s.errs, s.conn.AddSet(increment, next))
-		s.rule(resend, part{network(hopLimit, 1, r0), lookup(increment, r0, r0), write(networkHeader, hopLimit, 1, r0, 0, 0)})
+		s.rule(resend, part{network(hopLimit, 1, r0), lookup(increment), write(networkHeader, hopLimit, 1, r0, 0, 0)})
 	}
 	s.rule(resend, tagAs(tagAdmitted), part{
 		constant(local.AsSlice(), r0), &expr.Dup{RegAddr: r0},

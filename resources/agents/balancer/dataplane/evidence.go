@@ -36,7 +36,7 @@ func (s *script) witness(c *nftables.Chain, h Holder) {
 	backend := part{mark(r0), transport(2, 2, r0+1)}
 	w := s.chain("witness")
 	s.rule(w, flags(syn|ack, expr.CmpOpEq, syn), load, part{record(opening, closing)}, backend, part{record(asked, evidenceTime)})
-	s.rule(w, flags(syn|rst|ack, expr.CmpOpEq, ack), load, part{in(opening, r0, false)}, backend, part{record(answered, evidenceTime)})
+	s.rule(w, flags(syn|rst|ack, expr.CmpOpEq, ack), load, part{in(opening, false)}, backend, part{record(answered, evidenceTime)})
 	numbers := numbersOf(h.Members)
 	for _, a := range h.Watched {
 		if n, known := numbers[netip.AddrPortFrom(a, 0)]; known {

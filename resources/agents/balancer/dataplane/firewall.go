@@ -3,19 +3,17 @@ package dataplane
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"paceline/resources/host/clock"
-
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/netinfo"
 )
 
 // NeedsGate reports whether the host's input rules treat translated connections specially. firewalld accepts them all.
@@ -23,11 +21,7 @@ func NeedsGate(family netip.Addr) (bool, error) {
 	if legacyFirewalld(family) {
 		return true, nil
 	}
-	found, err := inputTestsTranslation(family)
-	if err != nil {
-		return false, fmt.Errorf("read this node's firewall rules: %w", err)
-	}
-	return found, nil
+	return inputTestsTranslation(family)
 }
 
 // legacyFirewalld reports whether firewalld may be using iptables-legacy, whose rules netlink does not show.
@@ -147,37 +141,5 @@ const rulesetPause = 50 * time.Millisecond
 
 // WatchRuleset returns a channel that receives after changes of any nftables rules, until ctx ends.
 func WatchRuleset(ctx context.Context) (<-chan struct{}, error) {
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_NETFILTER)
-	if err != nil {
-		return nil, fmt.Errorf("watch this node's firewall rules: %w", err)
-	}
-	events := os.NewFile(uintptr(fd), "nftables events")
-	if err := unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: 1 << (unix.NFNLGRP_NFTABLES - 1)}); err != nil {
-		return nil, errors.Join(fmt.Errorf("watch this node's firewall rules: %w", err), events.Close())
-	}
-	context.AfterFunc(ctx, func() { _ = events.Close() })
-	raw, err := events.SyscallConn()
-	if err != nil {
-		return nil, fmt.Errorf("watch this node's firewall rules: %w", err)
-	}
-	changed := make(chan struct{}, 1)
-	go func() {
-		for raw.Read(discardEvents) == nil {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
-			clock.Sleep(ctx, rulesetPause)
-		}
-	}()
-	return changed, nil
-}
-
-// discardEvents empties a socket, and reports whether it had any. An overflow counts as one.
-func discardEvents(fd uintptr) (some bool) {
-	for b := make([]byte, 1); ; some = true {
-		if _, err := unix.Read(int(fd), b); err != nil && !errors.Is(err, unix.ENOBUFS) {
-			return some
-		}
-	}
+	return netinfo.Changes(ctx, unix.NETLINK_NETFILTER, 1<<(unix.NFNLGRP_NFTABLES-1), rulesetPause)
 }

@@ -152,14 +152,14 @@ func (s *script) directReturn(h Holder) {
 	s.rule(s.chain("defragment"), part{ct(expr.CtKeySTATE)})
 
 	other := s.chain("other")
-	s.rule(pre, part{s.destination(r0), in(sets.open, r0, true)}, jump(other))
+	s.rule(pre, part{s.destination(r0), in(sets.open, true)}, jump(other))
 	// The reply to a probe has been captured by now. Routing would log it as a martian, since its source is this node's own address.
-	s.rule(other, part{s.source(r0), in(sets.open, r0, false)}, external, port(probePorts), flags(syn|ack, expr.CmpOpEq, syn|ack), drop)
+	s.rule(other, part{s.source(r0), in(sets.open, false)}, external, port(probePorts), flags(syn|ack, expr.CmpOpEq, syn|ack), drop)
 	// Accept what another node forwarded, whatever the local table says, so that no packet is forwarded twice. This excludes a node's own
 	// traffic.
 	s.rule(pre, part{
 		&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: r0}, is(nativeShort(unix.ARPHRD_ETHER)),
-		payload(expr.PayloadBaseLLHeader, 6, 6, r0), in(peers, r0, false), s.source(r0), in(own, r0, true),
+		payload(expr.PayloadBaseLLHeader, 6, 6, r0), in(peers, false), s.source(r0), in(own, true),
 	}, accept)
 	for _, p := range h.Service.Ports {
 		to := tcp
@@ -171,10 +171,10 @@ func (s *script) directReturn(h Holder) {
 	s.broadcastICMP(pre, h)
 
 	load := s.flowKey()
-	known := part{lookup(flows, r0, r0), setMark(r0)}
+	known := part{lookup(flows), setMark}
 	choose, refresh := s.chooser(h, sets)
-	keep := func(d time.Duration) part { return part{mark(value), remember(flows, r0, value, d)} }
-	release := slices.Concat(load, part{mark(value), forget(flows, r0, value)})
+	keep := func(d time.Duration) part { return part{mark(value), remember(flows, value, d)} }
+	release := slices.Concat(load, part{mark(value), forget(flows)})
 
 	s.rule(tcp, blank)
 	s.rule(tcp, flags(syn|ack, expr.CmpOpEq, syn), release) // port reuse: an update would keep the old value
@@ -206,7 +206,7 @@ func (s *script) directReturn(h Holder) {
 			s.rule(give, marked(numbers[m.Endpoint()]), jump(here))
 		}
 	}
-	s.rule(give, part{mark(r0), lookup(sets.address, r0, r0)}, dup(h.Link))
+	s.rule(give, part{mark(r0), lookup(sets.address)}, dup(h.Link))
 	s.rule(give, drop)
 	s.rule(here, blank, accept)
 }
@@ -216,7 +216,7 @@ func (s *script) directReturn(h Holder) {
 func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 	load, bytes := s.connection()
 	// The hash passes through the mark, which gives the key a type that nft can name.
-	byHash := slices.Concat(load, part{hashed(h.Service, s.addressRegisters(), bytes), setMark(r0), mark(r0), lookup(sets.table, r0, r0), setMark(r0)})
+	byHash := slices.Concat(load, part{hashed(h.Service, s.addressRegisters(), bytes), setMark, mark(r0), lookup(sets.table), setMark})
 	if sets.empty {
 		byHash = blank
 	}
@@ -233,12 +233,12 @@ func (s *script) chooser(h Holder, sets holderSets) (choose, refresh part) {
 	}
 	taking := s.set(&nftables.Set{Name: "taking", KeyType: nftables.TypeMark}, takers)
 	clients := s.dynamic(&nftables.Set{Name: clientsName, IsMap: true, KeyType: address, DataType: nftables.TypeMark})
-	refresh = part{s.source(r0), mark(value), remember(clients, r0, value, max(h.Service.Persist, time.Second))} // keeps an existing value
+	refresh = part{s.source(r0), mark(value), remember(clients, value, max(h.Service.Persist, time.Second))} // keeps an existing value
 	c, anew := s.chain("same-backend"), s.chain("anew")
-	s.rule(c, part{s.source(r0), lookup(clients, r0, r0), setMark(r0)})
-	s.rule(c, part{mark(r0), in(taking, r0, true)}, call(anew))
+	s.rule(c, part{s.source(r0), lookup(clients), setMark})
+	s.rule(c, part{mark(r0), in(taking, true)}, call(anew))
 	s.rule(c, refresh)
-	s.rule(anew, blank, part{s.source(r0), mark(value), forget(clients, r0, value)})
+	s.rule(anew, blank, part{s.source(r0), mark(value), forget(clients)})
 	s.rule(anew, byHash)
 	return call(c), refresh
 }

@@ -21,7 +21,7 @@ func (s *script) translate(h Holder) {
 	out := s.hook("depart", nat, output, beforeOthers)
 	post := s.hook("postrouting", nat, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource)
 	stray := s.hook("stray", filter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
-	called := part{s.destination(r0), in(sets.open, r0, false)}
+	called := part{s.destination(r0), in(sets.open, false)}
 	choose, refresh := s.chooser(h, sets)
 	address, _ := s.types()
 	entered, left := s.dynamic(&nftables.Set{Name: enteredName, KeyType: nftables.TypeMark}), s.dynamic(&nftables.Set{Name: leftName, KeyType: address})

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -9,10 +10,10 @@ import (
 	"net/netip"
 	"time"
 
-	"paceline/resources/agents/balancer/pool"
-
-	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/agents/balancer/pool"
+	"paceline/resources/host/netinfo"
 )
 
 // Probe is a TCP handshake that is never completed, so the server sees no connection.
@@ -51,7 +52,7 @@ func SendProbes(ctx context.Context, probes []Probe, timeout time.Duration) ([]R
 	replies, pending := make([]Reply, len(probes)), map[uint32]int{}
 	sent := make([]segment, len(probes))
 	for i, probe := range probes {
-		from := probe.source()
+		from := cmp.Or(probe.From, netinfo.Addr(netinfo.Route(probe.nextHop()).Src))
 		if !from.IsValid() {
 			continue // no route
 		}
@@ -89,36 +90,17 @@ func SendProbes(ctx context.Context, probes []Probe, timeout time.Duration) ([]R
 	return replies, ctx.Err()
 }
 
-func (p Probe) nextHop() netip.Addr {
-	if p.Via.IsValid() {
-		return p.Via
-	}
-	return p.To.Addr()
-}
-
-func (p Probe) source() netip.Addr {
-	if p.From.IsValid() {
-		return p.From
-	}
-	routes, err := netlink.RouteGet(p.nextHop().AsSlice())
-	if err != nil || len(routes) == 0 {
-		return netip.Addr{}
-	}
-	a, _ := netip.AddrFromSlice(routes[0].Src)
-	return a.Unmap()
-}
+func (p Probe) nextHop() netip.Addr { return cmp.Or(p.Via, p.To.Addr()) }
 
 // prober is a raw socket that sends, and a packet socket that captures the replies of one round.
 type prober struct{ raw, capture int }
 
 func openProber(family netip.Addr, round uint32) (p prober, err error) {
-	domain := unix.AF_INET
 	header := unix.SockFilter{Code: unix.BPF_LDX | unix.BPF_B | unix.BPF_MSH}
 	if family.Is6() {
-		domain = unix.AF_INET6
 		header = unix.SockFilter{Code: unix.BPF_LDX | unix.BPF_IMM, K: ipv6Header}
 	}
-	if p.raw, err = unix.Socket(domain, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW); err != nil {
+	if p.raw, err = unix.Socket(netinfo.Family(family), unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW); err != nil {
 		return p, err
 	}
 	if p.capture, err = unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0); err != nil {

@@ -1,18 +1,20 @@
 package dataplane
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"time"
-
-	"paceline/resources/agents/balancer/pool"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/agents/balancer/pool"
 )
 
 // expiryMargin: an entry that expires sooner is not deleted, since it might vanish first and fail the transaction.
@@ -78,16 +80,14 @@ func lostOf(all []nftables.SetElement, numbers map[netip.AddrPort]uint32) []nfta
 	for _, n := range numbers {
 		known[n] = true
 	}
-	seen := map[string]bool{}
 	var lost []nftables.SetElement
 	for _, e := range all {
-		if len(e.Val) < 4 || known[binary.NativeEndian.Uint32(e.Val)] || e.Expires != 0 && e.Expires < expiryMargin || seen[string(e.Key)] {
+		if len(e.Val) < 4 || known[binary.NativeEndian.Uint32(e.Val)] || e.Expires != 0 && e.Expires < expiryMargin {
 			continue
 		}
-		seen[string(e.Key)] = true
 		lost = append(lost, nftables.SetElement{Key: e.Key, Val: e.Val})
 	}
-	return lost
+	return unique(lost)
 }
 
 // forget deletes elements and returns those that existed. An expired one fails the whole transaction; then each half is tried.
@@ -137,39 +137,24 @@ func provoke(address netip.Addr, clients []flow) error {
 	if len(clients) == 0 {
 		return nil
 	}
-	kind := "ip4:tcp"
-	if address.Is6() {
-		kind = "ip6:tcp"
-	}
-	conn, err := net.ListenIP(kind, &net.IPAddr{IP: address.AsSlice()})
+	conn, err := (&net.ListenConfig{Control: untracked}).ListenPacket(context.Background(), "ip:tcp", address.String())
 	if err != nil {
 		return fmt.Errorf("notify clients of a lost backend: %w", err)
 	}
-	defer conn.Close()
-	if err := setTag(conn, tagUntracked); err != nil {
-		return fmt.Errorf("notify clients of a lost backend: %w", err)
-	}
+	defer func() { _ = conn.Close() }()
 	var errs []error
 	for _, f := range clients {
-		if _, err := conn.WriteToIP(bareAck(address, f), &net.IPAddr{IP: f.client.AsSlice()}); err != nil && len(errs) < 3 {
+		bare := segment{from: netip.AddrPortFrom(address, f.to), to: netip.AddrPortFrom(f.client, f.from), seq: 1, ack: 1, flags: ack}
+		if _, err := conn.WriteTo(bare.tcp(), &net.IPAddr{IP: f.client.AsSlice()}); err != nil && len(errs) < 3 {
 			errs = append(errs, fmt.Errorf("notify %s of its lost backend: %w", f.client, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// setTag tags the packets of a socket.
-func setTag(c *net.IPConn, tag int) error {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return err
-	}
+// untracked tags the packets of a socket.
+func untracked(_, _ string, raw syscall.RawConn) error {
 	var set error
-	err = raw.Control(func(fd uintptr) { set = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, tag) })
+	err := raw.Control(func(fd uintptr) { set = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, tagUntracked) })
 	return errors.Join(err, set)
-}
-
-// bareAck is a segment from the virtual address with a sequence and an acknowledgement number that no client expects.
-func bareAck(from netip.Addr, f flow) []byte {
-	return segment{from: netip.AddrPortFrom(from, f.to), to: netip.AddrPortFrom(f.client, f.from), seq: 1, ack: 1, flags: ack}.tcp()
 }

@@ -225,15 +225,13 @@ func flags(of byte, op expr.CmpOp, with byte) part {
 
 func mark(register uint32) expr.Any { return &expr.Meta{Key: expr.MetaKeyMARK, Register: register} }
 
-func setMark(register uint32) expr.Any {
-	return &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: register}
-}
+var setMark = &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: r0}
 
 // noMark is the mark of a packet for which no backend was found.
 var noMark = []byte{0, 0, 0, 0}
 
 var (
-	blank   = part{constant(noMark, r0), setMark(r0)}
+	blank   = part{constant(noMark, r0), setMark}
 	unknown = part{mark(r0), is(noMark)}
 )
 
@@ -245,25 +243,25 @@ const value = r0 + 8
 
 func native(n uint32) []byte { return binaryutil.NativeEndian.PutUint32(n) }
 
-func lookup(in *nftables.Set, key, value uint32) expr.Any {
-	return &expr.Lookup{SourceRegister: key, DestRegister: value, IsDestRegSet: true, SetName: in.Name, SetID: in.ID}
+func lookup(in *nftables.Set) expr.Any {
+	return &expr.Lookup{SourceRegister: r0, DestRegister: r0, IsDestRegSet: true, SetName: in.Name, SetID: in.ID}
 }
 
-func in(set *nftables.Set, key uint32, invert bool) expr.Any {
-	return &expr.Lookup{SourceRegister: key, SetName: set.Name, SetID: set.ID, Invert: invert}
+func in(set *nftables.Set, invert bool) expr.Any {
+	return &expr.Lookup{SourceRegister: r0, SetName: set.Name, SetID: set.ID, Invert: invert}
 }
 
 // remember writes a register's value into a map of connections.
-func remember(flows *nftables.Set, key, value uint32, keep time.Duration) expr.Any {
-	return &expr.Dynset{SrcRegKey: key, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: unix.NFT_DYNSET_OP_UPDATE, Timeout: keep}
+func remember(flows *nftables.Set, value uint32, keep time.Duration) expr.Any {
+	return &expr.Dynset{SrcRegKey: r0, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: unix.NFT_DYNSET_OP_UPDATE, Timeout: keep}
 }
 
 // record adds the key in the first registers to a set.
-func record(set *nftables.Set, keep time.Duration) expr.Any { return remember(set, r0, 0, keep) }
+func record(set *nftables.Set, keep time.Duration) expr.Any { return remember(set, 0, keep) }
 
 // forget deletes from a map of connections. The kernel requires a value register even so.
-func forget(flows *nftables.Set, key, value uint32) expr.Any {
-	return &expr.Dynset{SrcRegKey: key, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: opDelete}
+func forget(flows *nftables.Set) expr.Any {
+	return &expr.Dynset{SrcRegKey: r0, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: opDelete}
 }
 
 // opDelete is NFT_DYNSET_OP_DELETE.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/resources/agents/balancer/pool"
+	"paceline/resources/host/netinfo"
 )
 
 // segment is a TCP segment without data or options.
@@ -31,16 +32,7 @@ func (s segment) tcp() []byte {
 	if s.flags == syn {
 		bigEndian.PutUint16(b[14:], 0xffff) // the window
 	}
-	sum := uint32(pool.TCP + len(b))
-	for _, part := range [][]byte{s.from.Addr().AsSlice(), s.to.Addr().AsSlice(), b} { // the checksum includes the pseudo-header
-		for i := 0; i < len(part); i += 2 {
-			sum += uint32(part[i])<<8 | uint32(part[i+1])
-		}
-	}
-	for sum>>16 != 0 {
-		sum = sum&0xffff + sum>>16
-	}
-	bigEndian.PutUint16(b[16:], ^uint16(sum))
+	bigEndian.PutUint16(b[16:], netinfo.Checksum(s.from.Addr(), s.to.Addr(), pool.TCP, b))
 	return b
 }
 

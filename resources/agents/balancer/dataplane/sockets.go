@@ -1,14 +1,13 @@
 package dataplane
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"paceline/resources/agents/balancer/pool"
-
 	"github.com/vishvananda/netlink"
+
+	"paceline/resources/agents/balancer/pool"
+	"paceline/resources/host/netinfo"
 )
 
 // CountConnections counts this node's TCP connections on a service's ports, and those that carried data within the given time.
@@ -19,14 +18,9 @@ func CountConnections(s pool.Service, within time.Duration) (all, moving int, er
 	}
 	// Servers that listen on :: have IPv4 clients on IPv6 sockets.
 	for _, family := range []uint8{netlink.FAMILY_V4, netlink.FAMILY_V6} {
-		var sockets []*netlink.InetDiagTCPInfoResp
-		for range dumpRetries {
-			if sockets, err = netlink.SocketDiagTCPInfo(family); !errors.Is(err, netlink.ErrDumpInterrupted) {
-				break
-			}
-		}
+		sockets, err := netinfo.Dump("connections", func() ([]*netlink.InetDiagTCPInfoResp, error) { return netlink.SocketDiagTCPInfo(family) })
 		if err != nil {
-			return 0, 0, fmt.Errorf("list connections: %w", err)
+			return 0, 0, err
 		}
 		for _, x := range sockets {
 			if x.InetDiagMsg == nil || !targets.Serves(pool.TCP, x.InetDiagMsg.ID.SourcePort) || !slices.Contains(openStates, x.InetDiagMsg.State) {

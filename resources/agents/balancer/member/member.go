@@ -133,6 +133,10 @@ type instance struct {
 	err     error
 }
 
+func (m *member) newInstance(req resources.Request) *instance {
+	return &instance{resource: req.Resource, node: req.Node, m: *m}
+}
+
 // note is what a start records for a restarted daemon.
 type note struct {
 	Balancer string
@@ -164,7 +168,7 @@ func (m *member) Start(ctx context.Context) error {
 		}
 	}
 	req := plugin.Request(ctx)
-	s := &instance{resource: req.Resource, node: req.Node, m: *m}
+	s := m.newInstance(req)
 	if m.SlowStart > 0 {
 		s.began = time.Now()
 	}
@@ -354,7 +358,7 @@ func (m *member) Stop(ctx context.Context) error {
 	if m.r.host != nil {
 		s := m.r.loops.Cancel(req.Resource)
 		if s == nil { // the daemon has restarted
-			s = &instance{resource: req.Resource, node: req.Node, m: *m}
+			s = m.newInstance(req)
 		}
 		s.mu.Lock()
 		s.leaving = true
@@ -392,18 +396,16 @@ func (m *member) drain(ctx context.Context, s *instance) {
 	if facts, _ := pool.Watch(m.r.host, m.Balancer); facts.CutOff {
 		return // an isolated node must stop its resources in time, and cannot hand over its clients
 	}
-	forgotten := time.Now().Add(m.r.dnsDrainTime(ctx, s.resource))
-	end := later(time.Now().Add(m.Drain), forgotten)
+	cached := m.r.dnsDrainTime(ctx, s.resource)
+	began := time.Now()
+	least, most := max(settle, cached), max(m.Drain, cached)
 	if deadline, ok := ctx.Deadline(); ok { // leave time for the rest: a failed stop gets the node fenced
-		end = earlier(end, time.Now().Add(time.Until(deadline)*3/4))
+		most = min(most, deadline.Sub(began)*3/4)
 	}
-	least := time.Now().Add(settle)
 	if m.Health != 0 {
-		least = time.Now().Add(minHealthDrain)
+		least = max(least, minHealthDrain)
 	}
-	least = earlier(end, later(least, forgotten))
-	reported := time.Now()
-	for time.Now().Before(end) {
+	for reported := began; time.Since(began) < most; {
 		if facts, _ := pool.Watch(m.r.host, m.Balancer); facts.CutOff {
 			return
 		}
@@ -412,7 +414,7 @@ func (m *member) drain(ctx context.Context, s *instance) {
 			m.r.log.Warn("cannot count connections; not waiting for them to close", "res", s.resource, "err", err)
 			return
 		}
-		if moving == 0 && time.Now().After(least) {
+		if moving == 0 && time.Since(began) > least {
 			return
 		}
 		if all != s.left && time.Since(reported) > settle { // progress for status
@@ -424,7 +426,7 @@ func (m *member) drain(ctx context.Context, s *instance) {
 			}
 			reported = time.Now()
 		}
-		if time.Now().Before(forgotten) {
+		if time.Since(began) < cached {
 			plugin.Doing(ctx, "waiting for this node's address to expire from resolver caches")
 		} else {
 			plugin.Doing(ctx, "waiting for connections to close: %d open, %d active", all, moving)
@@ -433,20 +435,6 @@ func (m *member) drain(ctx context.Context, s *instance) {
 			return
 		}
 	}
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
-func later(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
 }
 
 // retire lets the last packets pass while the service stops, then removes the rules unless the member was started again.
@@ -478,7 +466,7 @@ func (m *member) Monitor(ctx context.Context) (plugin.State, error) {
 	s := m.r.loops.Get(req.Resource)
 	if s == nil {
 		if m.r.host != nil && req.Operation == resources.Monitor { // the daemon has restarted
-			m.r.supervise(ctx, &instance{resource: req.Resource, node: req.Node, m: *m})
+			m.r.supervise(ctx, m.newInstance(req))
 		}
 		return plugin.Running, nil
 	}
@@ -502,7 +490,7 @@ func (m *member) Reload(ctx context.Context) error {
 		if m.r.host == nil {
 			return plugin.Errorf(plugin.NotInstalled, "the member agent runs only inside the paceline daemon, which registers it with the balancer")
 		}
-		m.r.supervise(ctx, &instance{resource: req.Resource, node: req.Node, m: *m})
+		m.r.supervise(ctx, m.newInstance(req))
 		return nil
 	}
 	s.mu.Lock()

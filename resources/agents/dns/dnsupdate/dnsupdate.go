@@ -53,14 +53,7 @@ var meta = resources.MetaData{
 		{Name: "algorithm", Type: "select", Values: algorithms, Default: algorithms[0], ShortDesc: "Algorithm of the TSIG key"},
 		{Name: "keytab", ShortDesc: "Kerberos keytab that signs the updates instead of a TSIG key, using nsupdate -g; for Windows DNS zones"},
 	}, parameters()...),
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ReloadAgent, Timeout: 20 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 20 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.ReloadAgent: 20 * time.Second, resources.ValidateAll: 20 * time.Second}),
 }
 
 // parameters returns those that define the records. zone is not unique here: several resources may share one.
@@ -122,7 +115,7 @@ func New(c Config) *Runner {
 func read(params map[string]string) (config, resources.Result) {
 	c, err := readConfig(params)
 	if err != nil {
-		return c, resources.Errorf(resources.NotConfigured, "%v", err)
+		return c, native.Refuse(err)
 	}
 	if c.keytab != "" {
 		if _, err := exec.LookPath("nsupdate"); err != nil {
@@ -149,10 +142,7 @@ func (r *Runner) validate(ctx context.Context, req resources.Request) resources.
 		}
 	}
 	native.Doing(ctx, "querying %s", c.server)
-	if err := (client{config: c, now: time.Now}).checkAccess(ctx); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
+	return supervisor.Result((client{config: c, now: time.Now}).checkAccess(ctx))
 }
 
 func (r *Runner) start(ctx context.Context, req resources.Request) resources.Result {
@@ -166,7 +156,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	memory := map[rrsetKey]written{}
 	r.notes.Load(req.Resource, &memory)
 	if err := r.notes.Save(req.Resource, memory); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	native.Doing(ctx, "asking the other nodes which records were changed outside the cluster")
 	others := r.registerOf(req.Resource)
@@ -216,10 +206,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		r.last[req.Resource] = v.lastLocation()
 		r.mu.Unlock()
 	}
-	if err := r.notes.Forget(req.Resource); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
+	return supervisor.Result(r.notes.Forget(req.Resource))
 }
 
 // isDeleted reports whether a stopping resource has left the configuration. The agent's view cannot tell, because it may lag behind the

@@ -1,0 +1,47 @@
+package supervisor
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"time"
+
+	"paceline/resources"
+)
+
+// Timeouts are the timeouts that an agent advises, by operation.
+type Timeouts map[string]time.Duration
+
+// Actions returns the usual actions of an agent. own changes their timeouts, and may add reload-agent.
+func Actions(own Timeouts) (out []resources.Action) {
+	const usual, brief = 20 * time.Second, 5 * time.Second
+	for _, a := range []resources.Action{
+		{Name: resources.Start, Timeout: usual},
+		{Name: resources.Stop, Timeout: usual},
+		{Name: resources.Monitor, Timeout: usual, Interval: 10 * time.Second},
+		{Name: resources.ReloadAgent},
+		{Name: resources.ValidateAll, Timeout: brief},
+		{Name: resources.MetaDataOp, Timeout: brief},
+	} {
+		if a.Timeout = cmp.Or(own[a.Name], a.Timeout); a.Timeout > 0 {
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// Result converts the error of an operation, which may be nil.
+func Result(err error) resources.Result {
+	if err == nil {
+		return resources.Result{}
+	}
+	return resources.Errorf(resources.GenericError, "%v", err)
+}
+
+// PrivilegedResult is Result for an operation that needs root, and tells a lack of privileges from other failures.
+func PrivilegedResult(err error) resources.Result {
+	if errors.Is(err, os.ErrPermission) {
+		return resources.Errorf(resources.InsufficientPriv, "%v", err)
+	}
+	return Result(err)
+}
