@@ -104,7 +104,7 @@ func (r *Review) CanHold(ip netip.Addr) bool {
 // InUse implements status.ParameterReview.
 func (r *Review) InUse(ctx context.Context, ip string) bool {
 	return slices.ContainsFunc(builtin.Runners[cluster.Segment](r.registry), func(s cluster.Segment) bool {
-		owner, _ := s.ProbeAddress(ctx, map[string]string{"ip": ip}, nil) // if that is unknown, the start checks again
+		owner, _, _ := s.ProbeAddress(ctx, map[string]string{"ip": ip}, nil, nil) // if that is unknown, the start checks again
 		return owner != ""
 	})
 }
