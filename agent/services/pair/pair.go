@@ -99,6 +99,7 @@ type Pair struct {
 	core     *Core
 	started  time.Time
 	term     uint64
+	epoch    int64 // of the configuration, as a coordinator has last reported it
 	state    *cib.CIB
 	declared settings.Pair
 	saved    uint64 // the configuration's revision whose commit is on disk
@@ -156,6 +157,7 @@ func (p *Pair) Run(ctx context.Context) {
 func (p *Pair) step(ctx context.Context) time.Duration {
 	now := time.Now()
 	revision := p.c.Store.Snapshot().ConfigRevision
+	p.epoch = cmp.Or(p.c.Exec.Status().Epoch, p.epoch)
 	applies := p.applies()
 	if applies && revision != p.saved || !applies && len(p.Report().Declared) > 0 { // also the change that ends the pair
 		p.saved = revision
@@ -201,8 +203,8 @@ func (p *Pair) applies() bool {
 	if c != p.state {
 		p.state, p.declared, p.view = c, settings.PairOf(c), nil
 	}
-	// In a large cluster, a node without a vote has no current configuration.
-	return p.declared.Active() && (len(c.Configuration.Nodes) <= quorum.VotersMax || p.c.Node.Voter())
+	// A node without a vote receives no changes. It may have left a small cluster with the latest ones, and now start alone.
+	return p.declared.Active() && (len(c.Configuration.Nodes) <= quorum.VotersMax && p.epoch <= c.Header.Epoch || p.c.Node.Voter())
 }
 
 // Claimed takes in that a peer has announced the address of a resource that is on this node.
