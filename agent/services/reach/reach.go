@@ -109,7 +109,9 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) survey(ctx context.Context, c *cib.CIB) {
 	began, known, pair, conf := time.Now(), s.links, settings.PairOf(c), settings.Of(&c.Configuration)
 	s.order, s.links, s.except, s.declared, s.round = nil, map[cluster.Link]*link{}, nil, map[string]map[string]string{}, slowRound
-	addresses := slices.DeleteFunc(slices.Clone(c.Primitives()), func(r *cib.Resource) bool { return !conf.HoldsAddress(r) })
+	addresses := slices.DeleteFunc(slices.Clone(c.Primitives()), func(r *cib.Resource) bool {
+		return !conf.HoldsAddress(r) && (conf.Agent(r).String() != "ocf:paceline:postgres" || conf.Params(r)["ip"] == "")
+	})
 	if len(addresses) == 0 || len(c.Configuration.Nodes) < 2 {
 		return
 	}

@@ -42,13 +42,15 @@ func TestAddressFollowsTheNetwork(t *testing.T) {
 		runShell(t, n, "ip route add default via "+c.Lookup("client").Addr.String())
 	}
 	must(t, c.Load(t.Context(), `primitive power stonith:fence_lab params pcmk_host_list="node1 node2"
+primitive db ocf:paceline:postgres params datadir=/srv/db ip=10.77.0.201
+clone dbs db meta promotable=true notify=true target-role=Stopped
 location first ip 100: node1
 primitive ip ocf:paceline:vip params ip=`+vip))
 	awaitHolder(t, c.Lab, storyMax, "node1")
 	must(t, c.Isolate("node1@0"))
 	awaitHolder(t, c.Lab, storyMax, "node2")
 	await(t, c, "the loss of protection", func(s *api.Status) bool {
-		return strings.Contains(fmt.Sprint(s.Protected.Because), "node1 may be unable to serve ip") && len(s.Fencing.Last) == 0
+		return strings.Contains(fmt.Sprint(s.Protected.Because), "node1 may be unable to serve db and ip") && len(s.Fencing.Last) == 0
 	})
 	must(t, c.Heal())
 	awaitHolder(t, c.Lab, storyMax, "node1")

@@ -7,7 +7,7 @@
 // A backend treats a client as if it had connected to the node's own address: the host's NAT and input rules apply (deliver.go).
 //
 // Guarantees: each change is one transaction and moves no known connection; the rules outlive the process; only tables named "paceline-*"
-// are touched. nft can load what it lists of them, and changes by other programs are undone (repair.go).
+// are touched. nft can load what it lists of them, and changes by other programs are undone (repair.go, guard.go).
 //
 // Tested in network namespaces, with real connections.
 package dataplane
