@@ -73,6 +73,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 	switch {
 	case m.Status != membership.Alive:
 		e.Connected = c.isUp(m.Name) && c.sessions[m.Name].Incarnation == m.Incarnation
+		e.Duplicable = !c.cluster.CanFence && settings.InMembership(st) && isDuplicable(c.snap.CIB, st)
 	case other != nil:
 		e.DownSince = lifecycle.Latest(lifecycle.Latest(m.Since, c.cluster.Elected), c.member(other.ID).RestartEnds())
 		e.Trouble = KeptOut(c.snap.CIB, c.view, m.ID)

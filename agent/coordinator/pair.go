@@ -6,6 +6,8 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler/outcome"
 )
 
 // takeAttributes returns, once, the changes for SessionUp.Attributes. They are committed before the first plan: by the attributes from
@@ -17,4 +19,11 @@ func (s *session) takeAttributes(id string) []cib.Change {
 	}
 	s.Attributes = nil
 	return out
+}
+
+// isDuplicable reports whether all resources are safe to duplicate, including any removed one that a node may still run.
+func isDuplicable(c *cib.CIB, st *cib.NodeState) bool {
+	pair := settings.PairOf(c)
+	return pair.Active() && len(pair.Resources) == len(c.Primitives()) &&
+		!slices.ContainsFunc(outcome.StillActive(st), func(name string) bool { return !slices.Contains(pair.IDs(), cib.BaseID(name)) })
 }

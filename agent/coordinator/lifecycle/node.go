@@ -74,6 +74,8 @@ type Evidence struct {
 	Trouble   string    // why it has none
 	Voted     bool      // it has responded to this coordinator's election, although gossip had reported it failed
 
+	Duplicable bool // all resources are safe to duplicate
+
 	FenceDue  bool      // its fencing is requested, or confirmed
 	FenceRuns bool      // a device is working on it
 	FencedAt  time.Time // when its fencing was confirmed in this term

@@ -70,8 +70,11 @@ var (
 	}
 	// Nothing will confirm its death, so it gets the time to stop its resources (safety rule 6). The lease of a restarted daemon begins late.
 	SelfStop = &Wait{
-		Delays: loss, When: "It sends no heartbeats, and fencing is disabled.", Length: "two leases and the grace period",
+		Delays: loss, When: "It sends no heartbeats, and fencing is disabled.", Length: "two leases and the grace period; `node-timeout` if all resources are `safe-to-duplicate`",
 		end: func(n *Node) (time.Time, bool) {
+			if n.Duplicable && !n.Gossip.Refused && n.RestartEnds().IsZero() && !n.Voted {
+				return n.Gossip.Since.Add(n.Silence()), n.silent()
+			}
 			return Latest(n.reported(), n.RestartEnds().Add(-n.Restart)).Add(n.Allowance(n.NodeLease)), n.silent() && !n.CanFence && !n.Pair
 		},
 	}

@@ -2,7 +2,6 @@ package vip
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -15,36 +14,37 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/cluster"
+	"paceline/resources/host/netinfo"
 )
 
 const (
 	// ownerWait is how long ProbeAddress waits for another owner, and gatewayWait for a gateway, which may answer from a slow control plane.
 	ownerWait, gatewayWait = 100 * time.Millisecond, 450 * time.Millisecond
 	// probeAttempts is the number of requests within each wait.
-	probeAttempts    = 3
-	optionSourceLink = 1
+	probeAttempts = 3
 )
 
 var _ cluster.Segment = (*Runner)(nil)
 
-// placement reads the parameters that say where an address is. The resource may be of another agent that embeds this one.
-func placement(params map[string]string) (settings, error) {
+// locate reads the parameters that say where an address is. The resource may be of another agent that embeds this one.
+func locate(params map[string]string) (settings, netlink.Link, error) {
 	own := map[string]string{}
-	for _, name := range []string{"ip", "nic", "cidr_netmask", "arp_count"} {
+	for _, name := range []string{"ip", "nic", "cidr_netmask", "arp_count", "dad"} {
 		if value, ok := params[name]; ok {
 			own[name] = value
 		}
 	}
 	s, res := read(resources.Request{Params: own})
 	if res.Code != resources.OK {
-		return s, errors.New(res.Reason)
+		return s, nil, errors.New(res.Reason)
 	}
-	return s, nil
+	link, err := Interface(s.ip, s.nic)
+	return s, link, err
 }
 
 // AnnounceAddress implements cluster.Segment.
 func (r *Runner) AnnounceAddress(resource string, params map[string]string) error {
-	s, err := placement(params)
+	s, _, err := locate(params)
 	if err == nil && len(s.intervals) > 0 {
 		_, err = r.again(resource, s)
 	}
@@ -52,30 +52,36 @@ func (r *Runner) AnnounceAddress(resource string, params map[string]string) erro
 }
 
 // ProbeAddress implements cluster.Segment.
-func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, notGateways []netip.Addr) (string, error) {
-	s, err := placement(params)
-	if err != nil {
-		return "", err
-	}
-	link, err := Interface(s.ip, s.nic)
+func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, except []netip.Addr, peers []string) (string, bool, error) {
+	s, link, err := locate(params)
 	switch {
 	case err != nil:
-		return "", err
+		return "", false, err
 	case down(link) != "":
-		return "", errors.New(down(link))
-	case !speaks(link):
-		return "", fmt.Errorf("interface %s has no ARP or neighbor discovery, so another owner of %s cannot be detected", link.Attrs().Name, s.ip)
+		return "", false, errors.New(down(link))
+	case !speaks(link): // the address is routed, so there is nobody to ask
+		return "", false, nil
+	}
+	var owner string
+	var defended bool
+	heard := func(frame []byte) bool {
+		mac, owns, wants := claim(frame, s.ip)
+		peer := slices.Contains(peers, mac.String())
+		if defended = peer && wants && isUnicast(frame); defended || owns && (peer || owner == "" && s.dad > 0) {
+			owner = mac.String()
+		}
+		return defended
 	}
 	// The gateway is asked only before a takeover: after the owner, and on a node that does not have the address. If the link comes back
 	// between the two questions, the first has proved nothing, so the owner is asked again.
-	request := question(link.Attrs().HardwareAddr, s.ip)
-	owner, err := resolve(ctx, link, s.ip, request, ownerWait)
-	if owner == nil && err == nil && local(s.ip) == nil {
-		if err = reachGateway(ctx, link, notGateways); err == nil {
-			owner, err = resolve(ctx, link, s.ip, request, ownerWait/probeAttempts)
+	request := [][]byte{question(link.Attrs().HardwareAddr, s.ip)}
+	err = exchange(ctx, link, s.ip, request, probeAttempts, ownerWait, heard)
+	if !defended && err == nil && local(s.ip) == nil {
+		if err = reachGateway(ctx, link, except); err == nil {
+			err = exchange(ctx, link, s.ip, request, 1, ownerWait/probeAttempts, heard)
 		}
 	}
-	return owner.String(), err
+	return owner, defended, err
 }
 
 // reachGateway returns nil if the link has no gateway, or if one responds. A gateway of either family proves that the link works.
@@ -84,24 +90,23 @@ func reachGateway(ctx context.Context, link netlink.Link, except []netip.Addr) e
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	own, err := addresses(link, netlink.FAMILY_ALL)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
-	answers := make([]net.HardwareAddr, len(list))
+	answers := make([]bool, len(list))
 	for i, gateway := range list {
 		wg.Go(func() {
-			request := solicitation(link.Attrs().HardwareAddr, sourceFor(gateway, own, except), gateway)
-			if answers[i], _ = resolve(ctx, link, gateway, request, gatewayWait); answers[i] != nil { // an error counts as silence
-				cancel()
-			}
+			request := solicitation(link.Attrs().HardwareAddr, sourceFor(gateway, link, except), gateway)
+			_ = exchange(ctx, link, gateway, [][]byte{request}, probeAttempts, gatewayWait, func(frame []byte) bool { // an error counts as silence
+				if _, answers[i], _ = claim(frame, gateway); answers[i] {
+					cancel()
+				}
+				return answers[i]
+			})
 		})
 	}
 	wg.Wait()
-	if slices.ContainsFunc(answers, func(mac net.HardwareAddr) bool { return mac != nil }) {
+	if slices.Contains(answers, true) {
 		return nil
 	}
 	return fmt.Errorf("gateway %s does not respond on %s", list[0], link.Attrs().Name)
@@ -111,8 +116,7 @@ func reachGateway(ctx context.Context, link netlink.Link, except []netip.Addr) e
 func gateways(link netlink.Link, except []netip.Addr) ([]netip.Addr, error) {
 	var out []netip.Addr
 	add := func(index int, hop net.IP) {
-		a, ok := netip.AddrFromSlice(hop)
-		if a = a.Unmap(); ok && index == link.Attrs().Index && !slices.Contains(except, a) && !slices.Contains(out, a) {
+		if a := netinfo.Addr(hop); a.IsValid() && index == link.Attrs().Index && !slices.Contains(except, a) && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
 	}
@@ -136,55 +140,36 @@ func gateways(link netlink.Link, except []netip.Addr) ([]netip.Addr, error) {
 
 // sourceFor returns an address of this node from which to ask for a neighbor: one in its subnet if there is one. It is invalid if there is
 // none. A virtual IP is not used, because the request would claim it.
-func sourceFor(neighbor netip.Addr, own []netlink.Addr, except []netip.Addr) (source netip.Addr) {
+func sourceFor(neighbor netip.Addr, link netlink.Link, except []netip.Addr) (source netip.Addr) {
+	own, _ := netinfo.Addresses(link, neighbor)
 	for _, a := range own {
-		ip := ipOf(a)
-		if ip.Is4() == neighbor.Is4() && !slices.Contains(except, ip) && (!source.IsValid() || a.Contains(neighbor.AsSlice())) {
+		ip := netinfo.Addr(a.IP)
+		if !slices.Contains(except, ip) && (!source.IsValid() || a.Contains(neighbor.AsSlice())) {
 			source = ip
 		}
 	}
 	return source
 }
 
-// solicitation is an ordinary request for a neighbor's hardware address. Without a source, it is a probe.
-func solicitation(mac net.HardwareAddr, source, target netip.Addr) []byte {
-	if !source.IsValid() {
-		return question(mac, target)
-	}
-	if target.Is4() {
-		return arpFrame(arpRequest, mac, source, make(net.HardwareAddr, 6), target)
-	}
-	// The probe gets a source address, and the option that a multicast solicitation from one must have (RFC 4861, 4.3).
-	frame := append(append(question(mac, target), optionSourceLink, 1), mac...)
-	header, body := frame[14:14+40], frame[14+40:]
-	binary.BigEndian.PutUint16(header[4:], uint16(len(body)))
-	copy(header[8:24], source.AsSlice())
-	clear(body[2:4])
-	binary.BigEndian.PutUint16(body[2:], icmpChecksum(source.As16(), [16]byte(header[24:]), body))
-	return frame
-}
-
-// resolve sends a request until another machine claims the address, and returns its hardware address; nil if none does within wait.
-func resolve(ctx context.Context, link netlink.Link, addr netip.Addr, request []byte, wait time.Duration) (net.HardwareAddr, error) {
-	nics, err := net.Interfaces()
+// exchange sends requests a number of times within wait, until done accepts a frame from another machine.
+func exchange(ctx context.Context, link netlink.Link, family netip.Addr, requests [][]byte, attempts int, wait time.Duration, done func([]byte) bool) error {
+	seg, err := openSegment(link, family)
 	if err != nil {
-		return nil, fmt.Errorf("list the network interfaces: %w", err)
-	}
-	seg, err := openSegment(link, addr)
-	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { go seg.conn.Close() }() // closing a packet socket takes tens of milliseconds
-	for _, nic := range nics {
-		seg.local = append(seg.local, nic.HardwareAddr)
+	if err := seg.ignoreOwnPorts(); err != nil {
+		return err
 	}
-	for range probeAttempts {
-		if err := seg.send(request); err != nil {
-			return nil, fmt.Errorf("probe for %s: %w", addr, err)
+	for range attempts {
+		for _, request := range requests {
+			if err := seg.send(request); err != nil {
+				return fmt.Errorf("probe on %s: %w", seg.nic, err)
+			}
 		}
-		if mac, err := seg.foreign(ctx, false, time.Now().Add(wait/probeAttempts)); mac != nil || err != nil {
-			return mac, err
+		if found, err := seg.listen(ctx, time.Now().Add(wait/time.Duration(attempts)), done); found || err != nil {
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }

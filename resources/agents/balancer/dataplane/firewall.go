@@ -3,19 +3,17 @@ package dataplane
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"paceline/resources/host/clock"
-
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/netinfo"
 )
 
 // NeedsGate reports whether the host's input rules treat translated connections specially. firewalld accepts them all.
@@ -23,11 +21,7 @@ func NeedsGate(family netip.Addr) (bool, error) {
 	if legacyFirewalld(family) {
 		return true, nil
 	}
-	found, err := inputTestsTranslation(family)
-	if err != nil {
-		return false, fmt.Errorf("read this node's firewall rules: %w", err)
-	}
-	return found, nil
+	return inputTestsTranslation(family)
 }
 
 // legacyFirewalld reports whether firewalld may be using iptables-legacy, whose rules netlink does not show.
@@ -52,8 +46,8 @@ func inputTestsTranslation(family netip.Addr) (bool, error) {
 	}
 	defer conn.Close()
 	for _, c := range chains {
-		input := c.Type == nftables.ChainTypeFilter && c.Hooknum != nil && *c.Hooknum == *nftables.ChainHookInput
-		if !input || c.Table.Family != nftables.TableFamilyINet && c.Table.Family != familyOf(family) {
+		onInput := c.Type == filter && c.Hooknum != nil && *c.Hooknum == *input
+		if !onInput || c.Table.Family != nftables.TableFamilyINet && c.Table.Family != familyOf(family) {
 			continue
 		}
 		for names, i := []string{c.Name}, 0; i < len(names); i++ {
@@ -79,24 +73,23 @@ type chainScan struct {
 
 // scanChain decodes rules itself, because the library fails on expressions that it knows only in part.
 func scanChain(conn *netlink.Conn, t *nftables.Table, chain string) (scan chainScan, err error) {
-	e := netlink.NewAttributeEncoder()
-	e.String(unix.NFTA_RULE_TABLE, t.Name)
-	e.String(unix.NFTA_RULE_CHAIN, chain)
-	filter, err := e.Encode()
-	if err != nil {
-		return scan, err
-	}
-	header := []byte{byte(t.Family), unix.NFNETLINK_V0, 0, 0}
-	rules, err := conn.Execute(netlink.Message{
-		Header: netlink.Header{Type: unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_GETRULE, Flags: netlink.Request | netlink.Dump},
-		Data:   slices.Concat(header, filter),
-	})
+	rules, err := listRules(conn, t, netlink.Attribute{Type: unix.NFTA_RULE_CHAIN, Data: []byte(chain + "\x00")})
 	for _, rule := range rules {
-		if len(rule.Data) > len(header) {
-			scan.rule(attribute(rule.Data[len(header):], unix.NFTA_RULE_EXPRESSIONS))
-		}
+		scan.rule(attribute(rule, unix.NFTA_RULE_EXPRESSIONS))
 	}
 	return scan, err
+}
+
+// listRules returns the attributes of each rule in a table, or of those that the selectors match.
+func listRules(conn *netlink.Conn, t *nftables.Table, selectors ...netlink.Attribute) (out [][]byte, err error) {
+	const header = 4
+	rules, err := conn.Execute(request(unix.NFT_MSG_GETRULE, netlink.Dump, t, selectors...))
+	for _, rule := range rules {
+		if len(rule.Data) > header {
+			out = append(out, rule.Data[header:])
+		}
+	}
+	return out, err
 }
 
 // The state mask of iptables' conntrack match (linux/netfilter/xt_conntrack.h), and its bit for --ctstate DNAT.
@@ -144,41 +137,9 @@ func attribute(b []byte, path ...uint16) []byte {
 func text(b []byte) string { return strings.TrimRight(string(b), "\x00") }
 
 // rulesetPause limits how often WatchRuleset reports.
-const rulesetPause = 250 * time.Millisecond
+const rulesetPause = 50 * time.Millisecond
 
 // WatchRuleset returns a channel that receives after changes of any nftables rules, until ctx ends.
 func WatchRuleset(ctx context.Context) (<-chan struct{}, error) {
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_NETFILTER)
-	if err != nil {
-		return nil, fmt.Errorf("watch this node's firewall rules: %w", err)
-	}
-	events := os.NewFile(uintptr(fd), "nftables events")
-	if err := unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: 1 << (unix.NFNLGRP_NFTABLES - 1)}); err != nil {
-		return nil, errors.Join(fmt.Errorf("watch this node's firewall rules: %w", err), events.Close())
-	}
-	context.AfterFunc(ctx, func() { _ = events.Close() })
-	raw, err := events.SyscallConn()
-	if err != nil {
-		return nil, fmt.Errorf("watch this node's firewall rules: %w", err)
-	}
-	changed := make(chan struct{}, 1)
-	go func() {
-		for raw.Read(discardEvents) == nil {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
-			clock.Sleep(ctx, rulesetPause)
-		}
-	}()
-	return changed, nil
-}
-
-// discardEvents empties a socket, and reports whether it had any. An overflow counts as one.
-func discardEvents(fd uintptr) (some bool) {
-	for b := make([]byte, 1); ; some = true {
-		if _, err := unix.Read(int(fd), b); err != nil && !errors.Is(err, unix.ENOBUFS) {
-			return some
-		}
-	}
+	return netinfo.Changes(ctx, unix.NETLINK_NETFILTER, 1<<(unix.NFNLGRP_NFTABLES-1), rulesetPause)
 }

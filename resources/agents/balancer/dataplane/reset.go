@@ -1,18 +1,20 @@
 package dataplane
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"time"
-
-	"paceline/resources/agents/balancer/pool"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/agents/balancer/pool"
 )
 
 // expiryMargin: an entry that expires sooner is not deleted, since it might vanish first and fail the transaction.
@@ -55,7 +57,7 @@ func (k *Kernel) forgetLost(h Holder) ([]flow, error) {
 	if err != nil {
 		return nil, err
 	}
-	lost := lostOf(all, pool.Numbers(h.Members))
+	lost := lostOf(all, numbersOf(h.Members))
 	var flows []flow
 	for some := range slices.Chunk(lost, elementsPerMessage) {
 		forgotten, err := k.forget(set, some)
@@ -78,16 +80,14 @@ func lostOf(all []nftables.SetElement, numbers map[netip.AddrPort]uint32) []nfta
 	for _, n := range numbers {
 		known[n] = true
 	}
-	seen := map[string]bool{}
 	var lost []nftables.SetElement
 	for _, e := range all {
-		if len(e.Val) < 4 || known[binary.NativeEndian.Uint32(e.Val)] || e.Expires != 0 && e.Expires < expiryMargin || seen[string(e.Key)] {
+		if len(e.Val) < 4 || known[binary.NativeEndian.Uint32(e.Val)] || e.Expires != 0 && e.Expires < expiryMargin {
 			continue
 		}
-		seen[string(e.Key)] = true
 		lost = append(lost, nftables.SetElement{Key: e.Key, Val: e.Val})
 	}
-	return lost
+	return unique(lost)
 }
 
 // forget deletes elements and returns those that existed. An expired one fails the whole transaction; then each half is tried.
@@ -119,7 +119,7 @@ type flow struct {
 	from, to uint16 // ports
 }
 
-// readFlow parses a key of the connection map (see script.connection). Each part is padded to whole registers.
+// readFlow parses a key of the connection map (see script.flowKey). Each part is padded to whole registers.
 func readFlow(key []byte, four bool) (flow, bool) {
 	n := 16
 	if four {
@@ -128,8 +128,8 @@ func readFlow(key []byte, four bool) (flow, bool) {
 	if len(key) < n+12 {
 		return flow{}, false
 	}
-	client, _ := netip.AddrFromSlice(key[:n])
-	return flow{client, key[n], binary.BigEndian.Uint16(key[n+4:]), binary.BigEndian.Uint16(key[n+8:])}, true
+	client, _ := netip.AddrFromSlice(key[12 : 12+n])
+	return flow{client, key[0], binary.BigEndian.Uint16(key[4:]), binary.BigEndian.Uint16(key[8:])}, true
 }
 
 // provoke sends each client a bare ACK with wrong sequence numbers. The client replies with the right ones (RFC 9293, 3.10.7.4).
@@ -137,39 +137,24 @@ func provoke(address netip.Addr, clients []flow) error {
 	if len(clients) == 0 {
 		return nil
 	}
-	kind := "ip4:tcp"
-	if address.Is6() {
-		kind = "ip6:tcp"
-	}
-	conn, err := net.ListenIP(kind, &net.IPAddr{IP: address.AsSlice()})
+	conn, err := (&net.ListenConfig{Control: untracked}).ListenPacket(context.Background(), "ip:tcp", address.String())
 	if err != nil {
 		return fmt.Errorf("notify clients of a lost backend: %w", err)
 	}
-	defer conn.Close()
-	if err := setTag(conn, tagUntracked); err != nil {
-		return fmt.Errorf("notify clients of a lost backend: %w", err)
-	}
+	defer func() { _ = conn.Close() }()
 	var errs []error
 	for _, f := range clients {
-		if _, err := conn.WriteToIP(bareAck(address, f), &net.IPAddr{IP: f.client.AsSlice()}); err != nil && len(errs) < 3 {
+		bare := segment{from: netip.AddrPortFrom(address, f.to), to: netip.AddrPortFrom(f.client, f.from), seq: 1, ack: 1, flags: ack}
+		if _, err := conn.WriteTo(bare.tcp(), &net.IPAddr{IP: f.client.AsSlice()}); err != nil && len(errs) < 3 {
 			errs = append(errs, fmt.Errorf("notify %s of its lost backend: %w", f.client, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// setTag tags the packets of a socket.
-func setTag(c *net.IPConn, tag int) error {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return err
-	}
+// untracked tags the packets of a socket.
+func untracked(_, _ string, raw syscall.RawConn) error {
 	var set error
-	err = raw.Control(func(fd uintptr) { set = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, tag) })
+	err := raw.Control(func(fd uintptr) { set = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, tagUntracked) })
 	return errors.Join(err, set)
-}
-
-// bareAck is a segment from the virtual address with a sequence and an acknowledgement number that no client expects.
-func bareAck(from netip.Addr, f flow) []byte {
-	return segment{from: netip.AddrPortFrom(from, f.to), to: netip.AddrPortFrom(f.client, f.from), seq: 1, ack: 1, flags: ack}.tcp()
 }

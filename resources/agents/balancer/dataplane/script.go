@@ -2,6 +2,8 @@ package dataplane
 
 import (
 	"encoding/binary"
+	"fmt"
+	"hash/fnv"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,8 +25,12 @@ type script struct {
 	table *nftables.Table
 	errs  []error
 
-	chains  map[string]bool // those that the script has written
-	rewrite bool            // the kernel allows rules that change packets without conntrack
+	chains    map[string]bool // those that the script has written
+	setNames  map[string]bool
+	rules     int
+	inherited map[string][]nftables.SetElement // the first elements of dynamic sets
+	replaces  bool                             // the transaction has deleted the table first
+	rewrite   bool                             // the kernel allows rules that change packets without conntrack
 }
 
 // part is a piece of a rule.
@@ -40,20 +47,31 @@ func (s *script) addressRegisters() uint32 {
 	return 4
 }
 
-// chain creates or flushes a chain. One without a hook is a jump target.
-func (s *script) chain(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
-	c := &nftables.Chain{Name: name, Table: s.table, Type: kind, Hooknum: hook}
-	if hook != nil {
-		c.Priority = &priority
-	}
+// The types, hooks and priorities of chains, by their names in nft.
+var (
+	nat, filter               = nftables.ChainTypeNAT, nftables.ChainTypeFilter
+	prerouting, input, output = nftables.ChainHookPrerouting, nftables.ChainHookInput, nftables.ChainHookOutput
+	mangle                    = *nftables.ChainPriorityMangle
+)
+
+func newScript(conn *nftables.Conn, t *nftables.Table) *script {
+	return &script{conn: conn, table: t, chains: map[string]bool{}, setNames: map[string]bool{}, inherited: map[string][]nftables.SetElement{}}
+}
+
+// chain creates or flushes a jump target.
+func (s *script) chain(name string) *nftables.Chain { return s.hook(name, "", nil, 0) }
+
+// hook creates or flushes a base chain.
+func (s *script) hook(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
+	c := &nftables.Chain{Name: name, Table: s.table, Type: kind, Hooknum: hook, Priority: &priority}
 	s.conn.AddChain(c)
 	s.conn.FlushChain(c)
 	s.chains[name] = true
 	return c
 }
 
-// dropUnused deletes the table's chains that the script has not written: those of other settings, or of another release.
-func (s *script) dropUnused(existing []*nftables.Chain) {
+// dropUnused deletes the table's chains and sets that the script has not written: those of other settings, or of another release.
+func (s *script) dropUnused(existing []*nftables.Chain, sets []*nftables.Set) {
 	existing = slices.DeleteFunc(existing, func(c *nftables.Chain) bool { return c.Table.Name != s.table.Name || s.chains[c.Name] })
 	for _, c := range existing { // first, since they may refer to each other
 		s.conn.FlushChain(c)
@@ -61,35 +79,53 @@ func (s *script) dropUnused(existing []*nftables.Chain) {
 	for _, c := range existing {
 		s.conn.DelChain(c)
 	}
+	for _, set := range sets {
+		if !set.Anonymous && !s.setNames[set.Name] {
+			s.conn.DelSet(set)
+		}
+	}
 }
 
 // dynamic creates a set or map that rules fill. Its elements stay, and each rule gives their timeout.
 func (s *script) dynamic(set *nftables.Set) *nftables.Set {
-	set.Table, set.Dynamic, set.HasTimeout, set.Timeout, set.Size = s.table, true, true, established, flowsMax
-	if err := s.conn.AddSet(set, nil); err != nil {
-		s.errs = append(s.errs, err)
-	}
-	return set
+	set.Dynamic, set.HasTimeout, set.Timeout, set.Size = true, true, established, flowsMax
+	return s.set(set, s.inherited[set.Name])
 }
 
 func (s *script) rule(c *nftables.Chain, parts ...part) {
-	s.conn.AddRule(&nftables.Rule{Table: s.table, Chain: c, Exprs: slices.Concat(parts...)})
+	s.rules++
+	s.conn.AddRule(&nftables.Rule{Table: s.table, Chain: c, Exprs: slices.Concat(parts...), UserData: signature})
 }
 
-// set creates a set or map, or replaces its elements.
+// set creates a set or map, or replaces its elements. A static map is named after its elements, because nft cannot load a saved copy into
+// a map that has other values by now.
 func (s *script) set(set *nftables.Set, elements []nftables.SetElement) *nftables.Set {
-	set.Table = s.table
-	if err := s.conn.AddSet(set, nil); err != nil {
-		s.errs = append(s.errs, err)
-		return set
-	}
-	s.conn.FlushSet(set)
-	for some := range slices.Chunk(elements, elementsPerMessage) {
-		if err := s.conn.SetAddElements(set, some); err != nil {
-			s.errs = append(s.errs, err)
+	if set.IsMap && !set.Dynamic {
+		sum := fnv.New32()
+		for _, e := range elements {
+			sum.Write(slices.Concat(e.Key, e.Val))
 		}
+		set.Name += fmt.Sprintf("-%x", sum.Sum32())
+	}
+	set.Table, s.setNames[set.Name] = s.table, true
+	s.errs = append(s.errs, s.conn.AddSet(set, nil))
+	if !set.Dynamic {
+		s.conn.FlushSet(set)
+	}
+	for some := range slices.Chunk(elements, elementsPerMessage) {
+		s.errs = append(s.errs, s.conn.SetAddElements(set, some))
 	}
 	return set
+}
+
+// dup sends a copy of the packet to the neighbor in the first register, by its route. It names the interface only in a VRF: a saved
+// ruleset does not load before all interfaces in it exist.
+func dup(link int) part {
+	if l, err := netlink.LinkByIndex(link); err == nil && l.Attrs().Slave != nil && l.Attrs().Slave.SlaveType() == "vrf" {
+		const device = r0 + 4 // after the longest address
+		return part{constant(native(uint32(link)), device), &expr.Dup{RegAddr: r0, RegDev: device, IsRegDevSet: true}}
+	}
+	return part{&expr.Dup{RegAddr: r0}}
 }
 
 // elementsPerMessage keeps the attribute that holds them below the 64 KiB of netlink.
@@ -100,11 +136,11 @@ func payload(base expr.PayloadBase, offset, n, register uint32) expr.Any {
 }
 
 func network(offset, n, register uint32) expr.Any {
-	return payload(expr.PayloadBaseNetworkHeader, offset, n, register)
+	return payload(networkHeader, offset, n, register)
 }
 
 func transport(offset, n, register uint32) expr.Any {
-	return payload(expr.PayloadBaseTransportHeader, offset, n, register)
+	return payload(transportHeader, offset, n, register)
 }
 
 func is(value []byte) expr.Any  { return &expr.Cmp{Op: expr.CmpOpEq, Register: r0, Data: value} }
@@ -136,11 +172,14 @@ func portIn(load expr.Any, p pool.Port) part {
 	return part{protocolOf(r0), is([]byte{p.Protocol}), load, match}
 }
 
-// original loads a part of the connection as the client addressed it.
-func original(key expr.CtKey) expr.Any { return &expr.Ct{Key: key, Register: r0, Direction: 0} }
+// ct loads a property of the connection. Addresses and ports are those that the client used.
+func ct(key expr.CtKey) expr.Any { return &expr.Ct{Key: key, Register: r0} }
+
+// to matches a destination address.
+func (s *script) to(a netip.Addr) part { return part{s.destination(r0), is(a.AsSlice())} }
 
 // calling matches the packets of connections that a client opened to an address.
-func calling(a netip.Addr) part { return part{original(expr.CtKeyDST), is(a.AsSlice())} }
+func calling(a netip.Addr) part { return part{ct(expr.CtKeyDST), is(a.AsSlice())} }
 
 func constant(value []byte, register uint32) expr.Any {
 	return &expr.Immediate{Register: register, Data: value}
@@ -150,9 +189,14 @@ func constant(value []byte, register uint32) expr.Any {
 const (
 	tagUntracked = 0x70610010 // a probe or provocation that conntrack must ignore
 	tagAdmitted  = 0x70610020 // a first packet that the firewall has accepted
+	tagBalanced  = 0x70610030 // a packet for the virtual IP that the holder's rules have left on this node
 )
 
 func tag() expr.Any { return &expr.Meta{Key: expr.MetaKeyPRIORITY, Register: r0} }
+
+func tagAs(tag uint32) part {
+	return part{constant(native(tag), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0}}
+}
 
 // external matches packets that came from another host.
 var external = part{&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: r0}, not(nativeShort(unix.ARPHRD_LOOPBACK))}
@@ -181,15 +225,13 @@ func flags(of byte, op expr.CmpOp, with byte) part {
 
 func mark(register uint32) expr.Any { return &expr.Meta{Key: expr.MetaKeyMARK, Register: register} }
 
-func setMark(register uint32) expr.Any {
-	return &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: register}
-}
+var setMark = &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: r0}
 
 // noMark is the mark of a packet for which no backend was found.
 var noMark = []byte{0, 0, 0, 0}
 
 var (
-	blank   = part{constant(noMark, r0), setMark(r0)}
+	blank   = part{constant(noMark, r0), setMark}
 	unknown = part{mark(r0), is(noMark)}
 )
 
@@ -201,25 +243,25 @@ const value = r0 + 8
 
 func native(n uint32) []byte { return binaryutil.NativeEndian.PutUint32(n) }
 
-func lookup(in *nftables.Set, key, value uint32) expr.Any {
-	return &expr.Lookup{SourceRegister: key, DestRegister: value, IsDestRegSet: true, SetName: in.Name, SetID: in.ID}
+func lookup(in *nftables.Set) expr.Any {
+	return &expr.Lookup{SourceRegister: r0, DestRegister: r0, IsDestRegSet: true, SetName: in.Name, SetID: in.ID}
 }
 
-func in(set *nftables.Set, key uint32, invert bool) expr.Any {
-	return &expr.Lookup{SourceRegister: key, SetName: set.Name, SetID: set.ID, Invert: invert}
+func in(set *nftables.Set, invert bool) expr.Any {
+	return &expr.Lookup{SourceRegister: r0, SetName: set.Name, SetID: set.ID, Invert: invert}
 }
 
 // remember writes a register's value into a map of connections.
-func remember(flows *nftables.Set, key, value uint32, keep time.Duration) expr.Any {
-	return &expr.Dynset{SrcRegKey: key, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: unix.NFT_DYNSET_OP_UPDATE, Timeout: keep}
+func remember(flows *nftables.Set, value uint32, keep time.Duration) expr.Any {
+	return &expr.Dynset{SrcRegKey: r0, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: unix.NFT_DYNSET_OP_UPDATE, Timeout: keep}
 }
 
 // record adds the key in the first registers to a set.
-func record(set *nftables.Set, keep time.Duration) expr.Any { return remember(set, r0, 0, keep) }
+func record(set *nftables.Set, keep time.Duration) expr.Any { return remember(set, 0, keep) }
 
 // forget deletes from a map of connections. The kernel requires a value register even so.
-func forget(flows *nftables.Set, key, value uint32) expr.Any {
-	return &expr.Dynset{SrcRegKey: key, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: opDelete}
+func forget(flows *nftables.Set) expr.Any {
+	return &expr.Dynset{SrcRegKey: r0, SrcRegData: value, SetName: flows.Name, SetID: flows.ID, Operation: opDelete}
 }
 
 // opDelete is NFT_DYNSET_OP_DELETE.
