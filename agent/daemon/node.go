@@ -310,7 +310,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	c, err := guard.Protect(executor.Config{
 		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot,
 		Registry: n.registry, Dir: opt.DataDir, Fence: fencer.CarryOut, Uptime: opt.uptime, Logger: n.log,
-		Permits: opt.permitsPath(), Screen: n.screen, Attributes: n.sessionAttributes, Secrets: n.secrets.Lookup,
+		Permits: opt.permitsPath(), Given: opt.givenPath(), Screen: n.screen, Attributes: n.sessionAttributes, Secrets: n.secrets.Lookup,
 	})
 	if err != nil {
 		return nil, err

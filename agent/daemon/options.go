@@ -89,7 +89,7 @@ func (o *Options) complete() {
 	if o.Ready == nil {
 		o.Ready = func() {}
 	}
-	secret.Reserve(o.keyPath(), o.secretsPath(), o.logPath(), o.snapshotsPath(), filepath.Join(o.ConfigDir, "web"), filepath.Join(o.DataDir, "history"),
+	secret.Reserve(o.keyPath(), o.secretsPath(), o.givenPath(), o.logPath(), o.snapshotsPath(), filepath.Join(o.ConfigDir, "web"), filepath.Join(o.DataDir, "history"),
 		filepath.Join(o.DataDir, "*.json*"))
 }
 
@@ -98,6 +98,9 @@ func (o *Options) keyPath() string  { return filepath.Join(o.ConfigDir, "key") }
 
 // secretsPath caches the secrets that a node without a log was given.
 func (o *Options) secretsPath() string { return filepath.Join(o.RunDir, "secrets.json") }
+
+// givenPath holds the values that are masked in the output of services.
+func (o *Options) givenPath() string { return filepath.Join(o.RunDir, "masked.json") }
 
 // remotePath holds a remote node's credentials.
 func (o *Options) remotePath() string { return filepath.Join(o.DataDir, "remote.json") }

@@ -131,7 +131,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	n.known = secrets.NewCache(ctx, n.opt.secretsPath(), n.askSecret, n.opt.Logger)
 	n.logs = diagnostics.NewLogs(registry, n.known.Lookup)
 	n.exec, err = executor.New(executor.Config{
-		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(),
+		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(), Given: n.opt.givenPath(),
 		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
 	})
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/durable"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -53,6 +54,8 @@ type Config struct {
 	Blocked func(operation string) (now bool, last time.Time)
 	// Secrets has the secrets that the cluster stores; it may be nil.
 	Secrets secret.Store
+	// Given is a file in memory that keeps the values to mask for the next daemon; it may be empty.
+	Given string
 	// Attributes returns Welcome.Attributes; it may be nil.
 	Attributes func() map[string]string
 	// Rand draws the phase of recurring monitors; nil means a source seeded by node and incarnation.
@@ -72,6 +75,7 @@ type Executor struct {
 	j         *journal
 	timings   timings
 	secrets   lastSecrets
+	given     givenSecrets
 	repeating atomic.Int32 // operations that have outlasted their timeouts because the node was blocked
 	started   time.Time
 	uptime    time.Duration   // at started
@@ -140,6 +144,9 @@ func New(cfg Config) (*Executor, error) {
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	e.permits = e.readPermits()
+	if durable.ReadJSON(cfg.Given, &e.given.values) != nil { // there is none after a boot
+		e.given.values = map[string][]string{}
+	}
 	var err error
 	if e.j, err = openJournal(cfg.Dir, cfg.Logger, cfg.openFile, e.fill); err != nil {
 		e.cancel()

@@ -223,7 +223,7 @@ func (e *Executor) call(ctx context.Context, j *job, runner resources.Runner, re
 	}
 	if e.cfg.Screen != nil {
 		if answer := e.cfg.Screen(full); answer != nil {
-			return full.HideIn(*answer).Trim(), nil
+			return e.mask(req, *answer), nil
 		}
 	}
 	full, other := attempts(req, full, earlier)
@@ -231,7 +231,7 @@ func (e *Executor) call(ctx context.Context, j *job, runner resources.Runner, re
 	if other != nil && !running(out.Code) && ctx.Err() == nil {
 		var again resources.Result
 		if again, back = e.callAgent(ctx, runner, *other); running(again.Code) {
-			full, out, stale = *other, full.HideIn(again), errors.New("the monitor succeeds only with the previous value of a secret")
+			full, out, stale = *other, again, errors.New("the monitor succeeds only with the previous value of a secret")
 		}
 	}
 	e.secrets.remember(req, full, out)
@@ -254,7 +254,7 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 	select {
 	case out = <-answer:
 		<-gone
-		return req.HideIn(out).Trim(), nil
+		return e.mask(req, out), nil
 	case <-ctx.Done():
 	}
 	t := time.NewTimer(runnerGrace)
@@ -263,7 +263,7 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 	case out = <-answer:
 		<-gone
 		out.TimedOut = out.TimedOut || errors.Is(ctx.Err(), context.DeadlineExceeded) && out.Code == resources.GenericError
-		return req.HideIn(out).Trim(), nil
+		return e.mask(req, out), nil
 	case <-t.C:
 	}
 	out = resources.Errorf(resources.GenericError, "%s did not finish within %v, and was still running %v after it was canceled", req.Operation, req.Timeout, runnerGrace)

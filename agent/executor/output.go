@@ -45,7 +45,7 @@ func (e *Executor) withOutput(j *job, res transition.Result, began time.Time) tr
 	return res
 }
 
-// lastLines returns the end of a log without the request's secrets; nothing if it cannot be read or masked.
+// lastLines returns the end of a log without secrets; nothing if it cannot be read or masked.
 func (e *Executor) lastLines(ctx context.Context, reader output.Reader, req resources.Request, q output.Query) []string {
 	req, err := e.cfg.Secrets.Resolve(req)
 	if err != nil {
@@ -55,7 +55,7 @@ func (e *Executor) lastLines(ctx context.Context, reader output.Reader, req reso
 	if err != nil {
 		return nil
 	}
-	clean := output.Cleaner(output.Secrets(req))
+	clean := output.Cleaner(e.Given(""))
 	for i, line := range page.Lines {
 		page.Lines[i] = clean(line)
 	}

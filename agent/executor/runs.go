@@ -186,12 +186,13 @@ func (e *Executor) executeRun(r *jobRun) {
 	if out.Code == resources.Unknown {
 		return
 	}
+	out.Result = e.mask(req, out.Result)
 	res := RunResult{
 		Begun: !out.Began.IsZero(), Stopped: out.Code == resources.NotRunning, RC: int(out.Code),
-		Reason: req.HideIn(out.Result).Trim().Reason, BeganMS: r.BeganMS,
+		Reason: out.Reason, BeganMS: r.BeganMS,
 	}
 	if res.Reason == "" { // use the last line of output
-		lines := strings.Split(strings.TrimSpace(req.HideIn(out.Result).Trim().Output), "\n")
+		lines := strings.Split(out.Output, "\n")
 		res.Reason = resources.CleanText(lines[len(lines)-1], resources.ReasonMax, false)
 	}
 	if res.Begun {

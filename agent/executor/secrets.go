@@ -13,7 +13,7 @@ import (
 // removed before the resource has restarted with another. That says nothing about the service. Without the last value, its monitor would
 // fail, and a failed stop would get the node fenced.
 
-// lastSecrets holds the secrets that each active resource last worked with. They are never written to a file.
+// lastSecrets holds the secrets that each active resource last worked with.
 type lastSecrets struct {
 	mu     sync.Mutex
 	values map[string]map[string]string // by resource and reference; the inner maps are immutable
@@ -54,6 +54,7 @@ func (l *lastSecrets) remember(asked, full resources.Request, out resources.Resu
 // stale says why. Without those, a monitor, demotion or stop runs with the references, and any other operation is refused.
 func (e *Executor) reveal(j *job, runner resources.Runner, req resources.Request, earlier map[string]string) (full resources.Request, refused *resources.Result, stale error) {
 	full, stale, err := e.cfg.Secrets.ResolveOrRecall(req, earlier)
+	e.noteSecrets(full)
 	if agent, builtIn := runner.(resources.Checker); builtIn && err == nil {
 		if err = secret.Rejected(agent, req, full); err != nil && hasAll(earlier, req, full) {
 			full, stale, err = secret.Recall(req, earlier), err, nil

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 
 	"paceline/agent/api"
@@ -94,24 +95,23 @@ func (s *handler) removeSecret(ctx context.Context, q *request) (any, error) {
 	return s.listSecrets(ctx, q)
 }
 
+// innerReference matches a variable that is set to a secret reference, which would not be resolved.
+var innerReference = regexp.MustCompile(`=["']?secret:(cluster|file|credential):`)
+
 // checkReferences refuses a change that adds a malformed secret reference. Its resource would be restarted, and fail on every node.
 func checkReferences(q *request, before, next *cib.Configuration) error {
 	known := map[string]bool{}
-	before.EachValue(func(_, _, value string) {
-		if secret.Is(value) {
-			known[value] = true
-		}
-	})
+	before.EachValue(func(_, _, value string) { known[value] = true })
 	var faults []api.Problem
 	next.EachValue(func(owner, name, value string) {
-		if !secret.Is(value) || known[value] {
+		if known[value] || !secret.Is(value) && (name != "env" || !innerReference.MatchString(value)) {
 			return
 		}
 		known[value] = true
 		if secret.CheckReference(value) != nil { // the value is not quoted: it may be the password itself
 			faults = append(faults, api.Problem{
 				Name: api.ProblemParameter, Severity: api.SeverityError, Object: owner, What: name + " is not a valid secret reference",
-				Hint: "use secret:cluster:NAME, secret:file:/path or secret:credential:NAME",
+				Hint: "use secret:cluster:NAME, secret:file:/path or secret:credential:NAME as the whole value; a secret for env holds NAME=value lines",
 			})
 		}
 	})

@@ -3,10 +3,12 @@ package access
 import (
 	"encoding"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"paceline/agent/api"
 	"paceline/agent/cib"
 )
 
@@ -58,8 +60,13 @@ func word(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c >= 0x80
 }
 
-// Text returns the text with every hidden name and value replaced.
-func (m *Mask) Text(text string) string { return m.replace(text, m.lengths) }
+// quotedOutput matches the output of a service at the end of a reason. A service may print anything.
+var quotedOutput = regexp.MustCompile(`; last (output|line of its log): .*`)
+
+// Text returns the text with every hidden name and value replaced, and without the output of services.
+func (m *Mask) Text(text string) string {
+	return m.replace(quotedOutput.ReplaceAllString(text, ""), m.lengths)
+}
 
 // Names reports whether a text contains a hidden name.
 func (m *Mask) Names(text string) bool { return m.replace(text, nil) != text }
@@ -174,6 +181,10 @@ func (m *Mask) filter(v reflect.Value, holds content) (clean reflect.Value, refe
 			}
 		}
 	case reflect.Struct:
+		if run, is := reflect.TypeAssert[api.JobRun](v); is && run.Outcome == api.RunDone {
+			run.Reason = "" // its last line of output
+			v = reflect.ValueOf(run)
+		}
 		for i := range t.NumField() {
 			if !t.Field(i).IsExported() {
 				continue

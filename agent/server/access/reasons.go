@@ -11,6 +11,9 @@ import (
 // jobReason matches the reason of a run in the JSON state of a job.
 var jobReason = regexp.MustCompile(`"reason":"(?:[^"\\]|\\.)*"`)
 
+// jobOutput matches the reason of a successful run, which is its last line of output.
+var jobOutput = regexp.MustCompile(`("outcome":"done"),` + jobReason.String())
+
 // maskReasons masks hidden values in the free text of a filtered status: agents quote their parameters when they fail. seen is changed.
 func maskReasons(full, seen *cib.CIB) {
 	var mask *Mask
@@ -39,7 +42,7 @@ func maskReasons(full, seen *cib.CIB) {
 	}
 	for _, ticket := range seen.Status.Tickets {
 		for i, a := range ticket.Extra {
-			ticket.Extra[i].Value = jobReason.ReplaceAllStringFunc(a.Value, func(member string) string {
+			ticket.Extra[i].Value = jobReason.ReplaceAllStringFunc(jobOutput.ReplaceAllString(a.Value, "$1"), func(member string) string {
 				key, quoted, _ := strings.Cut(member, ":")
 				var reason string
 				_ = json.Unmarshal([]byte(quoted), &reason) // an unreadable reason is dropped

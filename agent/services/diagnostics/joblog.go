@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/resources/agents/job"
+	"paceline/resources/host/output"
 )
 
 // JobLog returns the output of a job's run on this node.
@@ -20,5 +21,5 @@ func JobLog(from Source, resource, run string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return string(cib.Redactor(from.Secrets)(text)), nil
+	return string(cib.Redactor(from.Secrets)([]byte(output.Hider(from.Given)(string(text))))), nil
 }

@@ -57,7 +57,7 @@ func (l *Logs) Read(ctx context.Context, from Source, r LogRequest) (output.Page
 	go func() { // it may hang with the log's file system
 		var err error
 		page, err = reader.Log(ctx, req, r.Query)
-		page.Lines = l.masked(page.Lines, req, from.Secrets)
+		page.Lines = l.masked(page.Lines, req, from)
 		read <- err
 		time.AfterFunc(logReadTime-time.Since(began), func() { <-l.slots })
 	}()
@@ -77,9 +77,9 @@ func noLog(what string, req resources.Request) error {
 	return e.WithHint("`paceline explain %s` shows the agent's last output after a failure", id)
 }
 
-// masked cleans lines in place. It masks the configuration's secrets, and those that the resource's parameters refer to.
-func (l *Logs) masked(lines []string, req resources.Request, configured []string) []string {
-	var referenced []string
+// masked cleans lines in place. It masks the configuration's secrets, those that were given to resources, and those that the resource's parameters refer to.
+func (l *Logs) masked(lines []string, req resources.Request, from Source) []string {
+	referenced := from.Given
 	for name, value := range req.Params {
 		one := req
 		one.Params = map[string]string{name: value}
@@ -87,7 +87,7 @@ func (l *Logs) masked(lines []string, req resources.Request, configured []string
 			referenced = append(referenced, output.Secrets(full)...)
 		}
 	}
-	clean, redact := output.Cleaner(referenced), cib.Redactor(configured)
+	clean, redact := output.Cleaner(referenced), cib.Redactor(from.Secrets)
 	for i, line := range lines {
 		lines[i] = string(redact([]byte(clean(line))))
 	}

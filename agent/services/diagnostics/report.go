@@ -44,6 +44,7 @@ type Source struct {
 	TraceDir      string
 	JobLogs       string   // folder with the output of scheduled jobs
 	Secrets       []string // values that the configuration has now
+	Given         []string // see executor.Executor.Given; masked in the output of services
 }
 
 // Report collects what this node can say about a span of time: its daemon's configuration and log, the journal of what it

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"paceline/resources"
+	"paceline/resources/host/output"
 )
 
 // boundedLog is a file that keeps the beginning and end of its input within LogMax bytes. It is readable at any time.
@@ -94,18 +97,14 @@ func prune(dir string) {
 	}
 }
 
-// tail returns the end of a log.
-func tail(path string) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
+// maskLog removes the request's secrets from the log of a finished run, and returns its end.
+func maskLog(path string, req resources.Request) string {
+	raw, _ := os.ReadFile(path) // the command may not have started
+	text := output.Hider(output.Secrets(req))(string(raw))
+	if text != string(raw) {
+		_ = os.WriteFile(path, []byte(text), 0o600) // it is also masked when it is read
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > tailMax {
-		_, _ = f.Seek(-tailMax, io.SeekEnd)
-	}
-	b, _ := io.ReadAll(io.LimitReader(f, tailMax))
-	return string(b)
+	return text[max(0, len(text)-tailMax):]
 }
 
 // lastLine returns the last non-blank line.

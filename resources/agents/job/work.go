@@ -124,7 +124,7 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	stop := r.processRequest(req, resources.Stop)
 	stop.Timeout, stop.Params["kill_after"] = endBudget, fmt.Sprintf("%dms", r.killAfter.Milliseconds())
 	left := r.processes.Run(ctx, stop) // also stops the leftovers of a finished command
-	res := resources.Result{Code: resources.OK, Output: tail(Log(r.c.LogDir, req.Resource, n.Key))}
+	res := resources.Result{Code: resources.OK, Output: maskLog(Log(r.c.LogDir, req.Resource, n.Key), req)}
 	switch {
 	case ended && e.Code == 0:
 	case ended:

@@ -11,11 +11,12 @@ package output
 import (
 	"context"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/secret"
 )
 
 const (
@@ -55,40 +56,42 @@ type Reader interface {
 // escapeSequence matches the terminal's control sequences, such as colors.
 var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 
-// variable matches NAME=value, with the value quoted or not.
-var variable = regexp.MustCompile(`\w+=(?:"([^"]*)"|'([^']*)'|(\S+))`)
-
 // Secrets lists the values that a service must not reveal: the request's secrets and, if the parameter env is one, its variables.
 func Secrets(req resources.Request) (values []string) {
 	for _, name := range req.Secret {
 		values = append(values, req.Params[name])
 	}
 	if req.IsSecret("env") {
-		for _, m := range variable.FindAllStringSubmatch(req.Params["env"], -1) {
-			values = append(values, m[1]+m[2]+m[3])
+		variables, _ := secret.Variables(req.Params["env"])
+		for _, v := range variables {
+			values = append(values, v.Value)
 		}
 	}
 	return values
 }
 
+// Hider returns a function that masks the secrets in a text.
+func Hider(secrets []string) func(text string) string {
+	// The longest comes first, since one may contain another.
+	secrets = slices.SortedFunc(slices.Values(secrets), func(a, b string) int { return len(b) - len(a) })
+	return (&resources.Request{Params: map[string]string{"all": strings.Join(secrets, "\n")}, Secret: []string{"all"}}).Hide
+}
+
 // Cleaner returns a function that makes a line valid UTF-8 without control characters, masks the secrets and bounds its length.
 func Cleaner(secrets []string) func(line string) string {
-	req := &resources.Request{Params: map[string]string{}}
-	for i, value := range secrets {
-		req.Params[strconv.Itoa(i)], req.Secret = value, append(req.Secret, strconv.Itoa(i))
-	}
-	return func(line string) string { return clean(req, line) }
+	hide := Hider(secrets)
+	return func(line string) string { return clean(hide, line) }
 }
 
 // urlPassword matches the user and password of a URL.
 var urlPassword = regexp.MustCompile(`(://[^\s/:@"']*:)[^\s/"']+@`)
 
-func clean(req *resources.Request, line string) string {
+func clean(hide func(string) string, line string) string {
 	line = strings.TrimRight(line, "\r\n")
 	if strings.Contains(line, "\x1b") {
 		line = escapeSequence.ReplaceAllString(line, "")
 	}
-	if line = req.Hide(line); strings.Contains(line, "://") {
+	if line = hide(line); strings.Contains(line, "://") {
 		line = urlPassword.ReplaceAllString(line, "${1}***@")
 	}
 	if len(line) > lineMax {

@@ -125,6 +125,9 @@ func substitute(req resources.Request, read func(reference string) (string, erro
 		if err != nil {
 			return req, fmt.Errorf("parameter %s: %w", name, err)
 		}
+		if name == "env" && req.Agent.Provider == "paceline" && !Is(value) {
+			value = asWords(value)
+		}
 		params[name] = value
 	}
 	// A trace of a shell agent has every value that the shell sees.

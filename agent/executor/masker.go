@@ -1,0 +1,73 @@
+package executor
+
+import (
+	"slices"
+	"sync"
+
+	"paceline/agent/cib"
+	"paceline/resources"
+	"paceline/resources/host/output"
+	"paceline/resources/host/secret"
+	"paceline/resources/host/statefile"
+)
+
+// givenMax bounds the values that are masked for one resource. The oldest and the newest are kept.
+const givenMax = 2000
+
+// givenSecrets holds every secret that a resource was given on this node since the boot. A service keeps using a value after it was
+// changed, and its log outlasts it.
+type givenSecrets struct {
+	mu     sync.Mutex
+	values map[string][]string // by primitive
+}
+
+// noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords in the configuration.
+func (e *Executor) noteSecrets(req resources.Request) {
+	values := output.Secrets(req)
+	plain, _ := secret.Variables(req.Params["env"])
+	for name, value := range req.Params {
+		plain = append(plain, secret.Variable{Name: name, Value: value})
+	}
+	for _, v := range plain {
+		if cib.SecretName(v.Name) && !secret.Is(v.Value) && v.Value != cib.Mask {
+			values = append(values, v.Value)
+		}
+	}
+	g, id, added := &e.given, cib.BaseID(req.Resource), false
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, value := range values {
+		if known := g.values[id]; !slices.Contains(known, value) {
+			if len(known) >= givenMax {
+				known = slices.Delete(known, givenMax/2, givenMax/2+1)
+			}
+			g.values[id], added = append(known, value), true
+		}
+	}
+	if added && e.cfg.Given != "" {
+		if err := statefile.Write(e.cfg.Given, 0o600, g.values); err != nil {
+			e.log.Warn("changed secrets may not be masked after a restart of the daemon", "cause", err)
+		}
+	}
+}
+
+// Given returns the secrets that a resource was given since the boot; for "", those of all resources.
+func (e *Executor) Given(resource string) (values []string) {
+	e.given.mu.Lock()
+	defer e.given.mu.Unlock()
+	for id, known := range e.given.values {
+		if resource == "" || id == cib.BaseID(resource) {
+			values = append(values, known...)
+		}
+	}
+	return values
+}
+
+// mask removes secrets from an agent's result, and bounds it. The reason is checked only for the resource's own, because the variables
+// of another may be ordinary words.
+func (e *Executor) mask(req resources.Request, out resources.Result) resources.Result {
+	if out.Reason != "" || out.Output != "" {
+		out.Reason, out.Output = output.Hider(e.Given(req.Resource))(out.Reason), output.Hider(e.Given(""))(out.Output)
+	}
+	return out.Trim()
+}

@@ -1,0 +1,47 @@
+package executor
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"paceline/resources"
+	"paceline/resources/agents/process"
+)
+
+// A service prints every password that it has ever had, and fails. The password is given in another way, and to another daemon, each time.
+func TestEveryGivenSecretIsMasked(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "env")
+	t.Setenv("CREDENTIALS_DIRECTORY", dir)
+	for i, c := range []struct{ env, value string }{
+		{"secret:file:" + file, "# comment\r\nKEY=planted one\r\nB=2\r\n"},
+		{"secret:file:" + file, "KEY='planted one, planted two'"},
+		{"secret:credential:env", `A=1 KEY="planted\"three"`},
+		{"secret:cluster:env", `export KEY=planted\\four`},
+		{"DB_PASSWORD=planted-five", ""},
+	} {
+		if err := os.WriteFile(file, []byte(c.value), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		cfg := config(t.TempDir(), newAgents())
+		cfg.Given, cfg.Registry = filepath.Join(dir, "given"), &resources.Registry{}
+		cfg.Secrets = func(string) (string, error) { return c.value, nil }
+		cfg.Registry.Register(process.Agent, process.New(process.Config{RunDir: t.TempDir()}))
+		e := start(t, cfg)
+		co := dial(t, e, hello(1))
+		x := recurring("db", 0)
+		x.Operation, x.Agent.Provider, x.Agent.Type = resources.Start, process.Agent.Provider, process.Agent.Type
+		x.Params = map[string]string{
+			"command": "/bin/sh", "args": `-c 'printf "<%s>" "$KEY$DB_PASSWORD"; exit 1'`, "env": c.env,
+			"log_file": filepath.Join(dir, "log"), "ready_file": filepath.Join(dir, "ready"),
+		}
+		if r, want := co.do(x), strings.Repeat("<***>", i+1); r.Output != want || !strings.HasSuffix(r.ExitReason, want) {
+			t.Errorf("%s: reason %q, output %q", c.env, r.ExitReason, r.Output)
+		}
+		co.s.Close()
+		<-co.served
+		stopExecutor(t, e)
+	}
+}
