@@ -70,6 +70,7 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 			most, _ := s.Meta(a, nil, "clone-max")
 			return a.Kind == cib.KindClone && most != "1"
 		})
+		p.meta["cloned"] = strconv.FormatBool(p.cloned)
 		out = append(out, p)
 	})
 	return out

@@ -195,11 +195,24 @@ func TestTheNewValueOfASecretIsChecked(t *testing.T) {
 		{database + "s port=0", "Passw0rd", ""},
 		{updater, "UGFzc3cwcmQ=", ""},
 		{updater, "Passw0rd!", "neither base64"},
-		{"process params command=/no/server env=secret:cluster:s", "A=my Passw0rd", "parameter env"},
+		{"process params command=/no/server env=secret:cluster:s", "my Passw0rd", "parameter env"},
+		{"process params command=/no/server env=secret:cluster:s", "# comment\r\nA=my Passw0rd\r\n", ""},
 	} {
 		got := text(r.SecretProblems(x(t, c.primitive), "s", c.value))
 		if expect(t, c.primitive, got, c.want); strings.Contains(got, "Passw0rd") {
 			t.Errorf("the value is shown: %s", got)
 		}
+	}
+}
+
+func TestClonedLocalFileSystem(t *testing.T) {
+	r := newReview(t)
+	const refused = "a clone corrupts a local file system on /dev/a"
+	for params, want := range map[string]string{"": refused, "fstype=xfs": refused, "fstype=gfs2": "", "options=ro": "", "options=bind": "", "separate_disks=true": ""} {
+		single := "primitive x ocf:paceline:mount params device=/dev/a directory=/a " + params
+		cloned := parse(t, single+"\nclone c x")
+		expect(t, params, text(r.NewProblems(parse(t, single), cloned)), want)
+		expect(t, params, text(r.Problems(cloned)), want)
+		expect(t, params, text(r.NewProblems(cloned, cloned)), "")
 	}
 }

@@ -37,11 +37,13 @@ var meta = resources.MetaData{
 			Name: "force_unmount", Type: "select", Default: "yes", Values: []string{"yes", "safe", "no"},
 			ShortDesc: "How a stop treats processes that keep the mount busy: yes sends SIGTERM, and SIGKILL after half of the timeout, safe sends only SIGTERM, no only waits",
 		},
+		{Name: "separate_disks", Type: "boolean", Default: "no", Reloadable: true, ShortDesc: "The device is a different disk on each node, so a clone may write to a local file system such as ext4"},
 	},
 	Actions: []resources.Action{
 		{Name: resources.Start, Timeout: 60 * time.Second},
 		{Name: resources.Stop, Timeout: 60 * time.Second},
 		{Name: resources.Monitor, Timeout: 40 * time.Second, Interval: 20 * time.Second},
+		{Name: resources.ReloadAgent, Timeout: 40 * time.Second},
 		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
 		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
 	},
@@ -78,6 +80,11 @@ func read(req resources.Request) (settings, resources.Result) {
 	}
 	if s.bind() {
 		s.fstype = "none"
+	}
+	// Only the review of a configuration sets cloned, so existing clones still start.
+	if req.Meta["cloned"] == "true" && s.exclusive() && !v.Bool("separate_disks") {
+		v.Failf("device", "a clone corrupts a local file system on %s if the nodes share that disk; set fstype if it has gfs2 or ocfs2, "+
+			"or separate_disks=true if each node has its own", s.device)
 	}
 	if v.Err() != nil {
 		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
