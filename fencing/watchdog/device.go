@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -39,18 +41,14 @@ func openDevice(path string, timeout, pretimeout time.Duration) (_ *device, err 
 	if err != nil {
 		return nil, fmt.Errorf("open watchdog %s: not a watchdog device: %w", path, err)
 	}
-	if info.Options&unix.WDIOF_MAGICCLOSE == 0 {
-		return nil, fmt.Errorf("open watchdog %s: it cannot be disarmed cleanly (no magic close), so stopping the daemon would always reset the node", path)
+	if err := checkDriver("/sys", info); err != nil {
+		return nil, fmt.Errorf("open watchdog %s: %w", path, err)
 	}
-	if info.Options&unix.WDIOF_SETTIMEOUT != 0 {
-		if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int((timeout+time.Second-1)/time.Second)); err != nil {
-			return nil, fmt.Errorf("set the timeout of watchdog %s to %v: %w", path, timeout, err)
-		}
+	// Some drivers can do more than they announce. The timeout is read back below.
+	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int((timeout+time.Second-1)/time.Second)); err != nil && info.Options&unix.WDIOF_SETTIMEOUT != 0 {
+		return nil, fmt.Errorf("set the timeout of watchdog %s to %v: %w", path, timeout, err)
 	}
 	if pretimeout > 0 {
-		if info.Options&unix.WDIOF_PRETIMEOUT == 0 {
-			return nil, fmt.Errorf("set the pretimeout of watchdog %s: not supported by the device", path)
-		}
 		if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, int(pretimeout/time.Second)); err != nil {
 			return nil, fmt.Errorf("set the pretimeout of watchdog %s to %v: %w", path, pretimeout, err)
 		}
@@ -68,6 +66,28 @@ func openDevice(path string, timeout, pretimeout time.Duration) (_ *device, err 
 	// Only now is it known to be a real watchdog. Without the trigger, as in a container, the timer alone resets the machine.
 	d.sysrq, _ = os.OpenFile(sysrqTrigger, os.O_WRONLY, 0)
 	return d, d.Feed()
+}
+
+// ipmiParameters is where sysfs has the settings of ipmi_watchdog, which is not in the class watchdog.
+const ipmiParameters = "/module/ipmi_watchdog/parameters/"
+
+// checkDriver returns why a watchdog might not reset the machine after a crash of the daemon. The magic close cannot be tried out without
+// a reset. ipmi_watchdog has it, but does not announce it (Documentation/driver-api/ipmi.rst).
+func checkDriver(sys string, info *unix.WatchdogInfo) error {
+	if unix.ByteSliceToString(info.Identity[:]) == "IPMI" {
+		if !fileIs(sys+ipmiParameters+"action", "reset", "power_cycle", "power_off") {
+			return errors.New("it would not reset the machine: load ipmi_watchdog with action=reset")
+		}
+	} else if info.Options&unix.WDIOF_MAGICCLOSE == 0 {
+		return errors.New("it cannot tell a crash of the daemon from a clean stop (no magic close): use another watchdog")
+	}
+	return nil
+}
+
+// fileIs reports whether a file in sysfs has one of the values.
+func fileIs(path string, values ...string) bool {
+	text, _ := os.ReadFile(path) // a missing file has none
+	return slices.Contains(values, strings.TrimSpace(string(text)))
 }
 
 func (d *device) Feed() error {

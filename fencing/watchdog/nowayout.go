@@ -43,9 +43,11 @@ func unstoppable(sys string, major, minor uint32) bool {
 	dir := filepath.Join(sys, "dev", "char", fmt.Sprintf("%d:%d", major, minor))
 	if major == 10 && minor == 130 {
 		dir = filepath.Join(sys, "class", "watchdog", "watchdog0")
+		if fileIs(sys+ipmiParameters+"nowayout", "Y", "1") { // that driver claims the legacy name
+			return true
+		}
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "nowayout"))
-	return err == nil && strings.TrimSpace(string(text)) == "1"
+	return fileIs(filepath.Join(dir, "nowayout"), "1")
 }
 
 // OpenWithFeeder is Open for a program whose main calls RunFeederProcess first. Close(true) hands a nowayout device to a feeder process, and
