@@ -2,6 +2,9 @@ module paceline
 
 go 1.26.0
 
+// Some BMCs have certificates with a negative serial number.
+godebug x509negativeserial=1
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/beevik/etree v1.8.1

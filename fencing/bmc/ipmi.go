@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -24,6 +25,15 @@ const (
 	sentCapabilities = 1
 	sentOpenSession  = 2
 )
+
+// sessionRefusals are the RMCP+ statuses that concern the BMC's resources or the cipher suite, and not the credentials.
+var sessionRefusals = []types.RmcpStatusCode{
+	types.RmcpStatusCodeNoResToCreateSess, types.RmcpStatusCodeNoResToCreateSessAtRole, types.RmcpStatusCodeInvalidAuthAlg,
+	types.RmcpStatusCodeInvalidIntegrityAlg, types.RmcpStatusCodeInvalidConfidentAlg, types.RmcpStatusCodeNoCipherSuiteMatch,
+}
+
+// notReady are the completion codes for busy, timeout, firmware update and initialization.
+var notReady = []types.CompletionCode{0xc0, 0xc3, 0xd1, 0xd2}
 
 var errNoReply = errors.New("no reply; check the address, the network, and that IPMI over LAN is enabled")
 
@@ -45,7 +55,8 @@ func (c *ipmi) login(ctx context.Context) error {
 			}
 			sent, answered := l.sent.Load(), l.answered.Load()
 			l.close()
-			atCipher := c.lanplus && sent == sentOpenSession
+			status := types.RmcpStatusCode(l.status.Load())
+			atCipher := c.lanplus && sent == sentOpenSession || slices.Contains(sessionRefusals, status)
 			switch errno, unreachable := errors.AsType[syscall.Errno](err); {
 			case unreachable:
 				return fmt.Errorf("unreachable: %w", errno)
@@ -54,9 +65,11 @@ func (c *ipmi) login(ctx context.Context) error {
 			case !answered:
 				err = errNoReply
 			case atCipher:
-				err = fmt.Errorf("it refused a session with cipher suite %d: it may have too many sessions, or need another cipher", cipher)
+				err = fmt.Errorf("it refused a session with cipher suite %d: it may have too many sessions, or need another cipher (%s)", cipher, status)
 			case sent == sentCapabilities:
 				return fmt.Errorf("it refused to start a login: %w", err)
+			case status != types.RmcpStatusCodeNoErrors:
+				return fmt.Errorf("%s: %w", status, errLogin)
 			default:
 				return errLogin
 			}
@@ -100,7 +113,7 @@ func (c *ipmi) request(ctx context.Context, f func(*client.Client) error) error 
 	}
 	l := c.link
 	err := l.run(ctx, func() error { return f(l.client) })
-	if _, answered := types.IsResponseError(err); answered {
+	if reply, answered := types.IsResponseError(err); answered && !slices.Contains(notReady, reply.CompletionCode()) {
 		return refusal{err}
 	}
 	if err != nil {

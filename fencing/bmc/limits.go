@@ -14,6 +14,8 @@ const (
 	resendAfter = time.Second
 	// logoutWait bounds the wait for the reply to an IPMI logout, which delays a confirmation.
 	logoutWait = 50 * time.Millisecond
+	// sessionLogoutWait is the same for a Redfish session. It includes a TLS handshake.
+	sessionLogoutWait = 3 * time.Second
 	// rebootOnTime bounds the second half of a reboot: the node is fenced by then, and recovery waits.
 	rebootOnTime = 10 * time.Second
 	// identifyTime bounds reading the identity of the target, and that of the BMC's system.

@@ -19,8 +19,9 @@ type link struct {
 	client *client.Client
 
 	sent      atomic.Int32
-	answered  atomic.Bool // the last packet sent got a reply
-	encrypted atomic.Bool // the last packet sent was encrypted
+	status    atomic.Uint32 // of the last step of an RMCP+ login, which the library reports only as text
+	answered  atomic.Bool   // the last packet sent got a reply
+	encrypted atomic.Bool   // the last packet sent was encrypted
 }
 
 // Dial hands the socket to the library.
@@ -41,6 +42,9 @@ func (l *link) Read(buffer []byte) (int, error) {
 		}
 		if l.accepts(buffer[:n:n]) {
 			l.answered.Store(true)
+			if n > 17 && buffer[4] == byte(types.AuthTypeRMCPPlus) && buffer[5]&0xf8 == 0x10 { // the payload types of a login
+				l.status.Store(uint32(buffer[17]))
+			}
 			return n, nil
 		}
 	}

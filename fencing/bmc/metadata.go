@@ -35,6 +35,8 @@ var (
 		{"systems_uri", "systems-uri", "string", "", "Path of the system, such as /redfish/v1/Systems/1; required if the BMC has several"},
 		{"ssl_ca_file", "", "string", "", "PEM file with the CA certificate, or with the BMC's own certificate; by default the system's CAs are trusted"},
 		{"ssl_insecure", "", "boolean", "0", "Do not verify the BMC's certificate"},
+		{"ssl_legacy", "", "boolean", "0", "Also offer TLS 1.0 and 1.1, RSA key exchange and other weak cipher suites, for old firmware"},
+		{"session_login", "", "boolean", "0", "Log in with a Redfish session, for a BMC that has basic authentication disabled"},
 		{"ssl_secure", "", "boolean", "", "Verify the BMC's certificate, which is the default"},
 		{"ssl", "", "boolean", "1", "Has no effect: HTTPS is always used"},
 	}

@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"cmp"
+	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -26,6 +27,7 @@ type mock struct {
 	// before sees each request first, and says whether it has answered.
 	before func(http.ResponseWriter, *http.Request) bool
 
+	tls    *tls.Config
 	port   int
 	caFile string
 }
@@ -96,6 +98,7 @@ func (m *mock) serve(t *testing.T, params ...string) fencing.Device {
 	m.machine, m.allowed = cmp.Or(m.machine, &machine{}), cmp.Or(m.allowed, `["On", "ForceOff", "GracefulShutdown", "ForceRestart"]`)
 	server := httptest.NewUnstartedServer(m)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = m.tls
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	m.port, m.caFile = server.Listener.Addr().(*net.TCPAddr).Port, filepath.Join(t.TempDir(), "bmc.pem")

@@ -92,7 +92,7 @@ func TestParametersAreThoseOfTheFenceAgents(t *testing.T) {
 		}
 		ours, theirs := read(Driver{}.MetaData(t.Context(), agent)), read(exec.New(exec.Config{}).MetaData(t.Context(), other))
 		for _, name := range ours.Parameters {
-			if !slices.Contains(theirs.Parameters, name) && name != "ssl_ca_file" {
+			if !slices.Contains(theirs.Parameters, name) && !slices.Contains([]string{"ssl_ca_file", "ssl_legacy", "session_login"}, name) {
 				t.Errorf("%s has no parameter %s", other, name)
 			}
 		}

@@ -17,11 +17,13 @@ import (
 	"slices"
 )
 
-// redfish is a controller that speaks Redfish (DMTF DSP0266) with basic authentication, so that it leaves no session behind.
+// redfish is a controller that speaks Redfish (DMTF DSP0266). By default it uses basic authentication, which leaves no session behind.
 type redfish struct {
 	settings
 	client *http.Client // nil before the first request
 	last   *system      // as it was last read
+
+	token, session string // of a session login, and the path of that session
 }
 
 type reference struct {
@@ -63,8 +65,24 @@ func (c *redfish) findSystem(ctx context.Context) (string, error) {
 	return systems.Members[0].Path, nil
 }
 
+// login creates a session. The service root needs no credentials.
+func (c *redfish) login(ctx context.Context) error {
+	var root struct{ Links struct{ Sessions reference } }
+	if err := get(ctx, c, c.root, &root); err != nil {
+		return err
+	}
+	body, _ := json.Marshal(map[string]string{"UserName": c.username, "Password": c.password}) // strings cannot fail
+	_, err := c.request(ctx, http.MethodPost, cmp.Or(root.Links.Sessions.Path, "/redfish/v1/SessionService/Sessions"), body)
+	return err
+}
+
 // read fetches the system. A system that cannot be fenced is an error, so that a monitor detects it.
 func (c *redfish) read(ctx context.Context) (err error) {
+	if c.sessionLogin && c.token == "" {
+		if err := c.login(ctx); err != nil {
+			return err
+		}
+	}
 	if c.system == "" {
 		if c.system, err = c.findSystem(ctx); err != nil {
 			return err
@@ -117,6 +135,11 @@ func (c *redfish) identity(ctx context.Context) (Identity, error) {
 }
 
 func (c *redfish) close() {
+	if c.session != "" {
+		ctx, cancel := context.WithTimeout(context.Background(), sessionLogoutWait)
+		defer cancel()
+		_, _ = c.request(ctx, http.MethodDelete, c.session, nil) // otherwise it expires
+	}
 	if c.client != nil {
 		c.client.CloseIdleConnections()
 	}
@@ -140,6 +163,12 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 		if err != nil {
 			return nil, err
 		}
+		if c.legacyTLS {
+			config.MinVersion = tls.VersionTLS10
+			for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
+				config.CipherSuites = append(config.CipherSuites, suite.ID)
+			}
+		}
 		c.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config}, CheckRedirect: sameService, Timeout: c.loginTimeout}
 	}
 	to, err := url.Parse(path)
@@ -151,7 +180,15 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 	if err != nil {
 		return nil, err
 	}
-	req.SetBasicAuth(c.username, c.password)
+	if !c.sessionLogin {
+		req.SetBasicAuth(c.username, c.password)
+	} else if c.token != "" {
+		req.Header.Set("X-Auth-Token", c.token)
+	}
+	// Some BMCs drop a connection when it is reused, and net/http repeats only a GET.
+	if req.Close = method != http.MethodGet; req.Close {
+		c.client.CloseIdleConnections()
+	}
 	req.Header.Set("Accept", "application/json")
 	req.Header.Set("OData-Version", "4.0")
 	req.Header.Set("Cache-Control", "no-cache")
@@ -166,13 +203,20 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	reply, err := io.ReadAll(io.LimitReader(resp.Body, bodyMax))
-	switch {
-	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
-		return nil, errLogin
-	case resp.StatusCode/100 != 2:
-		return nil, refusal{fmt.Errorf("%s %s: %s%s", method, to.Path, resp.Status, errorMessage(reply))}
+	if resp.StatusCode/100 == 2 {
+		if c.sessionLogin && c.token == "" && method == http.MethodPost {
+			c.token, c.session = resp.Header.Get("X-Auth-Token"), resp.Header.Get("Location")
+		}
+		return reply, err
 	}
-	return reply, err
+	err = fmt.Errorf("%s %s: %s%s", method, to.Path, resp.Status, errorMessage(reply))
+	switch code := resp.StatusCode; {
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return nil, fmt.Errorf("%w: %w", err, errLogin)
+	case c.last == nil, code == http.StatusTooManyRequests, code > http.StatusInternalServerError: // it has not considered a reset
+		return nil, err
+	}
+	return nil, refusal{err}
 }
 
 // sameService follows redirects within the BMC, such as those that add a slash.

@@ -26,9 +26,9 @@ type settings struct {
 	ciphers  []uint8 // in the order in which they are tried
 	operator bool    // the privilege level; otherwise administrator
 
-	root, system string // paths
-	insecure     bool
-	caFile       string
+	root, system                      string // paths
+	insecure, legacyTLS, sessionLogin bool
+	caFile                            string
 }
 
 func (s settings) connect() controller {
@@ -120,7 +120,7 @@ func parse(dev fencing.Device, target string) (settings, error) {
 	}
 	if dev.Agent == fencing.Redfish {
 		s.root, s.system, s.caFile = r.text("redfish_uri"), r.text("systems_uri"), r.text("ssl_ca_file")
-		s.insecure = r.flag("ssl_insecure")
+		s.insecure, s.legacyTLS, s.sessionLogin = r.flag("ssl_insecure"), r.flag("ssl_legacy"), r.flag("session_login")
 		if s.insecure && (r.flag("ssl_secure") || s.caFile != "") {
 			r.err = cmp.Or(r.err, errors.New("ssl_insecure contradicts ssl_secure and ssl_ca_file: remove one of them"))
 		}

@@ -1,0 +1,85 @@
+package bmc
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"paceline/fencing"
+)
+
+func TestRedfishSessionOnConnectionsThatCannotBeReused(t *testing.T) {
+	t.Parallel()
+	const sessions = "/redfish/v1/SessionService/Sessions"
+	var used sync.Map
+	var open atomic.Int32
+	m := &mock{before: func(w http.ResponseWriter, r *http.Request) bool {
+		if _, again := used.LoadOrStore(r.Context().Value(http.LocalAddrContextKey), true); again { // one pointer per connection
+			panic(http.ErrAbortHandler)
+		}
+		r.Header.Del("Authorization")
+		var login map[string]string
+		switch {
+		case r.URL.Path == sessions && json.NewDecoder(r.Body).Decode(&login) == nil && login["UserName"] == user && login["Password"] == password:
+			open.Add(1)
+			w.Header().Set("X-Auth-Token", "token")
+			w.Header().Set("Location", sessions+"/1")
+			w.WriteHeader(http.StatusCreated)
+			return true
+		case r.Header.Get("X-Auth-Token") != "token":
+		case r.Method == http.MethodDelete && r.URL.Path == sessions+"/1":
+			open.Add(-1)
+			return true
+		default:
+			r.SetBasicAuth(user, password)
+		}
+		return false
+	}}
+	dev := m.serve(t)
+	fails(t, do(t, dev, fencing.Off), "The credentials are not valid.")
+	dev.Params["session_login"] = "1"
+	if powerCycle(t, dev, m.machine); open.Load() != 0 {
+		t.Errorf("%d sessions are left", open.Load())
+	}
+}
+
+func TestRedfishLegacyTLS(t *testing.T) {
+	t.Parallel()
+	for _, suite := range []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256} {
+		dev := (&mock{tls: &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}}}).serve(t)
+		fails(t, do(t, dev, fencing.Off), "handshake failure")
+		dev.Params["ssl_legacy"] = "1"
+		must(t, do(t, dev, fencing.Off))
+	}
+}
+
+func TestUnavailableBMCDoesNotConfirmFencing(t *testing.T) {
+	t.Parallel()
+	m := &mock{before: func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		return r.Method == http.MethodPost
+	}}
+	dev := m.serve(t)
+	m.do("off")
+	fails(t, do(t, dev, fencing.Off), "503")
+}
+
+func TestIPMIRetriesARefusalThatIsNotAboutCredentials(t *testing.T) {
+	t.Parallel()
+	const rakp2, noResources = 0x13, 1
+	var refused atomic.Bool
+	port := relay(t, simulate(t, &machine{}, ""), func(reply []byte) []byte {
+		if len(reply) > 17 && reply[5] == rakp2 && !refused.Swap(true) {
+			reply[17] = noResources
+		}
+		return reply
+	})
+	if must(t, do(t, device(fencing.IPMI, port), fencing.Off)); !refused.Load() {
+		t.Error("no login was refused")
+	}
+}
