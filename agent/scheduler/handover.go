@@ -104,10 +104,11 @@ func allMigrate(r *rsc) bool {
 // stopsServices reports whether a node is about to stop something that a migrated resource may need, such as its storage.
 func (n *node) stopsServices() bool {
 	return !n.usable() && slices.ContainsFunc(n.running, func(r *rsc) bool {
-		isVM := r.agent == settings.VMAgent || r.agent.Type == "VirtualDomain"
-		return !r.migratable && !isVM && r.agent.Class != "stonith" && !isRemoteAgent(r.agent)
+		return !r.migratable && !r.isVM() && r.agent.Class != "stonith" && !isRemoteAgent(r.agent)
 	})
 }
+
+func (r *rsc) isVM() bool { return r.agent == settings.VMAgent || r.agent.Type == "VirtualDomain" }
 
 // startsOnTargetOf reports whether c has instances and starts one on the target of r, but none on its source, as storage does on a host that returns.
 // The migration can wait for that start, unless c also stops an instance: that comes after the migration, and before the start.

@@ -89,7 +89,7 @@ func TestVMMigratesToAHostOnWhichItsStorageIsStarting(t *testing.T) {
 		"the storage restarts on the source": {with: storage + after, then: "primitive p ocf:test:p\norder first Mandatory: p all",
 			want: "x:stop@n2 fs:stop@n2 fs:start@n2 fs:start@n1 x:start@n1"},
 		"the storage stops on the source": {with: storage + after, then: "location off all -inf: n2",
-			want: "x:stop@n2 fs:stop@n2 fs:start@n1 x:start@n1"},
+			want: "fs:start@n1"}, // the next transition migrates it
 	} {
 		state := &cib.CIB{}
 		reconfigured(t, state, "node n1: n1 attributes standby=on\n"+vm+c.with)

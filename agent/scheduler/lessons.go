@@ -9,22 +9,24 @@ import (
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
 type lessons struct {
-	circular map[string]bool      // resources whose live migration would close a loop of orderings
-	pinned   map[string]string    // resources that stay on their node if they may, and why
-	futile   map[string]bool      // the keys of blocked starts and promotions, which are no reason to restart anything
-	starved  map[string]bool      // top-level resources that may have taken the capacity of what they are ordered after
-	crowding map[[2]string]bool   // primitives, and the nodes on which their start would stop another
-	chased   map[[2]string]bool   // colocations, by ID and dependent, that must not influence their primary
-	unready  map[[2]string]string // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
+	circular map[string]bool          // resources whose live migration would close a loop of orderings
+	pinned   map[string]string        // resources that stay on their node if they may, and why
+	futile   map[string]bool          // the keys of blocked starts and promotions, which are no reason to restart anything
+	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
+	crowding map[[2]string]bool       // primitives, and the nodes on which their start would stop another
+	chased   map[[2]string]bool       // colocations, by ID and dependent, that must not influence their primary
+	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
+	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
+	inVain   map[string]bool          // those of them whose wait would not end
 }
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}}
+		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}}
 }
 
 func (l lessons) count() int {
-	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.crowding) + len(l.chased) + len(l.unready)
+	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.crowding) + len(l.chased) + len(l.unready) + len(l.waiting) + len(l.inVain)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.

@@ -52,7 +52,7 @@ func TestMigrationsAreSafeAtEveryAbort(t *testing.T) {
 			"a group's storage starts on the target": {group + clonedStorage + onStorage("g"), "n2",
 				func(w *vmWorld) { w.configure("inf: n2", "") }, true},
 			"a group's storage stops on the source and starts on the target": {group + clonedStorage + onStorage("g"), "n2",
-				func(w *vmWorld) { w.configure("inf: n2", "n1") }, false},
+				func(w *vmWorld) { w.configure("inf: n2", "n1") }, agent != "ocf:test:container"},
 			"a group's storage moves": {group + movingStorage + onStorage("g"), "",
 				func(w *vmWorld) { w.configure("inf: n2", "") }, false},
 			"a migration is abandoned": {x + clonedStorage + onStorage("x"), "", func(w *vmWorld) {

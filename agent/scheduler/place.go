@@ -83,8 +83,6 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	case w.waitsForHandover(r):
 		r.keptForHandover = true
 		w.assign(r, r.current(), "")
-	case w.staysForRetry(r):
-		w.assign(r, r.current(), "")
 	default:
 		w.choose(r, prefer)
 	}

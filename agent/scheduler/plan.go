@@ -97,7 +97,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.lessons = l
 	initial, inside := w.active(false), w.inside(false)
 	w.applyConstraints()
-	w.placeAll()
+	w.placeAllButWaiting()
 	w.learnFromEvictions()
 	w.learnFromChases()
 	w.checkParameters()
@@ -120,6 +120,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	for w.holdReboots() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
+	w.learnFromRestarts()
 	w.learnFromBlocks()
 	w.learnFromRepulsions()
 	w.keepMonitors()

@@ -8,7 +8,7 @@ import (
 )
 
 // A live migration that could not begin leaves the resource running, and the executor records that (cib.Refusal). The target is excluded
-// with exponential backoff (failure-backoff). If no other node is eligible, the resource stays, even on a node that it should leave.
+// with exponential backoff (failure-backoff). If no other node is eligible, the resource waits (migrate_wait.go).
 
 // refusalPause is the first backoff if failure-backoff is not set, to prevent a tight retry loop.
 const refusalPause = time.Second
@@ -69,27 +69,14 @@ func (w *world) refusalEnds(r *rsc, x cib.Refusal) time.Time {
 	return unixTime(x.At).Add(backoffAfter(x.Count+1, base, max(base, r.backoffMax)))
 }
 
-// staysForRetry reports whether a resource without an eligible node stays where it is until its migration is retried. It must stop if its
-// node is lost or shutting down, or a mandatory colocation is violated.
-func (w *world) staysForRetry(r *rsc) bool {
-	n := r.current()
-	if r.refused == nil || len(r.running) != 1 || r.parent != nil || r.failed || r.next == roleStopped || r.target == roleStopped ||
-		!n.online || n.unclean || n.shutdown || n.pending {
-		return false
-	}
-	for _, c := range r.with {
-		if c.mandatory() && (c.score > 0) != places(c.pri, n, c.attr) {
-			return false
+// awaitedRetry says why a resource cannot migrate to a usable node at the moment; empty if no such node has rejected it.
+func (w *world) awaitedRetry(r *rsc) string {
+	if r.refused != nil {
+		for _, x := range r.refused.op.Refusals() {
+			if to := w.nodeNamed(x.Node); to != nil && to.usable() && w.now.Before(w.refusalEnds(r, x)) {
+				return r.bannedWhy(to)
+			}
 		}
 	}
-	if list, _ := w.candidates(r); len(list) > 0 && r.at(list[0]) >= 0 && w.available(r, list[0]) {
-		return false
-	}
-	for _, x := range r.refused.op.Refusals() {
-		if to := w.nodeNamed(x.Node); to != nil && to.usable() && w.now.Before(w.refusalEnds(r, x)) {
-			r.kept = r.bannedWhy(to)
-			return true
-		}
-	}
-	return false
+	return ""
 }

@@ -1,0 +1,117 @@
+package scheduler
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A healthy resource that can migrate is not stopped for an obstacle that will pass: a target has rejected it, or a clone has yet to
+// start there. It waits on its node, even in standby, and so does everything that it needs there. Only virtual machines wait for a
+// clone; other resources restart, as in Pacemaker.
+
+// migrationWait is a lesson: resources that keep their node in this plan.
+type migrationWait struct {
+	held          []string
+	why           string
+	clone, target string // the start that is awaited, if any
+}
+
+// placeAllButWaiting places the resources. Those that wait are placed like unmanaged ones, but orderings still apply to them.
+func (w *world) placeAllButWaiting() {
+	for _, r := range w.all {
+		wait := w.waiting[r.id]
+		if len(wait.held) == 0 || w.inVain[r.id] {
+			continue
+		}
+		for _, x := range w.all {
+			if x.managed && x.next != roleStopped && slices.Contains(wait.held, x.id) {
+				x.managed, x.kept = false, cmp.Or(w.waiting[x.id].why, r.id+" waits there for its live migration")
+				defer func() { x.managed = true }()
+			}
+		}
+	}
+	w.placeAll()
+}
+
+// learnFromRestarts finds the resources that this plan stops although they could migrate later, and those that wait in vain.
+func (w *world) learnFromRestarts() {
+	for _, r := range w.all {
+		if wait, known := w.waiting[r.id]; known {
+			if needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target]) {
+				w.inVain[r.id] = true
+			}
+			continue
+		}
+		if !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {
+			continue
+		}
+		var wait migrationWait
+		for _, x := range w.neededToStay(r) {
+			wait.held = append(wait.held, x.id)
+			if r.assigned == nil {
+				wait.why = cmp.Or(wait.why, w.awaitedRetry(x))
+				for _, c := range x.withList() { // it may have migrated ahead of these
+					c.pri.leaves(func(l *rsc) {
+						if c.score >= infinity && l.migratable && l.kept != "" {
+							wait.why = cmp.Or(wait.why, l.id+" waits for its live migration")
+						}
+					})
+				}
+			} else if c := x.uber(); r.isVM() && c.hasInstances() && w.startsInstance(c.id, r.assigned) {
+				wait.clone, wait.target, wait.why = c.id, r.assigned.name, r.id+" migrates when "+c.id+" has started on "+r.assigned.name
+			}
+		}
+		if wait.why != "" {
+			w.waiting[r.id] = wait
+		}
+	}
+}
+
+// startsInstance reports whether the plan brings an instance of a clone to a node.
+func (w *world) startsInstance(clone string, n *node) bool {
+	return slices.ContainsFunc(w.actions, func(a *action) bool {
+		return a.task == taskStart && a.node == n && a.done() && a.rsc.uber().id == clone
+	})
+}
+
+// neededToStay returns r, and the primitives on its node that it is colocated with or ordered after, directly or not. It returns nil if
+// one of them must not stay.
+func (w *world) neededToStay(r *rsc) []*rsc {
+	n, list := r.current(), []*rsc{r}
+	if n == nil || !n.online || n.unclean || n.shutdown || n.pending || w.opts.stopAll {
+		return nil
+	}
+	add := func(needed *rsc) (here bool) {
+		needed.leaves(func(l *rsc) {
+			if l.isRunningOn(n) {
+				if here = true; !slices.Contains(list, l) {
+					list = append(list, l)
+				}
+			}
+		})
+		return here
+	}
+	for i := 0; i < len(list); i++ {
+		x := list[i]
+		if len(x.running) != 1 || x.failed || x.removed || x.target == roleStopped {
+			return nil
+		}
+		for p := x; p != nil; p = p.parent {
+			if slices.ContainsFunc(p.tickets, func(t *rscTicket) bool { return !t.ticket.granted || t.ticket.standby }) {
+				return nil
+			}
+			for _, c := range p.with {
+				// Resources that belong together migrate one by one, so they may be apart.
+				if c.mandatory() && (c.score < 0 || !add(c.pri) && (!allMigrate(c.pri) || len(spread(c.pri)) == 0)) && (c.score > 0) != places(c.pri, n, c.attr) {
+					return nil
+				}
+			}
+			for _, o := range w.orderings {
+				if o.first == p && o.ordersStops() && o.flags&forcesFirst != 0 {
+					add(o.then)
+				}
+			}
+		}
+	}
+	return list
+}
