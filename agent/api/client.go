@@ -362,6 +362,7 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte) (*htt
 		return nil, Errorf(CodeUsage, "encode the request", "%v", err)
 	}
 	r.Header.Set("Content-Type", "application/json")
+	SetOccasion(r)
 	if c.by != "" {
 		r.Header.Set(HeaderProgram, c.by)
 	}

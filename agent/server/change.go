@@ -123,6 +123,11 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 		e.risks = live.Parameters.Risks(ctx, preview)
 	}
 	blocked, lost := preview.ReplicationRisks(snap.CIB)
+	if reboots := preview.Reboots(); q.occasion() == api.AtTerminal && !e.yes {
+		e.risks = append(e.risks, reboots...)
+	} else {
+		reply.Notes = append(reply.Notes, reboots...)
+	}
 	reply.Notes, e.risks = append(reply.Notes, blocked...), append(e.risks, lost...)
 	if e.interactive {
 		e.risks = append(e.risks, blocked...)
@@ -273,13 +278,22 @@ func outcomeOf(q *request, before *cib.CIB, change cib.Change, live status.Live)
 	warnings, faults := status.NewProblems(before, next)
 	faults = append(faults, status.NewHazards(before, next, live)...)
 	if live.Parameters != nil {
-		faults = append(faults, live.Parameters.NewProblems(&before.Configuration, &next.Configuration)...)
+		for _, p := range live.Parameters.NewProblems(&before.Configuration, &next.Configuration) {
+			if q.occasion() == api.Restoring {
+				p.Severity = api.SeverityWarning
+				warnings = append(warnings, p)
+			} else {
+				faults = append(faults, p)
+			}
+		}
 	}
 	if len(faults) > 0 {
 		return nil, nil, invalidChange(q, faults, warnings)
 	}
 	return next, warnings, nil
 }
+
+func (q *request) occasion() api.Occasion { return api.Occasion(q.Header.Get(api.HeaderOccasion)) }
 
 func invalidChange(q *request, faults, warnings []api.Problem) error {
 	return &api.Error{

@@ -87,7 +87,7 @@ func noCoordinator(last error) error {
 func (s *handler) forward(ctx, search context.Context, route Route, q *request) (again bool, err error) {
 	ctx, stop := s.whileLeads(ctx, route)
 	defer stop()
-	resp, err := s.send(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
+	resp, err := s.send(api.WithOccasion(ctx, q.occasion()), route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
 		if cause := context.Cause(ctx); errors.Is(cause, errReplaced) {
 			err = cause
@@ -146,6 +146,7 @@ func (s *handler) send(ctx context.Context, route Route, who identity, method, u
 	if err != nil {
 		return nil, err
 	}
+	api.SetOccasion(out)
 	out.Header.Set(headerUser, who.user)
 	out.Header.Set(headerForwarded, s.node(ctx))
 	caller, err := json.Marshal(who.caller)

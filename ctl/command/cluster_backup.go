@@ -145,6 +145,7 @@ func runClusterRestore(in *invocation) error {
 			in.printNotes([]string{"in a new cluster, remote node " + r.Name + " must join again, with a token from `paceline node token`"})
 		}
 	}
+	in.ctx = api.WithOccasion(in.ctx, api.Restoring)
 	in.pendingSecrets = slices.Collect(maps.Keys(b.Secrets))
 	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration), true)
 }

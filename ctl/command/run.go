@@ -269,6 +269,9 @@ func (in *invocation) arg(i int) string {
 // confirmed runs an act; if the cluster wants a word of confirmation and a person is at the terminal, it asks and repeats
 // the act with yes.
 func (in *invocation) confirmed(act func(yes bool) error) error {
+	if in.Terminal && !in.no {
+		in.ctx = api.WithOccasion(in.ctx, api.AtTerminal)
+	}
 	err := act(in.c.Bool("yes"))
 	var e *api.Error
 	if !errors.As(err, &e) || e.Code != api.CodeConfirm || !in.Terminal || in.no {
