@@ -20,7 +20,7 @@ import (
 
 var (
 	// immediate parameters take effect when they are changed.
-	immediate = []string{"ready", "guest_timeout", "migrate_pause", "memory_check", "assume_shared"}
+	immediate = []string{"ready", "guest_timeout", "io_timeout", "migrate_pause", "memory_check", "assume_shared"}
 	// neverPending parameters are read only at boot, but a change does not call for a reboot.
 	neverPending = []string{"seed", "slots"}
 )

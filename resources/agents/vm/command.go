@@ -74,6 +74,9 @@ func qemuArguments(s settings, h host, dir string) []string {
 	if strings.Contains(s.machine, "q35") { // a server that suspends itself is down
 		a = append(a, "-global", "ICH9-LPC.disable_s3=1")
 	}
+	if s.staysOff {
+		a = append(a, "-no-shutdown")
+	}
 	if s.nvram != "" {
 		a = append(a, h.firmware.arguments(s.nvram)...)
 	}

@@ -64,6 +64,7 @@ func TestWatch(t *testing.T) {
 	m := newMachine(t)
 	m.install(false)
 	m.req.Params["options"] = "-device pvpanic"
+	m.req.Params["io_timeout"] = "0"
 	hear := m.watch()
 	for range 2 {
 		m.run("start", 0, "")

@@ -35,6 +35,11 @@ var meta = resources.MetaData{
 			Name: "guest_timeout", Type: "time", ShortDesc: "The VM fails if its guest agent does not respond and there is no disk I/O for this long; off by default",
 			LongDesc: "The timeout applies only after the guest agent has responded once, so guests without an agent are not affected. The minimum is 10s.",
 		},
+		{Name: "io_timeout", Type: "time", Default: "30s", ShortDesc: "How long a guest that is paused by I/O errors is resumed before the VM fails; 0 fails it at once"},
+		{
+			Name: "on_poweroff", Type: "select", Values: []string{"restart", "stay"}, Default: "restart",
+			ShortDesc: "Whether a guest that powers itself off is restarted, or stays off until the resource is restarted or recovered",
+		},
 		{
 			Name: "lease", ShortDesc: "Directory for a lock that the VM holds while it runs, on a file system whose locks are visible to all nodes",
 			LongDesc: "Use it for disks that have no locking of their own, such as SAN disks, as a second safeguard in addition to fencing.",

@@ -124,8 +124,10 @@ func (m *outgoing) prepareTarget(ctx context.Context) (err error) {
 			o.Seed = append(o.Seed, seedFile{name, b})
 		}
 	}
-	if _, err := wakeAndQueryStatus(ctx, m.q); err != nil {
+	if status, err := wakeAndQueryStatus(ctx, m.q); err != nil {
 		return err
+	} else if status == "shutdown" {
+		return errors.New("the guest has powered itself off: stop or restart the resource")
 	}
 	if err := checkDrives(ctx, m.q, o.Arguments); err != nil {
 		return err

@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	// retryInterval is how often a guest paused by a full disk is resumed, and its taps are checked.
+	// retryInterval is how often a guest paused by a disk is resumed, and its taps are checked.
 	retryInterval = 5 * time.Second
+	// ioQuiet is the time without I/O errors after which io_timeout starts over.
+	ioQuiet = 5 * time.Minute
 	// logMax is the size at which a log is rotated; one previous file is kept.
 	logMax = 1 << 20
 	// logPause is the interval between size checks; a serial port writes little in that time.
@@ -60,13 +62,19 @@ func (r *Runner) health(ctx context.Context, req resources.Request) resources.Re
 	if status == "io-error" {
 		full = fullDisk(ctx, q)
 	}
-	if status == "io-error" && full == "" { // resumeAfterFullDisk may have cleared the disk's status between the two queries
+	if status == "io-error" && full == "" { // supervise may have cleared the disk's status between the two queries
 		if status, err = queryStatus(ctx, q); err != nil {
 			return resources.Errorf(resources.GenericError, "QEMU is running but does not respond: %v", err)
 		}
 		if status == "io-error" {
 			full = fullDisk(ctx, q)
 		}
+	}
+	switch _, resuming := r.resuming.Load(req.Resource); {
+	case status == "io-error" && full == "" && resuming:
+		return resources.Errorf(resources.Degraded, "the VM is paused by an I/O error, which is retried until io_timeout ends")
+	case status == "shutdown" && req.Params["on_poweroff"] == "stay":
+		return resources.Errorf(resources.Degraded, "the guest has powered itself off; `paceline resource restart %s` boots it", req.Resource)
 	}
 	return statusResult(status, full)
 }
@@ -143,7 +151,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 	}
 }
 
-// supervise runs until QEMU exits. It reports events, resumes a guest paused by a full disk, reattaches taps and rotates logs.
+// supervise runs until QEMU exits. It reports events, resumes a guest paused by a disk, reattaches taps and rotates logs.
 func (r *Runner) supervise(ctx context.Context, req resources.Request, changed func(why string)) error {
 	resource := req.Resource
 	dir := r.runDir(resource)
@@ -154,6 +162,13 @@ func (r *Runner) supervise(ctx context.Context, req resources.Request, changed f
 		return fmt.Errorf("watch %s: %w", resource, err)
 	}
 	defer q.Close()
+	ioTimeout := resources.NewValues(&meta, req.Params).Duration("io_timeout")
+	var paused time.Duration // by recent I/O errors
+	var lastError time.Time
+	if ioTimeout > 0 {
+		r.resuming.Store(resource, q)
+		defer r.resuming.CompareAndDelete(resource, q)
+	}
 	changed("events may have been missed")
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -177,7 +192,14 @@ func (r *Runner) supervise(ctx context.Context, req resources.Request, changed f
 				changed(why)
 			}
 		case <-again.C:
-			r.resumeAfterFullDisk(ctx, resource, q, changed)
+			r.resume(ctx, resource, q, changed, func() bool {
+				if time.Since(lastError) > ioQuiet {
+					paused = 0
+				}
+				lastError = time.Now()
+				paused += retryInterval
+				return paused-retryInterval < ioTimeout
+			})
 			if err := r.reconnect(req); connected != (err == nil) {
 				connected = err == nil
 				changed("the node's network has changed")
@@ -202,16 +224,21 @@ var events = map[string]string{
 	"RESUME":         "the guest has resumed",
 }
 
-// resumeAfterFullDisk resumes a guest that was paused by a full disk. QEMU retries the failed write.
-func (r *Runner) resumeAfterFullDisk(ctx context.Context, resource string, q *qmp.Client, changed func(why string)) {
+// resume resumes a guest that was paused by a full disk or, if mayRetry agrees, by another I/O error. QEMU repeats the failed request.
+func (r *Runner) resume(ctx context.Context, resource string, q *qmp.Client, changed func(why string), mayRetry func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, retryInterval)
 	defer cancel()
 	status, err := queryStatus(ctx, q)
-	if err != nil || status != "io-error" || fullDisk(ctx, q) == "" {
+	if err != nil || status != "io-error" {
+		return
+	}
+	if fullDisk(ctx, q) == "" && !mayRetry() {
+		r.resuming.Delete(resource)
+		changed("a disk keeps returning I/O errors")
 		return
 	}
 	if err := q.Do(ctx, "cont", nil, nil); err != nil {
-		r.log.Warn("cannot resume a guest whose disk was full", "res", resource, "err", err)
+		r.log.Warn("cannot resume a guest that was paused by its disk", "res", resource, "err", err)
 		return
 	}
 	changed("the guest was resumed")

@@ -54,6 +54,7 @@ type settings struct {
 	slots        layout // as recorded; empty: the default
 	nvram        string // path of the UEFI variables; empty: it has a BIOS
 	user         string
+	staysOff     bool
 	memoryCheck  bool
 	assumeShared bool
 }
@@ -82,6 +83,7 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 	s := settings{
 		name: resource, cpus: v.Int("cpus", 1, cpusMax), machine: v.String("machine"), cpu: v.String("cpu"),
 		disks:     strings.Fields(v.String("disk")),
+		staysOff:  v.Select("on_poweroff") == "stay",
 		cloudInit: hasSeed(params), user: v.String("user"), memoryCheck: v.Bool("memory_check"), assumeShared: v.Bool("assume_shared"),
 	}
 	identity := cmp.Or(v.String("identity"), resource)

@@ -56,6 +56,7 @@ func (r *Runner) shutDownGuest(ctx context.Context, req resources.Request) error
 	if err == nil {
 		defer q.Close()
 		r.rollBackInterrupted(ctx, req, q)
+		_ = q.Do(ctx, "set-action", map[string]string{"shutdown": "poweroff"}, nil) // undoes on_poweroff=stay; the query reports a failure
 		status, err = wakeAndQueryStatus(ctx, q)
 	}
 	switch {

@@ -67,7 +67,8 @@ type Runner struct {
 	started     map[string]chan struct{} // by resource; closed by the next start
 	hungReasons map[string]string        // by resource: why its guest counts as hung
 
-	copies copies
+	copies   copies
+	resuming sync.Map // has the resources whose I/O errors are still retried
 }
 
 // New returns the agent.
