@@ -80,9 +80,18 @@ func (r *Runner) Sample(name string) (samples []cluster.Sample, err error) {
 	if name != lockspace.SampleName {
 		return nil, nil
 	}
+	var blocked []lockspace.Wait
+	if r.noted() {
+		for _, address := range unresponsivePeers(lockspace.Port, retriesMax) {
+			blocked = append(blocked, lockspace.Wait{Node: address, Reason: lockspace.Unreachable})
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.status.Spaces {
+		if s.State == lockspace.Running && len(s.Waits) == 0 { // the controller notices a blocked path only during a recovery
+			s.Waits = blocked
+		}
 		text, err := json.Marshal(s)
 		if err != nil {
 			return nil, err

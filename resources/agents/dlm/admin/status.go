@@ -72,7 +72,7 @@ func problems(in extension.Input) (out []api.Problem) {
 			case lockspace.NoCoordinator:
 				p.Hint = "mounts, fcntl locks and recovery continue when " + w.Node + " has quorum again"
 			case lockspace.Unreachable:
-				p.Hint = fmt.Sprintf("allow TCP port %d between the first addresses of all nodes, in both directions", lockspace.Port)
+				p.Hint = fmt.Sprintf("allow TCP port %d between the first addresses of all nodes, in both directions; if that link has failed, fence one of the two nodes", lockspace.Port)
 			}
 			if w.Seconds >= problemAfter || w.From != "" {
 				out = append(out, p)
