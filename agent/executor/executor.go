@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/sys/durable"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -54,7 +53,7 @@ type Config struct {
 	Blocked func(operation string) (now bool, last time.Time)
 	// Secrets has the secrets that the cluster stores; it may be nil.
 	Secrets secret.Store
-	// Given is a file in memory that keeps the values to mask for the next daemon; it may be empty.
+	// Given is a file in memory that keeps the values to mask for the next daemon, encrypted with a key in Dir; it may be empty.
 	Given string
 	// Attributes returns Welcome.Attributes; it may be nil.
 	Attributes func() map[string]string
@@ -144,14 +143,12 @@ func New(cfg Config) (*Executor, error) {
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	e.permits = e.readPermits()
-	if durable.ReadJSON(cfg.Given, &e.given.values) != nil { // there is none after a boot
-		e.given.values = map[string][]string{}
-	}
 	var err error
 	if e.j, err = openJournal(cfg.Dir, cfg.Logger, cfg.openFile, e.fill); err != nil {
 		e.cancel()
 		return nil, fmt.Errorf("start executor: %w", err)
 	}
+	e.loadGiven()
 	if err := e.recover(); err != nil {
 		e.cancel()
 		e.j.close()

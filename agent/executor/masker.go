@@ -1,10 +1,16 @@
 package executor
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"encoding/json"
+	"path/filepath"
 	"slices"
 	"sync"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/durable"
 	"paceline/resources"
 	"paceline/resources/host/output"
 	"paceline/resources/host/secret"
@@ -19,6 +25,27 @@ const givenMax = 2000
 type givenSecrets struct {
 	mu     sync.Mutex
 	values map[string][]string // by primitive
+	seal   cipher.AEAD         // of Config.Given
+}
+
+// loadGiven reads what earlier daemons of this boot have recorded. The values never reach the disk, and their key is only there.
+func (e *Executor) loadGiven() {
+	g := &e.given
+	if g.values = map[string][]string{}; e.cfg.Given == "" {
+		return
+	}
+	var key [32]byte
+	if path := filepath.Join(e.cfg.Dir, "masked-key.json"); durable.ReadJSON(path, &key) != nil {
+		_, _ = rand.Read(key[:])              // it cannot fail
+		_ = statefile.Write(path, 0o600, key) // without it, the next daemon masks only current values
+	}
+	block, _ := aes.NewCipher(key[:]) // the size is valid
+	g.seal, _ = cipher.NewGCMWithRandomNonce(block)
+	var sealed []byte
+	_ = durable.ReadJSON(e.cfg.Given, &sealed) // there is none after a boot
+	if text, err := g.seal.Open(nil, nil, sealed, nil); err == nil {
+		_ = json.Unmarshal(text, &g.values) // it is authenticated
+	}
 }
 
 // noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords in the configuration.
@@ -45,7 +72,8 @@ func (e *Executor) noteSecrets(req resources.Request) {
 		}
 	}
 	if added && e.cfg.Given != "" {
-		if err := statefile.Write(e.cfg.Given, 0o600, g.values); err != nil {
+		text, _ := json.Marshal(g.values) // strings cannot fail
+		if err := statefile.Write(e.cfg.Given, 0o600, g.seal.Seal(nil, nil, text, nil)); err != nil {
 			e.log.Warn("changed secrets may not be masked after a restart of the daemon", "cause", err)
 		}
 	}

@@ -25,7 +25,8 @@ func TestEveryGivenSecretIsMasked(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.value), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		cfg := config(t.TempDir(), newAgents())
+		cfg := config(dir, newAgents())
+		cfg.Boot = c.env + c.value // so that the journal has nothing to recover
 		cfg.Given, cfg.Registry = filepath.Join(dir, "given"), &resources.Registry{}
 		cfg.Secrets = func(string) (string, error) { return c.value, nil }
 		cfg.Registry.Register(process.Agent, process.New(process.Config{RunDir: t.TempDir()}))
