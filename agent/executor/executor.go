@@ -53,6 +53,8 @@ type Config struct {
 	Blocked func(operation string) (now bool, last time.Time)
 	// Secrets has the secrets that the cluster stores; it may be nil.
 	Secrets secret.Store
+	// Given is a file in memory that keeps the values to mask for the next daemon, encrypted with a key in Dir; it may be empty.
+	Given string
 	// Attributes returns Welcome.Attributes; it may be nil.
 	Attributes func() map[string]string
 	// Rand draws the phase of recurring monitors; nil means a source seeded by node and incarnation.
@@ -72,6 +74,7 @@ type Executor struct {
 	j         *journal
 	timings   timings
 	secrets   lastSecrets
+	given     givenSecrets
 	repeating atomic.Int32 // operations that have outlasted their timeouts because the node was blocked
 	started   time.Time
 	uptime    time.Duration   // at started
@@ -145,6 +148,7 @@ func New(cfg Config) (*Executor, error) {
 		e.cancel()
 		return nil, fmt.Errorf("start executor: %w", err)
 	}
+	e.loadGiven()
 	if err := e.recover(); err != nil {
 		e.cancel()
 		e.j.close()
