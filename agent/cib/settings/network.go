@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 )
 
 // NetworkAttribute is the transient attribute in which a node publishes its LinkReports, as JSON.
@@ -35,7 +36,7 @@ func ParseLinkReports(text string) (out []LinkReport) {
 
 // LinkReports returns what a node has published.
 func LinkReports(c *cib.CIB, st *cib.NodeState) []LinkReport {
-	return ParseLinkReports(Transient(c, st, NetworkAttribute))
+	return ParseLinkReports(facts.Text(NetworkAttribute).Of(st))
 }
 
 // HoldsAddress reports whether a primitive adds the virtual IP in its parameter ip when it starts.

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
 	"paceline/agent/network/membership"
@@ -451,7 +452,7 @@ func (p *Pair) probe(ctx context.Context, addresses []Resource, notGateways []ne
 // expected reports whether a peer's daemon runs, or is being restarted.
 func (p *Pair) expected(c *cib.CIB, id string) bool {
 	m, known := p.c.Node.View().ByID(id)
-	restarts := m.Refused || m.Status == membership.Left || settings.Transient(c, c.NodeState(id), cib.RestartAttribute) != ""
+	restarts := m.Refused || m.Status == membership.Left || facts.Restart.Has(c.NodeState(id))
 	return known && (m.Status == membership.Alive || restarts && time.Since(m.Since) < 2*p.c.Lease)
 }
 

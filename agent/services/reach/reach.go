@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/store"
@@ -208,7 +209,7 @@ func (s *Service) test(ctx context.Context, c *cib.CIB, all []settings.LinkRepor
 	if len(reports) > 0 {
 		text, _ = json.Marshal(reports) // cannot fail for this type
 	}
-	if s.published = len(reports) > 0; string(text) != settings.Transient(c, c.NodeState(s.c.ID), settings.NetworkAttribute) && s.c.Connected() {
+	if s.published = len(reports) > 0; string(text) != facts.Text(settings.NetworkAttribute).Of(c.NodeState(s.c.ID)) && s.c.Connected() {
 		_ = s.c.Publish(ctx, string(text)) // the next round repeats it
 	}
 }
