@@ -47,7 +47,9 @@ func (c *Core) recallUnwatched() {
 // because it may have been moved. What stays unwatched is probed on a node that is about to leave, because that is the last chance.
 func (c *Core) probeResumed(plan *scheduler.Result) bool {
 	before, now := c.unwatched, plan.Unwatched()
-	maps.DeleteFunc(before.Primitives, func(id string, _ bool) bool { return now.Primitives[id] })
+	maps.DeleteFunc(before.Primitives, func(id string, _ bool) bool {
+		return now.Primitives[id] && (now.Maintained[id] || !before.Maintained[id])
+	})
 	for _, st := range c.snap.CIB.Status.Nodes {
 		var batch []cib.Change
 		leaves := now.Leaving[st.Uname] && !before.Leaving[st.Uname]

@@ -160,7 +160,7 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 	switch {
 	case r.blocked:
 		start.block("it is blocked by a failure: " + r.blockedWhy)
-	case r.frozen:
+	case r.frozen && (!stay || restart || !holdsGuest(r)): // a guest keeps its connection
 		start.block("it keeps running without its ticket")
 	}
 	if !stay || restart {

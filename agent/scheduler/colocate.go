@@ -299,15 +299,18 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	return work
 }
 
-// narrowToPlaced replaces the scores of a dependent of target by a copy that bans the nodes without its other primaries, as far as those are
-// placed. Otherwise the primaries could choose different nodes, and leave it none.
+// narrowToPlaced replaces the scores of a dependent of target by a copy that bans the nodes where its other primaries are not placed, or
+// cannot be. Otherwise the primaries could choose different nodes, and leave it none.
 func (w *world) narrowToPlaced(r, target *rsc) {
 	for _, c := range r.withList() {
-		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed || c.pri.uber() == target.uber() || r.next == roleStopped {
+		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed && c.pri.hasInstances() || c.pri.uber() == target.uber() || r.next == roleStopped {
 			continue
 		}
-		own := r.scores
-		if w.applyNodes(r, w.nodesInRole(c.pri, c.priRole), c); !w.anyAvailable(r.scores) {
+		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
+		if !c.pri.placed {
+			nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return firstLeaf(c.pri).at(n) <= banned })
+		}
+		if w.applyNodes(r, nodes, c); !w.anyAvailable(r.scores) {
 			r.scores = own
 		}
 	}

@@ -39,7 +39,7 @@ func (w *world) learnFromBlocks() {
 	})
 	for _, a := range w.actions {
 		switch r := a.rsc; {
-		case a.alone && a.task == taskStart && r.parent.clone != nil && r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax && !r.active(false):
+		case a.alone && a.task == taskStart && r.parent.clone != nil && r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax && !firstLeaf(r).isRunningOn(r.assigned):
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
 		case w.opts.placement != "default" && a.onlyBalances() && len(forcedStops(r)) > 0: // their stop changes the order of placement
@@ -140,7 +140,12 @@ func (w *world) learnFromChases() {
 				return
 			}
 			n, before, after, served := hostOf(p.assigned), false, false, false
-			c.dep.leaves(func(d *rsc) { before, after = before || d.isRunningOn(n), after || d.assigned == n })
+			near := func(m *node) bool {
+				return m == n || m != nil && c.attr != "#uname" && w.colocationValue(m, c) == w.colocationValue(n, c)
+			}
+			c.dep.leaves(func(d *rsc) {
+				before, after = before || slices.ContainsFunc(d.running, near), after || near(d.assigned)
+			})
 			c.pri.leaves(func(l *rsc) { served = served || l.base == p.base && l.assigned == n && l.isRunningOn(n) })
 			begun := p.parent != nil && p.parent.kind == cib.KindGroup && instanceRole(p.parent) == rolePromoted
 			switch {

@@ -267,7 +267,7 @@ func (w *world) rate(r, k *rsc) {
 			if with && c.score < 0 { // where it shall rather not be unpromoted
 				k.promoScore = add(k.promoScore, -c.score)
 			}
-		case with:
+		case with && c.score < infinity: // a requirement that is met must not drown the other scores
 			k.promoScore = add(k.promoScore, c.score)
 		}
 	}

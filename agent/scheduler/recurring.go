@@ -297,7 +297,7 @@ func (w *world) cancelGone(r *rsc) {
 			case op == nil:
 				a.beforeStop = nil
 				w.order(w.existing(r, taskStop, n), a, 0)
-			case r.role != rolePromoted && r.next == rolePromoted && r.assigned == n && !inBundle(r):
+			case r.role != rolePromoted && r.next == rolePromoted && r.assigned == n && !inBundle(r) && !r.failed: // a cancellation deletes the failure too
 				a.beforeStop = nil
 			}
 		}

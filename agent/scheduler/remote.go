@@ -394,7 +394,8 @@ func (w *world) orderBehindConnection(a *action) {
 			for _, s := range conn.acting(taskStop) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
-				if a.rsc.blocked && conn.assigned == nil && !w.opts.fencing { // without the connection, it would count as stopped
+				// Without the connection, it would count as stopped, or its node would be fenced.
+				if conn.assigned == nil && (a.rsc.blocked && !w.opts.fencing || s.node.standby && !s.node.shutdown) {
 					w.order(a, s, needsFirst)
 				}
 			}

@@ -383,7 +383,7 @@ func (s *replayed) finish() {
 	r, n, w := s.r, s.n, s.w
 	left := w.leftAlone(r, n)
 	if !n.online && !n.unclean && !n.maintenance && !n.remote() && !left {
-		if !w.opts.fencing || !r.managed || r.agent.Class == "stonith" {
+		if !w.opts.fencing || !r.managed || r.agent.Class == "stonith" || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
 		if s.role >= roleStarted {

@@ -78,11 +78,12 @@ type Unwatched struct {
 	Nodes      map[string]bool // in maintenance, or remote and disconnected
 	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
 	Leaving    map[string]bool // members that are shutting down
+	Maintained map[string]bool // those of Primitives that are in maintenance
 }
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -97,6 +98,7 @@ func (r *Result) Unwatched() Unwatched {
 	for _, p := range r.world.all {
 		if p.primitive() && !p.managed {
 			out.Primitives[cib.BaseID(p.id)] = true
+			out.Maintained[cib.BaseID(p.id)] = p.maintenance || r.world.opts.maintenance
 		}
 	}
 	return out

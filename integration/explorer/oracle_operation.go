@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/fencer"
 	"paceline/resources"
 )
 
@@ -170,6 +171,9 @@ func (w *world) checkFencing(m *machine) {
 	}
 	if w.layout(c).ticketFences && w.ticketLost {
 		return
+	}
+	if began := fencer.PendingSince(c, m.name); m.member && !began.IsZero() && began.Before(m.bootedAt) && c.NodeState(m.name).Boot != m.bootID() {
+		return // the attempt began before this boot, which is not admitted until it has ended
 	}
 	if m.fenceAsked {
 		m.fenceAsked = false

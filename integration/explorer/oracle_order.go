@@ -98,7 +98,7 @@ func (c *check) checkStorage(o ordering) {
 	together := func(k colocation) bool {
 		return k.resource == o.then && k.with == o.first && k.score == "INFINITY" && k.role+k.withRole+k.attribute == ""
 	}
-	if !o.symmetrical || o.firstPromoted || c.old != c.cur || !slices.ContainsFunc(c.old.colocations, together) {
+	if !o.symmetrical || o.partial || o.firstPromoted || c.old != c.cur || !slices.ContainsFunc(c.old.colocations, together) {
 		return
 	}
 	for _, storage := range c.old.under[o.first] {
@@ -121,7 +121,7 @@ func (c *check) checkRemovedOrder() {
 		return
 	}
 	for _, y := range c.m.instances {
-		if y.uses != c.service || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
+		if y.uses != c.service || y.ordered < c.x.ordered && c.w.layout(c.w.states[c.x.ordered]).isUngrouped(y.service) || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
 			continue
 		}
 		renamed := c.old.leafOf(c.service)
@@ -140,4 +140,9 @@ func (w *world) plausible(s *service, on *machine, promoted bool) bool {
 		}
 	}
 	return slices.ContainsFunc(w.ghosts, func(g ghost) bool { return fits(g.instance) && time.Since(g.at) < w.lossNoticedWithin() })
+}
+
+// isUngrouped reports whether a service is configured, and follows no other in a group.
+func (l *layout) isUngrouped(s *service) bool {
+	return l.leafOf(s) != nil && l.leafOf(s).previous == nil
 }

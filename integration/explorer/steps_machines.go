@@ -160,6 +160,9 @@ func (m *machine) kill(Step) error {
 		return errNotNow
 	}
 	m.fenceable = true
+	for _, s := range m.w.services { // the result of a stop may be lost
+		s.disturbed = s.disturbed || s.lastStop.of != nil && s.lastStop.of.on == m
+	}
 	m.disturbAll()
 	m.stopDaemon(0, membership.Failed)
 	m.expectLoss()
