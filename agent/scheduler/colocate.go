@@ -278,7 +278,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	}
 	src.merging = true
 	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
-	if c.score >= infinity && !w.rating && !slices.Contains(scores, infinity) {
+	if c.score >= infinity && !w.rating && w.required(scores) == nil {
 		w.narrowToPlaced(src, target)
 	}
 	work := w.mergeScores(scores, src, c, factor, positive)
@@ -308,12 +308,24 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 		}
 		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
 		if !c.pri.placed {
-			nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return firstLeaf(c.pri).at(n) <= banned })
+			if nodes = w.required(firstLeaf(c.pri).scores); nodes == nil {
+				nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return firstLeaf(c.pri).at(n) <= banned })
+			}
 		}
 		if w.applyNodes(r, nodes, c); !w.anyAvailable(r.scores) {
 			r.scores = own
 		}
 	}
+}
+
+// required returns the usable nodes that have a score of INFINITY.
+func (w *world) required(scores []int) (nodes []*node) {
+	for _, n := range w.nodes {
+		if scores[n.idx] >= infinity && n.usable() {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // givenUp tells whether r is left stopped until somebody looks at it: then what it prefers is no reason for others to stay or to move.

@@ -29,7 +29,7 @@ func (w *world) holdStorage() (held bool) {
 		}
 		for _, start := range leafActions(c.dep, taskStart) {
 			lacks := func(under *action) bool {
-				return under.isBlocked() && under.place() == start.place() && !under.rsc.isRunningOn(under.node)
+				return under.isBlocked() && under.rsc.guest == nil && under.place() == start.place() && !under.rsc.isRunningOn(under.node)
 			}
 			if start.done() && !start.rsc.isRunningOn(start.node) && slices.ContainsFunc(leafActions(c.pri, taskStart), lacks) {
 				start.block(c.pri.id + " cannot start on " + start.place().name)

@@ -47,7 +47,7 @@ func (w *world) learnFromBlocks() {
 		case !a.isBlocked():
 		case a.restartsOthers:
 			w.futile[a.key] = true
-		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && slices.ContainsFunc(a.node.running, a.node.displaces):
+		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
 			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && len(r.util) > 0:
 			w.starved[r.uber().id] = true
@@ -112,6 +112,11 @@ func (w *world) learnFromEvictions() {
 
 // displaces reports whether a resource leaves n, where it may run, while there is no capacity left for it.
 func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
+
+// isCrowded reports whether a resource leaves n for lack of capacity: its own, or that of what must run with it.
+func (n *node) isCrowded() bool {
+	return slices.ContainsFunc(n.running, func(r *rsc) bool { return n.displaces(r) || r.assigned != nil && r.at(r.assigned) < r.at(n) })
+}
 
 // evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.

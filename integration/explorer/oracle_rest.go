@@ -134,7 +134,7 @@ func (w *world) checkConstraints(c *cib.CIB, l *layout) {
 	for _, o := range l.orders {
 		needed, first := w.nodesOf(l, o.first, role[o.firstPromoted])
 		_, then := w.nodesOf(l, o.then, role[o.thenPromoted])
-		if needed != "" && o.symmetrical && len(first) == 0 && len(then) > 0 {
+		if needed != "" && o.symmetrical && !o.thenPromoted && len(first) == 0 && len(then) > 0 {
 			w.violate(RulePlacement, c, "order %s: %s runs without %s", o.id, o.then, o.first)
 		}
 	}
