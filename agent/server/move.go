@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
 )
 
@@ -256,7 +257,7 @@ func (m *mover) release(ctx context.Context, c *cib.CIB, at string, reply *api.C
 	if len(drop.Batch) == 0 {
 		return nil
 	}
-	without, err := cib.Apply(c, drop)
+	without, err := cib.Apply(c, cib.Change{Batch: slices.Concat(drop.Batch, dropMoveDelays(c))})
 	if err != nil {
 		return err
 	}
@@ -277,6 +278,17 @@ func (m *mover) release(ctx context.Context, c *cib.CIB, at string, reply *api.C
 		reply.Notes = append(reply.Notes, "it would otherwise move back to "+back+", so "+m.stays())
 	}
 	return nil
+}
+
+// dropMoveDelays returns the changes after which a plan shows where resources end up.
+func dropMoveDelays(c *cib.CIB) (out []cib.Change) {
+	s := settings.Of(&c.Configuration)
+	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		if _, set := s.Meta(r, ancestors, "move-delay"); set {
+			out = append(out, cib.Change{SetMeta: &cib.SetMeta{Resource: r.ID, Name: "move-delay", Value: new("0")}})
+		}
+	})
+	return out
 }
 
 // stays says what a move leaves behind.
