@@ -28,6 +28,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/services/overview/summary"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
@@ -96,11 +97,15 @@ type Pair struct {
 	wg      sync.WaitGroup
 	ended   chan func() // applies the result of an effect to the core
 
+	mu        sync.Mutex
+	defenders []string // MAC addresses of peers that Config.Peers lacks, as after a restart of all nodes
+
 	// The other fields belong to Run.
 	core     *Core
 	started  time.Time
 	term     uint64
-	epoch    int64 // of the configuration, as a coordinator has last reported it
+	calls    []int64 // see peerCalls
+	epoch    int64   // of the configuration, as a coordinator has last reported it
 	state    *cib.CIB
 	declared settings.Pair
 	saved    uint64 // the configuration's revision whose commit is on disk
@@ -170,8 +175,8 @@ func (p *Pair) step(ctx context.Context) time.Duration {
 		return 0
 	}
 	status, wasAlone := p.c.Exec.Status(), p.core.Alone()
-	if status.Term != p.term {
-		p.term = status.Term
+	if calls := p.peerCalls(); status.Term != p.term || !slices.Equal(calls, p.calls) {
+		p.term, p.calls = status.Term, calls
 		p.core.Interrupted(now)
 	}
 	contact, rank := p.contact(status)
@@ -193,6 +198,19 @@ func (p *Pair) step(ctx context.Context) time.Duration {
 		p.carryOut(ctx, effect)
 	}
 	return activePoll
+}
+
+// peerCalls identifies the latest operations of the other nodes on the addresses. A holder that has kept its coordinator through a
+// partition has no other sign of a second copy.
+func (p *Pair) peerCalls() (out []int64) {
+	for _, st := range p.state.Status.Nodes {
+		for _, r := range p.declared.Resources {
+			if r.Address && st.ID != p.c.ID {
+				out = append(out, outcome.NewestCall(st, r.ID))
+			}
+		}
+	}
+	return out
 }
 
 // applies reports whether this node would run declared resources without a coordinator.
@@ -419,23 +437,28 @@ func (p *Pair) probe(ctx context.Context, addresses []Resource, notGateways []ne
 	defer cancel()
 	peers, state := p.c.Peers(), p.c.Node.State()
 	f := Finding{Foreign: map[string]string{}}
-	var mu sync.Mutex
+	p.mu.Lock()
+	macs := slices.AppendSeq(slices.Clone(p.defenders), maps.Keys(peers))
+	p.mu.Unlock()
 	var wg sync.WaitGroup
 	for _, r := range addresses {
 		wg.Go(func() {
-			owner, defended, err := p.c.Segment.ProbeAddress(ctx, r.Params, notGateways, slices.Collect(maps.Keys(peers)))
+			owner, defended, err := p.c.Segment.ProbeAddress(ctx, r.Params, notGateways, macs)
 			responds := fmt.Sprintf("%s responds for %s", owner, r.Params["ip"])
-			mu.Lock()
-			defer mu.Unlock()
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if defended && peers[owner] == "" && !slices.Contains(p.defenders, owner) {
+				p.defenders = append(p.defenders, owner)
+			}
 			switch peer, self := state.NodeByID(peers[owner]), state.NodeByID(p.c.ID); {
 			case err != nil:
 				f.Obstacle = cmp.Or(f.Obstacle, err.Error())
 			case owner == "":
-			case peer == nil || self == nil:
+			case peer == nil && !slices.Contains(p.defenders, owner) || self == nil:
 				f.Foreign[r.ID] = responds
 			case defended:
-				f.Conflict, f.Yield, f.Obstacle = true, f.Yield || peer.Uname < self.Uname, responds
-			case p.expected(state, peer.ID):
+				f.Conflict, f.Yield, f.Obstacle = true, f.Yield || peer != nil && peer.Uname < self.Uname, responds
+			case peer != nil && p.expected(state, peer.ID):
 				f.Obstacle = responds
 			default:
 				f.Hung = true

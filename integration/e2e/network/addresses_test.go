@@ -101,6 +101,55 @@ location first6 ip6 100: node1`))
 	}
 }
 
+const preferredAddress = `property stonith-enabled=false node-timeout=3s
+primitive ip ocf:paceline:vip params dad=no ip=` + vip + `
+group g ip meta safe-to-duplicate=true move-delay=5s resource-stickiness=1
+location first g 100: node1`
+
+// Clients that have followed a minority return to the holder, although that has never lost its coordinator.
+func TestAddressIsAnnouncedAfterAPartition(t *testing.T) {
+	suite.Need(t, "addresses")
+	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
+	must(t, c.Load(t.Context(), preferredAddress))
+	awaitHolder(t, c.Lab, storyMax, "node1")
+	mac, err := c.Node("node1").Exec(t.Context(), "ip", "-brief", "link", "show", "eth0")
+	must(t, err)
+	client := c.Lookup("client")
+	must(t, c.Split([]string{"node1", "node2"}, []string{"node3", "client"}))
+	awaitHolder(t, c.Lab, storyMax, "node1+node3")
+	runShell(t, client, "ip neighbor replace "+vip+" dev eth0 lladdr 02:00:00:00:00:01 nud stale") // only an announcement corrects an unused entry
+	must(t, c.Node("node3").Kill())                                                                // so that the holder receives none of its announcements
+	must(t, c.Heal())
+	must(t, c.Node("node3").Boot(t.Context()))
+	awaitOutput(t, client, "ip neighbor show "+vip, strings.Fields(mac)[2])
+}
+
+func TestAddressMoveOutlastsTheDelay(t *testing.T) {
+	suite.Need(t, "addresses")
+	c := start(t, cluster.Options{Lab: storyLab(t, 2)})
+	must(t, c.Load(t.Context(), preferredAddress))
+	awaitHolder(t, c.Lab, storyMax, "node1")
+	says(t, c, "node1", []string{"resource", "move", "g", "node2"}, "would otherwise move back to node1")
+}
+
+// After a restart of both nodes, the holder no longer knows the MAC address of the one that left first.
+func TestAddressIsDefendedAgainstAForgottenPeer(t *testing.T) {
+	suite.Need(t, "addresses")
+	c := start(t, cluster.Options{Lab: storyLab(t, 2)})
+	must(t, c.Load(t.Context(), preferredAddress))
+	awaitHolder(t, c.Lab, storyMax, "node1")
+	for _, n := range c.Nodes() {
+		must(t, n.Shutdown(t.Context(), lab.Daemon().Name))
+	}
+	holder, backup := c.Node("node2"), c.Node("node1")
+	must(t, holder.Boot(t.Context()))
+	awaitHolder(t, c.Lab, storyMax, "node2")
+	runShell(t, holder, "nft 'table ip wall { chain in { type filter hook input priority 0; ip saddr "+backup.Addr.String()+" drop; }; }'")
+	must(t, backup.Boot(t.Context()))
+	awaitOutput(t, backup, "paceline status", "responds for "+vip)
+	awaitHolder(t, c.Lab, storyMax, "node2")
+}
+
 // The blocks of docs/how-to/haproxy.md serve TLS, renew the certificate, survive a broken one, and fail over down to the last node.
 func TestAddressWithHAProxy(t *testing.T) {
 	suite.Need(t, "addresses")

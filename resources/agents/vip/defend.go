@@ -12,8 +12,8 @@ import (
 	"paceline/resources/host/netinfo"
 )
 
-// The kernel of a node that hangs still answers probes. So the daemon answers a peer's probe as well, by sending the same probe back to
-// its MAC address. No kernel does that, and it changes no neighbor's cache.
+// The kernel of a node that hangs still answers probes. So the daemon answers every probe as well, by sending the same probe back to
+// its MAC address. No kernel does that, and it changes no neighbor's cache. It also identifies a peer whose MAC address is not known yet.
 
 func isUnicast(frame []byte) bool { return frame[0]&1 == 0 }
 
@@ -46,7 +46,7 @@ func (r *Runner) DefendAddress(ctx context.Context, params map[string]string, pe
 	}
 	_, err = seg.listen(ctx, time.Time{}, func(frame []byte) bool {
 		mac, owns, wants := claim(frame, s.ip)
-		if !owns && !wants || isUnicast(frame) || !slices.Contains(peers, mac.String()) {
+		if isUnicast(frame) || !wants && (!owns || !slices.Contains(peers, mac.String())) {
 			return false
 		}
 		have, _ := netinfo.Find(s.ip) // the peer repeats its frame

@@ -64,10 +64,14 @@ func (r *Runner) ProbeAddress(ctx context.Context, params map[string]string, exc
 	}
 	var owner string
 	var defended bool
+	owners := map[string]bool{}
 	heard := func(frame []byte) bool {
 		mac, owns, wants := claim(frame, s.ip)
 		peer := slices.Contains(peers, mac.String())
-		if defended = peer && wants && isUnicast(frame); defended || owns && (peer || owner == "" && s.dad > 0) {
+		if owns {
+			owners[mac.String()] = true
+		}
+		if defended = (peer || owners[mac.String()]) && wants && isUnicast(frame); defended || owns && (peer || owner == "" && s.dad > 0) {
 			owner = mac.String()
 		}
 		return defended
