@@ -184,7 +184,11 @@ func (in *invocation) commitTemplate(t *templates.Template, r *templates.Result,
 	if !preview {
 		notes, err := r.TestLogins(in.ctx, in.api.Fence)
 		if err != nil {
-			return err
+			if in.Terminal || in.c.Duration("wait") > 0 {
+				return err
+			}
+			// A script may create the BMC accounts afterwards.
+			notes = append(notes, api.AsError(err, "", "").Why+"; the device fails until that is corrected, which may lock the account")
 		}
 		in.printNotes(notes)
 		if err := r.StoreSecrets(in.ctx, in.api); err != nil {

@@ -48,7 +48,7 @@ var dummyActions = []api.AgentAction{
 // Agents names the agents of every node.
 func (c *Cluster) Agents(context.Context) ([]string, error) {
 	var out []string
-	for _, a := range agents {
+	for _, a := range slices.Concat(agents, c.MoreAgents) {
 		out = append(out, a.Name)
 	}
 	return out, nil
@@ -56,6 +56,7 @@ func (c *Cluster) Agents(context.Context) ([]string, error) {
 
 // Agent describes an agent.
 func (c *Cluster) Agent(_ context.Context, name string) (*api.Agent, error) {
+	agents := slices.Concat(agents, c.MoreAgents)
 	i := slices.IndexFunc(agents, func(a api.Agent) bool { return a.Name == name })
 	if i >= 0 {
 		a := agents[i]

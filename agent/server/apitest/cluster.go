@@ -23,7 +23,10 @@ type Cluster struct {
 	commits []api.Commit
 	configs map[uint64]*cib.Configuration
 	secrets map[string]storedSecret
-	typed   string // on the console of a machine
+
+	MoreAgents []api.Agent // installed besides the usual ones; set it before the first request
+
+	typed string // on the console of a machine
 
 	Snap  status.Snapshot
 	State status.Live
