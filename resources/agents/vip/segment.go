@@ -15,6 +15,7 @@ import (
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
+	"golang.org/x/sys/unix"
 
 	"paceline/resources/host/netinfo"
 )
@@ -129,17 +130,38 @@ func (s *segment) listen(ctx context.Context, deadline time.Time, done func(fram
 	undo := context.AfterFunc(ctx, func() { _ = s.conn.SetReadDeadline(time.Unix(1, 0)) })
 	defer undo()
 	b := make([]byte, frameMax)
+	accepts := func(n int) bool { return n >= 14 && !s.ignores(b[6:12]) && done(b[:n]) }
 	for {
 		n, _, err := s.conn.ReadFrom(b)
 		switch {
 		case ctx.Err() != nil:
 			return false, ctx.Err()
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return false, nil
+			return s.drain(b, accepts)
 		case err != nil:
 			return false, fmt.Errorf("listen for duplicates of %s: %w", s.addr, err)
-		case n >= 14 && !s.ignores(b[6:12]) && done(b[:n]):
+		case accepts(n):
 			return true, nil
 		}
 	}
+}
+
+// drain reads the queued frames into b until one is accepted. A read after its deadline ignores the queue, so a stalled daemon would
+// take an answer for silence.
+func (s *segment) drain(b []byte, accepts func(n int) bool) (found bool, err error) {
+	const maxQueued = 1024 // more than a default socket buffer holds; it bounds the time in a flood
+	raw, err := s.conn.SyscallConn()
+	if err != nil {
+		return false, err
+	}
+	err = raw.Control(func(fd uintptr) {
+		for i := 0; i < maxQueued && !found; i++ {
+			n, _, empty := unix.Recvfrom(int(fd), b, unix.MSG_DONTWAIT)
+			if empty != nil {
+				return
+			}
+			found = accepts(n)
+		}
+	})
+	return found, err
 }
