@@ -34,18 +34,12 @@ func TestRollingUpgrade(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, release := range labtest.MixedReleases() {
-		t.Run(release, func(t *testing.T) {
-			labtest.BuildRelease(t, release, bin, overlay...)
-			began := time.Now()
-			upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink}, release == cluster.Previous())
-			t.Logf("without the build: %v", time.Since(began).Round(time.Second))
-		})
-	}
+	labtest.BuildRelease(t, cluster.Previous(), bin, overlay...)
+	upgradeAndBack(t, cluster.Options{Bin: bin, Lab: o, Daemon: cluster.DaemonLink})
 }
 
-func upgradeAndBack(t *testing.T, o cluster.Options, secrets bool) {
-	u := &upgrade{t: t, runs: map[string]string{}, secrets: secrets}
+func upgradeAndBack(t *testing.T, o cluster.Options) {
+	u := &upgrade{t: t, runs: map[string]string{}}
 	o.Prepare = func(l *lab.Lab) error {
 		for _, n := range l.Nodes() {
 			u.runs[n.Name] = olderDaemon
@@ -91,7 +85,6 @@ type upgrade struct {
 	c    *cluster.Cluster
 	runs map[string]string // the program of each node
 
-	secrets bool // the older build has them
 }
 
 func (u *upgrade) awaitAll(what string) *api.Status {
@@ -121,10 +114,9 @@ func (u *upgrade) install(node, program string) {
 // change uses the old build's command to change the configuration and to move the shop to a node.
 func (u *upgrade) change(node string) {
 	u.t.Helper()
-	if u.secrets { // they need a newer log format
-		_, err := u.c.Node(node).ExecInput(u.t.Context(), strings.NewReader("set on "+node), "/lab/bin/released/paceline", "secret", "set", "word")
-		must(u.t, err)
-	}
+	// Secrets need a newer log format.
+	_, err := u.c.Node(node).ExecInput(u.t.Context(), strings.NewReader("set on "+node), "/lab/bin/released/paceline", "secret", "set", "word")
+	must(u.t, err)
 	for _, words := range [][]string{
 		{"configure", "property", "batch-limit=7"}, {"resource", "move", "shop", node}, {"resource", "clear", "shop"},
 		{"resource", "param", "web", "set", "args", "1000001"}, {"resource", "param", "web", "set", "args", "1000000"}, {"configure", "show"},

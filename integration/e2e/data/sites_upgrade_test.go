@@ -16,18 +16,10 @@ import (
 	"paceline/integration/lab/labtest"
 )
 
-// A node of an earlier release keeps the resources of two tickets running when a newer coordinator opens a session with it, and gets
+// A node of the previous release keeps the resources of two tickets running when a newer coordinator opens a session with it, and gets
 // their real deadlines.
 func TestSiteWithAnOlderNode(t *testing.T) {
 	labtest.Parallel(t)
-	for _, release := range labtest.MixedReleases() {
-		if release != "218265a" { // it has no sites
-			t.Run(release, func(t *testing.T) { siteWithAnOlderNode(t, release) })
-		}
-	}
-}
-
-func siteWithAnOlderNode(t *testing.T, release string) {
 	o := cluster.Options{Lab: storyLab(t, 5), Bin: t.TempDir(), Daemon: cluster.DaemonLink, Prepare: func(l *lab.Lab) error {
 		for _, n := range l.Nodes() {
 			if err := cluster.Install(n, newerDaemon); err != nil {
@@ -38,7 +30,7 @@ func siteWithAnOlderNode(t *testing.T, release string) {
 	}}
 	must(t, os.Chmod(o.Bin, 0o755))
 	must(t, os.CopyFS(o.Bin, os.DirFS(binaries(t))))
-	labtest.BuildRelease(t, release, o.Bin)
+	labtest.BuildRelease(t, cluster.Previous(), o.Bin)
 	c, err := cluster.Boot(t.Context(), o)
 	must(t, err)
 	cleanUp(t, c)

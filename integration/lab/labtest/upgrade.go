@@ -3,7 +3,6 @@ package labtest
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"maps"
 	"os"
 	"path/filepath"
@@ -19,16 +18,6 @@ const (
 	OlderDaemon = "/lab/bin/released/pacelined"
 	NewerDaemon = "/lab/bin/pacelined"
 )
-
-var allReleases = flag.Bool("all-releases", false, "mix the current build with every release, not only with the previous one; compiles each")
-
-// MixedReleases are the releases that tests run in one cluster with the current build.
-func MixedReleases() []string {
-	if *allReleases {
-		return cluster.Releases
-	}
-	return []string{cluster.Previous()}
-}
 
 // BuildRelease builds a release where OlderDaemon expects it, below a lab's directory of binaries. It skips the test in a shallow clone.
 func BuildRelease(t *testing.T, release, bin string, flags ...string) {

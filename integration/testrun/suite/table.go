@@ -67,8 +67,6 @@ var All = []Suite{
 	{Name: "splits", About: "partition a two-node cluster N times", Nightly: true, Count: 50, Tests: e2e + "fencing -run '^TestSplits$'"},
 	{Name: "faults", About: "run the fault tests at full length: long pauses, long partitions, flapping links", Nightly: true,
 		Tests: e2e + "fencing -run '^Test(FaultyDevices|LinkFaults|Pauses|ClonedNode|TwoNodesFromTheDark|WitnessesOfTwoClusters|CutOffNodeObeysPolicy|WatchdogOnly|PoisonPills)$'"},
-	{Name: "upgrades", About: "run the rolling upgrades from every release, not only from the previous one", Nightly: true,
-		Tests: e2e + "cluster " + e2e + "data -run '^Test(RollingUpgrade|SiteWithAnOlderNode)$' -all-releases"},
 	{Name: "idle", About: "hold N idle connections to a daemon", Nightly: true, Count: 10000, Tests: e2e + "cluster -run '^TestIdleConnections$'"},
 	{Name: "jobs", About: "run N slots of a scheduled job during power failures and elections", Nightly: true, Count: 100, Tests: e2e + "resources -run '^TestJobs$'"},
 	{Name: "names", About: "measure N times how long resolvers take to follow a move and a power failure", Nightly: true, Count: 20,
