@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"fmt"
 	"io"
 
@@ -21,26 +20,11 @@ var explainCommand = command{
 
 func runExplain(in *invocation) error {
 	x, err := in.api.Explain(in.ctx, in.arg(0), in.arg(1))
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeNoCoordinator {
-		err = in.withLastState(e, in.arg(0))
-	}
 	if err != nil || in.json() {
 		return in.orJSON(x, err)
 	}
 	in.folding(func(w io.Writer) { writeExplanation(w, x) })
 	return nil
-}
-
-// withLastState adds what this node knows of another. The survivor of two has no coordinator while it waits for its peer.
-func (in *invocation) withLastState(e *api.Error, node string) error {
-	if st, err := in.api.Status(in.ctx); err == nil {
-		for _, n := range st.Nodes {
-			if n.Name == node && n.State != api.NodeOnline && n.Cause != "" {
-				return e.WithHint("last state known to %s: %s is %s (%s)", st.Node, node, n.State, n.Cause)
-			}
-		}
-	}
-	return e
 }
 
 func writeExplanation(w io.Writer, x *api.Explanation) {
