@@ -42,7 +42,7 @@ func TestEveryGivenSecretIsMasked(t *testing.T) {
 			t.Errorf("%s: reason %q, output %q", c.env, r.ExitReason, r.Output)
 		}
 		co.s.Close()
-		<-co.served
+		t.Log("session ended:", <-co.served)
 		stopExecutor(t, e)
 	}
 }
