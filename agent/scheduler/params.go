@@ -84,6 +84,8 @@ func (w *world) checkRecurring(r *rsc, n *node, k *record) {
 			r.reschedule[n] = map[int64]bool{}
 		}
 		r.reschedule[n][k.interval] = true
+	} else if k.task == taskMonitor { // the latest result decides: a failure does not replace the last success
+		delete(r.reschedule[n], k.interval)
 	}
 }
 
