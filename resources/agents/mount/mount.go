@@ -48,7 +48,7 @@ func New(c Config) *Runner {
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{
-			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor, resources.ReloadAgent: r.monitor,
+			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor,
 		},
 		Requires: func(ctx context.Context, req resources.Request) resources.Result {
 			s, res := read(req)
