@@ -24,7 +24,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
 		cand.Gone = m.Status != membership.Alive && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
 		if m.Status == membership.Alive && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
-			cand.Gone = true // let go in good order, still saying goodbye
+			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
 		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
 			cand.Gone = false

@@ -32,7 +32,7 @@ func awaitOutput(t *testing.T, n *lab.Node, command, want string) {
 	})
 }
 
-// With fencing, an address leaves a node that has lost its network, and nobody is fenced.
+// With fencing, an address leaves a node that has lost its network, and no node is fenced.
 func TestAddressFollowsTheNetwork(t *testing.T) {
 	suite.Need(t, "addresses")
 	o := storyLab(t, 2)

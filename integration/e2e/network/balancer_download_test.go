@@ -62,7 +62,7 @@ func (d *download) run(size int64) error {
 }
 
 // Files of 1 GiB are on their way, one from the node that has the address and one from another, when that node goes into standby. Both arrive.
-// Then the next node with the address has its firewall started anew, which flushes all rules. Connections survive that.
+// Then the next node with the address has its firewall restarted, which flushes all rules. Connections survive that.
 func TestBalancerDownloads(t *testing.T) {
 	const size = 1 << 30
 	o := storyLab(t, 3)

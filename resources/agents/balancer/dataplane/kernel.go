@@ -96,12 +96,12 @@ func (k *Kernel) install(t nftables.Table, c *contents) error {
 	rewrite := !slices.Contains(k.noRewrite, t.Family)
 	err := k.transact(t, c, rewrite, false)
 	// Another program has changed the table meanwhile, or has defined its objects differently.
-	anew := errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY)
-	if anew {
-		err = k.transact(t, c, rewrite, anew)
+	recreate := errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY)
+	if recreate {
+		err = k.transact(t, c, rewrite, recreate)
 	}
 	if rewrite && (errors.Is(err, unix.EPERM) || errors.Is(err, unix.EINVAL)) {
-		if err = k.transact(t, c, false, anew); err == nil {
+		if err = k.transact(t, c, false, recreate); err == nil {
 			k.noRewrite = append(k.noRewrite, t.Family)
 		}
 	}
@@ -120,8 +120,8 @@ func (k *Kernel) install(t nftables.Table, c *contents) error {
 	return nil
 }
 
-// transact writes a table in one transaction. With anew, it deletes the table first.
-func (k *Kernel) transact(t nftables.Table, c *contents, rewrite, anew bool) error {
+// transact writes a table in one transaction. With recreate, it deletes the table first.
+func (k *Kernel) transact(t nftables.Table, c *contents, rewrite, recreate bool) error {
 	if err := k.open(); err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (k *Kernel) transact(t nftables.Table, c *contents, rewrite, anew bool) err
 	old, err := k.find(t)
 	switch {
 	case old == nil:
-	case anew || old.Flags != 0: // earlier releases set flags that cannot be cleared
+	case recreate || old.Flags != 0: // earlier releases set flags that cannot be cleared
 		s.replaces = true
 		k.conn.DelTable(&t)
 	default:
