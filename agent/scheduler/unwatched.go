@@ -10,21 +10,21 @@ type Unwatched struct {
 	Maintained map[string]bool // those of Primitives that are in maintenance
 	Instances  map[Hosted]bool // those of Primitives that are active on a node in maintenance
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.
-	Filled map[Vacancy]bool
+	Filled map[PrimitiveRole]bool
 }
 
 // Hosted is a primitive on a node.
 type Hosted struct{ Primitive, Node string }
 
-// Vacancy is the started or promoted role of a primitive.
-type Vacancy struct {
+// PrimitiveRole is the started or promoted role of a primitive.
+type PrimitiveRole struct {
 	Primitive string
 	Promoted  bool
 }
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[Vacancy]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -51,7 +51,7 @@ func (r *Result) Unwatched() Unwatched {
 	for _, a := range r.world.actions {
 		if p := a.rsc; len(out.Nodes) > 0 && a.done() && p != nil && p.primitive() &&
 			(a.task == taskPromote || a.task == taskStart && (p.failed || len(p.running) == 0 || p.current().lost())) {
-			out.Filled[Vacancy{cib.BaseID(p.id), a.task == taskPromote}] = true
+			out.Filled[PrimitiveRole{cib.BaseID(p.id), a.task == taskPromote}] = true
 		}
 	}
 	return out

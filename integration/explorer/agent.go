@@ -224,6 +224,7 @@ func (op *operation) fail(x *instance) resources.ExitCode {
 	op.m.excuseFailure(op.Operation == resources.Stop && !op.m.w.blocksOnStop(x))
 	if x != nil && op.failure != outcomeStays {
 		x.tainted = true
+		x.secondCopy = x.secondCopy || op.probe() && x.byHand && len(op.m.w.running(op.service)) > 1
 		x.sick = x.sick || op.changes() && op.Operation != resources.Stop && op.failure != outcomeArrives
 	}
 	if x.running() && op.failure == outcomeArrives && op.Operation == resources.MigrateTo {

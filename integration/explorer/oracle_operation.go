@@ -61,7 +61,7 @@ func (c *check) starts() bool { return c.Operation == resources.Start && !c.x.ru
 func (c *check) others() []*instance {
 	return slices.DeleteFunc(c.w.running(c.service), func(y *instance) bool {
 		watched := settings.Online(c.then.NodeState(y.on.name)) && !unmanagedOn(c.then, c.leaf.ID, y.on.name)
-		watched = watched || y.leftBehind
+		watched = watched || y.leftBehind && !y.secondCopy
 		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
 		assumed = assumed && (!y.leftBehind || y.byHand || y.on.executor != nil) // but it knows what a daemon has left running

@@ -76,6 +76,7 @@ type instance struct {
 	byHand    bool // an operator has started it or changed its role
 	arriving  bool // it has migrated, and nothing was done with it since
 
+	secondCopy bool // an operator has started it beside another, and its probe has failed: a move of the other adds no copy
 	leftBehind bool // it was like this when the cluster had a reason to probe it, such as the departure of its node
 	unseen     bool // it was started by hand on a node whose daemon was stopped
 	foreign    bool // it was started by hand
