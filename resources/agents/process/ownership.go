@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,8 +48,10 @@ func (r *Runner) adopt(req resources.Request, old state) bool {
 	if !ok || p.Name != name[:min(len(name), nameMax)] || !isUsableStateFile(r.file(req), req.Resource) {
 		return false
 	}
-	if _, ours := procfs.Variable(p.PID, strings.TrimSuffix(Mark, "=")); ours { // of another resource
-		return false
+	_, marked := procfs.Variable(p.PID, strings.TrimSuffix(Mark, "="))
+	files, _ := filepath.Glob(filepath.Join(r.dir, "*.json")) // a program such as nginx overwrites its environment
+	if marked || slices.ContainsFunc(files, func(file string) bool { s, _ := load(file); return s.ID == p.ID }) {
+		return false // another resource has it
 	}
 	old.ID, old.Boot, old.Resource, old.Mark = p.ID, native.BootID(), req.Resource, cmp.Or(old.Mark, Mark+r.file(req))
 	if old.save(r.file(req)) != nil {

@@ -75,6 +75,7 @@ func TestAdoption(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, r, req, "monitor", 0)
+	run(t, r, second, "monitor", 7) // the process has no mark in its environment
 	run(t, r, req, "stop", 0)
 	if err := byHand.Wait(); err == nil || !strings.Contains(err.Error(), "terminated") {
 		t.Errorf("the adopted process ended with %v", err)
