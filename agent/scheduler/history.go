@@ -119,14 +119,15 @@ func (w *world) unpackResourceHistory(n *node, h *cib.ResourceHistory) {
 	for _, k := range records {
 		k.rsc = r
 	}
-	if r.knownOn(n) && !everActive(records) {
-		return // an older history of the same thing: it was never here under that number
+	mark := slices.IndexFunc(h.Ops, instance.IsStaleMark)
+	if !everActive(records) && (r.knownOn(n) || mark >= 0 && !r.answersAs(n, h.ID)) {
+		return // an older history of the same thing, which no probe can confirm
 	}
 	r.noteName(n, h.ID, records)
 	r.hist.add(n, records, len(w.nodes))
 	w.replay(r, n, records)
-	if i := slices.IndexFunc(h.Ops, instance.IsStaleMark); i >= 0 && (r.isRunningOn(n) || r.historyName() == h.ID) {
-		r.markStale(n, h.Ops[i])
+	if mark >= 0 {
+		r.markStale(n, h.Ops[mark])
 	}
 	r.noteAgent(n, h.Agent)
 }
@@ -137,6 +138,14 @@ func (r *rsc) historyName() string {
 		return r.base
 	}
 	return r.id
+}
+
+// answersAs reports whether a probe of r on n is recorded under a name. An instance gains or loses its number when globally-unique changes, but
+// keeps its name while it is active.
+func (r *rsc) answersAs(n *node, name string) bool {
+	return name == r.historyName() && (r.inClone() == nil || !slices.ContainsFunc(n.stat.Resources, func(h *cib.ResourceHistory) bool {
+		return h.ID != name && (h.ID == r.base || cib.BaseID(h.ID) == name) && instance.Of(h).MayBeActive()
+	}))
 }
 
 // noteName notes that an instance is active on a node under another name than it would get there today.
