@@ -172,7 +172,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 		// So were the rights of who may not change everything.
 		cmd.BaseRevision = snap.ConfigRevision
 	}
-	located, err := s.locateRedefined(ctx, q, snap.CIB, preview, e.yes)
+	located, err := s.locateRedefined(ctx, q, preview, e.yes)
 	if err != nil {
 		return nil, err
 	}

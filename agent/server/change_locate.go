@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"reflect"
 	"slices"
 	"time"
 
+	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
@@ -15,13 +17,14 @@ import (
 	"paceline/agent/server/status"
 )
 
-// locateWait bounds how long a change waits for the probes of locateRedefined.
-const locateWait = 5 * time.Second
+// locateWait bounds each of the two waits of locateRedefined, which must end within api.RequestMax.
+const locateWait = 12 * time.Second
 
 // locateRedefined probes the unmanaged primitives that a change removes, redefines or reorders, on the nodes where they are recorded as stopped.
 // On a remote node whose connection changes, it probes all of them. An operator may have started one there, and only the outgoing definition
-// can find and stop it. It returns notes for the operator, and asks for confirmation if the probe of a removed or redefined one fails.
-func (s *handler) locateRedefined(ctx context.Context, q *request, c *cib.CIB, p status.Preview, confirmed bool) ([]string, error) {
+// can find and stop it. It returns notes for the operator. If the probe of a removed or redefined one fails, it asks for confirmation, and
+// without an answer it refuses the change.
+func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Preview, confirmed bool) (notes []string, _ error) {
 	if p.Before.Made == nil {
 		return nil, nil
 	}
@@ -30,45 +33,71 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, c *cib.CIB, p
 		return nil, nil
 	}
 	ids, reordered := redefined(p.Old, p.Next), losesOrder(p.Old, p.Next)
-	var marks []cib.Change
-	var probed []scheduler.Hosted
-	names := map[string]bool{}
-	for _, st := range c.Status.Nodes {
-		passive := *st
-		passive.Resources = slices.DeleteFunc(slices.Clone(st.Resources), func(h *cib.ResourceHistory) bool {
-			id := cib.BaseID(h.ID)
-			return st.InCCM != "true" || !ids[id] && !ids[st.Uname] && !reordered || !unwatched.Primitives[id] && !unwatched.Nodes[st.Uname] || instance.Of(h).MayBeActive()
-		})
-		marks = append(marks, outcome.Resumed(&passive, nil)...)
-		for _, h := range passive.Resources {
-			probed, names[cib.BaseID(h.ID)] = append(probed, scheduler.Hosted{Primitive: h.ID, Node: st.Uname}), true
-		}
+	changes := func(name, node string) bool { return ids[cib.BaseID(name)] || ids[node] }
+	covered := func(name, node string) bool {
+		return (reordered || changes(name, node)) && (unwatched.Primitives[cib.BaseID(name)] || unwatched.Nodes[node])
 	}
-	var notes []string
-	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(ids)), func(id string) bool { return !unwatched.Primitives[id] }); len(left) > 0 {
-		notes = append(notes, "do not move "+status.List(left)+" by hand now: the previous definition is stopped only where it runs at this commit")
-	}
-	if len(marks) == 0 {
-		return notes, nil
-	}
-	applied, err := s.State.Apply(ctx, Command{Change: cib.Change{Batch: marks}, User: q.who.user, Message: "probe unmanaged resources before they change"})
-	if err == nil {
-		_, err = s.waitSettled(ctx, applied.Revision, locateWait, slices.Sorted(maps.Keys(names))...)
-	}
-	if err != nil || confirmed {
-		return notes, err
-	}
-	snap, err := s.State.Snapshot(ctx)
+	c, err := s.awaitProbes(ctx, q, covered, changes) // those in flight may have looked before the operator's work
 	if err != nil {
 		return nil, err
 	}
+	var marks []cib.Change
+	var probed []scheduler.Hosted
+	for _, st := range c.Status.Nodes {
+		passive := *st
+		passive.Resources = slices.DeleteFunc(slices.Clone(st.Resources), func(h *cib.ResourceHistory) bool {
+			return st.InCCM != "true" || !covered(h.ID, st.Uname) || instance.Of(h).MayBeActive()
+		})
+		marks = append(marks, outcome.Resumed(&passive, nil)...)
+		for _, h := range passive.Resources {
+			probed = append(probed, scheduler.Hosted{Primitive: h.ID, Node: st.Uname})
+		}
+	}
+	if len(marks) > 0 {
+		if _, err = s.State.Apply(ctx, Command{Change: cib.Change{Batch: marks}, User: q.who.user, Message: "probe unmanaged resources before they change"}); err == nil {
+			c, err = s.awaitProbes(ctx, q, covered, changes)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	var unknown []string
 	for _, x := range probed {
-		if (ids[cib.BaseID(x.Primitive)] || ids[x.Node]) && instance.On(snap.CIB.NodeState(x.Node), x.Primitive).State == instance.Failed {
+		if !confirmed && changes(x.Primitive, x.Node) && instance.On(c.NodeState(x.Node), x.Primitive).State == instance.Failed {
 			unknown = append(unknown, "the probe of "+x.Primitive+" has failed on "+x.Node+": if you have started it there, it would keep running unnoticed")
 		}
 	}
+	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(ids)), func(id string) bool { return !unwatched.Primitives[id] }); len(left) > 0 {
+		notes = append(notes, "do not move "+status.List(left)+" by hand now: the previous definition is stopped only where it runs at this commit")
+	}
 	return notes, confirm(q, unknown)
+}
+
+// awaitProbes waits until no covered probe is due, for at most locateWait, and returns the state at that time. It fails if a required one is still due.
+func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required func(name, node string) bool) (*cib.CIB, error) {
+	var snap status.Snapshot
+	var failure error
+	_, err := s.waitUntil(ctx, locateWait, func(status.Live) bool {
+		if snap, failure = s.State.Snapshot(ctx); failure != nil {
+			return true
+		}
+		plan, answered := s.planOf(ctx, snap, time.Now()).Made, true
+		if plan == nil { // the scheduler has failed, and the change may repair that
+			return true
+		}
+		for _, a := range plan.Graph.Actions {
+			if !a.IsProbe() || !covered(a.Resource, a.Node) {
+				continue
+			}
+			if answered = false; required(a.Resource, a.Node) {
+				failure = api.Errorf(api.CodeRefused, q.what, "%s may have been started by hand on %s, where its probe has not answered within %v", a.Resource, a.Node, locateWait).
+					WithHint("try again when the node is idle, change fewer resources at once, or end the maintenance first")
+				break
+			}
+		}
+		return answered
+	})
+	return snap.CIB, cmp.Or(err, failure)
 }
 
 // redefined returns the primitives that a change removes, or gives another agent or other parameters. Those with rules may depend on any node attribute.

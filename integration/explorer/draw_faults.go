@@ -78,7 +78,8 @@ func (s subject) workByHand() {
 	switch {
 	case s.oneIn(6): // a probe has looked, and answers late
 		target := s.member()
-		s.do(words("slow", s.service, "monitor 4s", target), "refresh "+s.id, "wait 1s", byHand("start", target), byHand("stop", holder))
+		s.do(words("slow", s.service, "monitor", s.of("4s", "4s", "15s"), target), "refresh "+s.id, "wait 1s", byHand("start", target), byHand("stop", holder))
+		s.mayRedefine()
 	case s.oneIn(6): // the node leaves, and its last probe may fail
 		s.do(byHand("start", other), words("fail", s.service, "probe", s.of("1", outcomeTimeout), s.of("0", "1")), "leave same", "settle", byHand("stop", holder))
 	case slices.Contains(s.nodes, remoteNode) && s.oneIn(2):
@@ -93,13 +94,18 @@ func (s subject) workByHand() {
 		s.do(byHand("stop", holder), s.of("reload same", "refresh"), "settle")
 	case s.oneIn(2):
 		s.do(byHand("start", other), byHand("stop", holder))
-		if s.oneIn(3) {
-			s.do(s.of(words("param", s.ids[s.service], "place v1"), "edit delete "+s.id), "settle")
-		}
+		s.mayRedefine()
 	default:
 		s.do(s.of(byHand("start", other), byHand("stop", holder)))
 	}
 	s.do(off)
+}
+
+// mayRedefine sometimes ends the definition with which a service was started by hand.
+func (s subject) mayRedefine() {
+	if s.oneIn(3) {
+		s.do(s.of(words("param", s.ids[s.service], "place v1"), "edit delete "+s.id), "settle")
+	}
 }
 
 // workOnTwoNodes changes a service while two nodes are in maintenance, and ends that on one node at a time.
