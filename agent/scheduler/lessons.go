@@ -1,10 +1,6 @@
 package scheduler
 
-import (
-	"slices"
-
-	"paceline/agent/cib"
-)
+import "slices"
 
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
@@ -15,7 +11,6 @@ type lessons struct {
 	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
 	stuck    map[string]bool          // primitives whose stop is blocked, so that their capacity stays in use
 	crowding map[[2]string]bool       // primitives, and the nodes on which their start would stop another
-	chased   map[[2]string]bool       // colocations, by ID and dependent, that must not influence their primary
 	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
 	inVain   map[string]bool          // those of them whose wait would not end
@@ -24,17 +19,16 @@ type lessons struct {
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{},
-		map[[2]string]bool{}, map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, nil}
+		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, nil}
 }
 
 func (l lessons) count() int {
-	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.stuck) + len(l.crowding) + len(l.chased) +
+	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.stuck) + len(l.crowding) +
 		len(l.unready) + len(l.waiting) + len(l.inVain)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
-// It also pins a resource whose move would only balance the load, and restart its dependents, and finds the nodes on which an
-// interleaved instance lacks its counterpart.
+// It also pins a resource that would move to a fuller node, and finds the nodes on which an interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
@@ -49,10 +43,7 @@ func (w *world) learnFromBlocks() {
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0): // it, or they, can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
-		case w.opts.placement != "default" && a.onlyBalances() && len(forcedStops(r)) > 0: // their stop changes the order of placement
-			w.pinned[r.id] = "a move would restart its dependents"
-		case a.onlyBalances() && len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > a.node.count+1 ||
-			w.opts.placement == "balanced" && len(r.dependentList()) == 0):
+		case w.opts.placement == "utilization" && w.voluntary(r) && len(r.util) == 0 && r.at(r.assigned) <= r.at(r.current()) && r.assigned.count > r.current().count+1:
 			w.pinned[r.id] = "a move would not balance the load"
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && r.inClone() == nil && a.node.cannotBoot(): // one that prefers the guest waits for it
@@ -75,12 +66,6 @@ func (n *node) cannotBoot() bool {
 		slices.ContainsFunc(n.conn.container.acting(taskStart), (*action).isBlocked)
 }
 
-// onlyBalances reports whether an action stops a healthy resource for a move to a node that it does not prefer.
-func (a *action) onlyBalances() bool {
-	r := a.rsc
-	return a.task == taskStop && a.done() && !r.failed && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) <= r.at(a.node)
-}
-
 // learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them,
 // or that keep an instance promoted which must be with them.
 func (w *world) learnFromRepulsions() {
@@ -97,22 +82,6 @@ func (w *world) learnFromRepulsions() {
 				w.unready[[2]string{p.base, n.name}] = a.blocked
 			}
 		})
-	}
-}
-
-// learnFromAttractions finds the optional colocations whose primary moves to a dependent that has to restart for that. The dependent's stickiness
-// would end with its stop, and with it the reason for the move.
-func (w *world) learnFromAttractions() {
-	for _, c := range w.colocations {
-		if c.mandatory() || c.score < 0 || !c.influence {
-			continue
-		}
-		for _, stop := range leafActions(c.pri, taskStop) {
-			p := stop.rsc
-			if stop.done() && !p.failed && stop.node.usable() && p.at(stop.node) >= 0 && p.assigned != nil && p.assigned != stop.node && needsAny(c.dep, taskStop, p.assigned) {
-				w.chased[[2]string{c.id, c.dep.id}] = true
-			}
-		}
 	}
 }
 
@@ -167,37 +136,4 @@ func (n *node) evictedPriority() int {
 		}
 	}
 	return priority
-}
-
-// learnFromChases finds the colocations whose primary moves, or is promoted elsewhere, in vain. The dependent leaves the node that they were to share,
-// follows to the node that they were not to share, has another instance there already, or does not care for the role.
-func (w *world) learnFromChases() {
-	for _, c := range w.colocations {
-		c.pri.leaves(func(p *rsc) {
-			moves := !p.isRunningOn(p.assigned)
-			if !c.influence || !p.current().usable() || p.assigned == nil || !moves && (p.next != rolePromoted || p.role == rolePromoted) {
-				return
-			}
-			n, before, after, served := hostOf(p.assigned), false, false, false
-			near := func(m *node) bool {
-				return m == n || m != nil && c.attr != "#uname" && w.colocationValue(m, c) == w.colocationValue(n, c)
-			}
-			c.dep.leaves(func(d *rsc) {
-				before, after = before || slices.ContainsFunc(d.running, near), after || near(d.assigned)
-			})
-			c.pri.leaves(func(l *rsc) { served = served || l.base == p.base && l.assigned == n && l.isRunningOn(n) })
-			begun := p.parent != nil && p.parent.kind == cib.KindGroup && instanceRole(p.parent) == rolePromoted
-			switch {
-			case moves && served && before && c.score > 0:
-				w.pinned[p.id] = "another instance is on " + n.name + " already"
-			case !moves && before && c.score > 0 && c.priRole == roleUnknown && instanceRole(c.pri) == rolePromoted && !begun,
-				!c.mandatory() && before != after && before == (c.score > 0) && c.dep.active(false):
-				for _, k := range c.dep.with { // its other primaries may pass the same preference on
-					if k == c || !k.mandatory() && before != after {
-						w.chased[[2]string{k.id, c.dep.id}] = true
-					}
-				}
-			}
-		})
-	}
 }

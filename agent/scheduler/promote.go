@@ -271,6 +271,9 @@ func (w *world) rate(r, k *rsc) {
 			k.promoScore = add(k.promoScore, c.score)
 		}
 	}
+	if k.promoScore >= 0 && w.pinned[leaf.id+promotionPin] != "" {
+		k.promoScore = infinity
+	}
 }
 
 // meets tells whether the primary of a colocation will be, in its role, where n is.

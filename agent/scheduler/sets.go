@@ -71,7 +71,7 @@ func (w *world) colocate(id string, score int, attr string, dep, pri *rsc, depRo
 		infl = dep.critical
 	}
 	k := &colocation{id: id, dep: dep, pri: pri, depRole: depRole, priRole: priRole,
-		score: score, attr: attr, influence: infl && !w.chased[[2]string{id, dep.id}]}
+		score: score, attr: attr, influence: infl}
 	w.colocations = append(w.colocations, k)
 	dep.with = append(dep.with, k)
 	pri.dependents = append(pri.dependents, k)

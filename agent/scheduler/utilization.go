@@ -70,7 +70,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 			continue
 		}
 		own = append(own, n)
-		if fitsOn(n, all) && n.usable() && r.at(n) >= 0 {
+		if (fitsOn(n, all) || w.pinned[r.id] != "" && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
 		}
 	}

@@ -1,0 +1,72 @@
+package scheduler
+
+import "slices"
+
+// A healthy resource gives up its node or its promotion only for a reason that lasts. Some reasons do not: the stickiness or the promotion score
+// of something that the move stops, capacity that it frees, or the maintenance of another resource. Consecutive plans would then undo each other.
+
+// promotionPin follows the ID of a primitive in the key of a pin that keeps it promoted.
+const promotionPin = " promoted"
+
+// outlook is a state that may follow the current one.
+type outlook int
+
+const (
+	allManaged outlook = iota // maintenance has ended, and nothing else has changed
+	halfway                   // the plan has stopped all but the primitives that change voluntarily
+	finished                  // the plan has run
+)
+
+// voluntary reports whether the plan moves a healthy primitive from a node where it may stay, or demotes it, and other resources may be the reason.
+func (w *world) voluntary(r *rsc) bool {
+	n := r.current()
+	return n.usable() && r.assigned != nil && !r.failed && r.managed &&
+		(r.assigned != n && r.at(n) >= 0 || r.role == rolePromoted && r.next == roleUnpromoted) && (w.opts.placement != "default" || len(r.dependentList()) > 0)
+}
+
+// learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
+func (w *world) learnFromOutlooks() {
+	for o := allManaged; o <= finished && slices.ContainsFunc(w.all, w.voluntary); o++ {
+		next := w.placedIn(o)
+		for i, r := range w.all {
+			switch then := next.all[i]; {
+			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name:
+			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
+				w.pinned[r.id] = "the reason for a move would not last"
+			case r.assigned == r.current() && then.next == rolePromoted && (o != finished || then.role != rolePromoted):
+				w.pinned[r.id+promotionPin] = "the reason for a demotion would not last"
+			}
+		}
+	}
+}
+
+// placedIn returns the world of an outlook, with its resources placed.
+func (w *world) placedIn(o outlook) *world {
+	next := unpack(w.cib, w.now)
+	next.lessons = w.lessons
+	for _, n := range next.nodes {
+		n.running, n.instances = nil, nil
+	}
+	for i, r := range w.all {
+		then := next.all[i]
+		then.running, then.managed = nil, then.managed || o == allManaged && !r.blocked
+		if o == finished {
+			for _, p := range w.activeAfter(r) {
+				then.role, then.failed = parseRole(p.Role), false
+				then.runOn(next.byName[p.Node])
+			}
+			continue
+		}
+		for _, n := range r.running {
+			if o == allManaged || w.voluntary(r) || !needsAny(r, taskStop, n) {
+				then.runOn(next.nodes[n.idx])
+			} else {
+				then.role, then.failed = roleStopped, false
+				delete(next.nodes[n.idx].attrs, "master-"+r.historyName())
+			}
+		}
+	}
+	next.applyConstraints()
+	next.placeAll()
+	return next
+}
