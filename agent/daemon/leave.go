@@ -234,7 +234,7 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "it is still a member, or may still be running resources").
 			WithHint("run `paceline cluster leave` on it; if it is down, run `paceline node fence %s` first", name)
 	} else if st != nil && len(outcome.StillActive(st)) > 0 { // its daemon was stopped while they were unmanaged
-		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "resources were left running on it, and another node would start them a second time: %s",
+		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "resources may still be running on it, and another node would start them a second time: %s",
 			strings.Join(outcome.StillActive(st), ", ")).
 			WithHint("start pacelined there and run `paceline cluster leave` on it, or fence it first: paceline node fence %s", name)
 	} else if err := refuseLockHolder(st); err != nil {

@@ -58,8 +58,8 @@ type Facts struct {
 	State State
 	// Stale means that State may have changed unobserved. Nothing may rely on it until a probe has answered.
 	Stale bool
-	// Resumed and Released mean that the stale mark has ResumedNote or ReleasedNote.
-	Resumed, Released bool
+	// Resumed, Released and Unanswered mean that the stale mark has the note of that name.
+	Resumed, Released, Unanswered bool
 	// Last is the result of the last one-time operation. While another is Pending, only State tells of it.
 	Last, Pending *cib.OpRecord
 	// Failure is the last one that was not cleaned up. Once Recovered, it is only a report.
@@ -93,6 +93,7 @@ func Of(h *cib.ResourceHistory) (f Facts) {
 		switch {
 		case IsStaleMark(op):
 			f.Stale, f.Resumed, f.Released = true, slices.Contains(op.Extra, ResumedNote), slices.Contains(op.Extra, ReleasedNote)
+			f.Unanswered = slices.Contains(op.Extra, UnansweredNote)
 		case strings.HasSuffix(op.ID, FailureID):
 			f.Failure = op
 		case op.IntervalMS != "" && op.IntervalMS != "0":

@@ -211,3 +211,23 @@ func TestNotesOfEarlierReleasesAreConverted(t *testing.T) {
 		}
 	}
 }
+
+// The stop of a removed resource is ordered without parameters. Its new name is recognized by those that it ran with.
+func TestAFailedStopKeepsTheParameters(t *testing.T) {
+	for _, operation := range []string{"stop", "demote"} {
+		c := withWeb(t, "batch-limit=1", "", started+` op-digest="as-started"`)
+		if f := web(answered(t, c, transition.Result{Operation: operation, RC: 1})); f.Last.OpDigest != "as-started" {
+			t.Errorf("after a failed %s, the digest is %q", operation, f.Last.OpDigest)
+		}
+	}
+}
+
+func TestAnUnansweredProbeCountsAsStillActive(t *testing.T) {
+	c := answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), transition.Result{Operation: "stop"})
+	c = after(t, c, append(Resumed(c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: new("1")}}))
+	for rc, want := range map[int]int{1: 1, 7: 0} {
+		if active := StillActive(answered(t, c, transition.Result{Operation: "monitor", RC: rc, TargetRC: 7}).Status.Nodes[0]); len(active) != want {
+			t.Errorf("after exit code %d: %q", rc, active)
+		}
+	}
+}

@@ -25,7 +25,9 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	d := transition.DefinitionOf(rec)
 	switch {
 	case last != nil && !isStopped(last) && (rec.Operation != resources.Start || isPending(last)):
-		d = transition.DefinitionOf(last)
+		if d = transition.DefinitionOf(last); rec.Operation == resources.Stop || rec.Operation == resources.Demote { // ordered without parameters if it was removed
+			rec.OpDigest, rec.RestartDigest, rec.ForceRestart = last.OpDigest, last.RestartDigest, last.ForceRestart
+		}
 	case configured != nil:
 		d = *configured
 	}

@@ -103,11 +103,11 @@ func isRunning(f instance.Facts) bool {
 	return f.Last != nil && !IsAssumed(f.Last) && (f.State == instance.Started || f.State == instance.Promoted)
 }
 
-// StillActive lists the resources that a node's history shows as active, without fencing devices.
+// StillActive lists the resources that a node's history shows as active, or whose last probe has failed when the node left. It leaves out fence devices.
 func StillActive(st *cib.NodeState) []string {
 	var out []string
 	for _, h := range st.Resources {
-		if h.Agent.Class != "stonith" && instance.Of(h).MayBeActive() {
+		if f := instance.Of(h); h.Agent.Class != "stonith" && (f.MayBeActive() || f.Unanswered) {
 			out = append(out, h.ID)
 		}
 	}
