@@ -3,6 +3,7 @@ package scheduler
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -192,6 +193,7 @@ func TestANodeThatIsLostInMaintenanceHoldsStarts(t *testing.T) {
 		s := &story{c: owned(settledCluster(t, "property stop-all-resources=true")), now: propertyTime}
 		s.c.Configuration = settledCluster(t, "").Configuration
 		s.transient("n3", cib.LeftAloneAttribute, leftAlone)
+		s.transient("n3", "maintenance", strconv.FormatBool(leftAlone == "*"))
 		st := s.c.NodeState("n3")
 		st.InCCM, st.CRMD, st.Join, st.Boot = "false", "offline", "down", "1"
 		starts := slices.DeleteFunc(Plan(s.c, propertyTime).Graph.Actions, func(a *transition.Action) bool { return a.Operation != taskStart })
