@@ -100,20 +100,31 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required
 	return snap.CIB, cmp.Or(err, failure)
 }
 
-// redefined returns the primitives that a change removes, or gives another agent or other parameters. Those with rules may depend on any node attribute.
+// redefined returns the primitives that a change removes, or gives another agent, other parameters or other instance numbers. Those with rules may depend on any node attribute.
 func redefined(old, next *cib.Configuration) map[string]bool {
 	after, was, is := next.ResourcesByID(), settings.Of(old), settings.Of(next)
 	rules := func(r *cib.Resource) []cib.NVSet {
 		return slices.DeleteFunc(slices.Clone(r.Params), func(set cib.NVSet) bool { return set.Rule == nil })
 	}
-	ids := map[string]bool{}
+	ids, hadNumbers, hasNumbers := map[string]bool{}, numbered(old), numbered(next)
 	for id, a := range old.ResourcesByID() {
-		if b := after[id]; a.Kind == cib.KindPrimitive && (b == nil || was.Agent(a) != is.Agent(b) || !maps.Equal(was.Params(a), is.Params(b)) ||
+		if b := after[id]; a.Kind == cib.KindPrimitive && (b == nil || hadNumbers[id] != hasNumbers[id] || was.Agent(a) != is.Agent(b) || !maps.Equal(was.Params(a), is.Params(b)) ||
 			len(rules(a))+len(rules(b)) > 0 && (!reflect.DeepEqual(rules(a), rules(b)) || !reflect.DeepEqual(old.Nodes, next.Nodes))) {
 			ids[id] = true
 		}
 	}
 	return ids
+}
+
+// numbered returns the primitives of globally unique clones, with a text that changes with their number of instances.
+func numbered(c *cib.Configuration) map[string]string {
+	out, s := map[string]string{}, settings.Of(c)
+	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
+		if count, _ := s.Meta(r, ancestors, "clone-max"); s.MetaTrue(r, ancestors, "globally-unique", false) {
+			out[r.ID] = ":" + count
+		}
+	})
+	return out
 }
 
 // losesOrder reports whether a change removes or alters an order constraint or a group.

@@ -37,7 +37,7 @@ func (p Preview) Abandoned() []string {
 		}
 		active := bases(slices.DeleteFunc(slices.Clone(p.After.Active), func(at Placement) bool { return at.Node != node }))
 		if len(active) > 0 {
-			out = append(out, fmt.Sprintf("%s would be fenced, because %s may still run there; to avoid that, start pacelined on it first",
+			out = append(out, fmt.Sprintf("%s would be fenced, because %s may still run there; to avoid that, first start pacelined on it, or its connection if that is stopped",
 				node, List(slices.Sorted(maps.Keys(active)))))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"paceline/resources"
 )
 
-// PossibleDuplicates describes the resources that a change adds and starts while a removed one of the same agent stays active. The scheduler
+// PossibleDuplicates describes the resources that a change adds or unblocks, and starts while a removed one of the same agent stays active. The scheduler
 // holds back those that it recognizes as the same service. Of the others, only the operator can tell.
 func (p Preview) PossibleDuplicates() []string {
 	if p.After.Made == nil {
@@ -23,7 +23,7 @@ func (p Preview) PossibleDuplicates() []string {
 	for _, old := range unstopped {
 		for _, a := range p.After.Actions {
 			id := BaseID(a.Resource)
-			if a.Operation != resources.Start || before[id] != nil {
+			if a.Operation != resources.Start || before[id] != nil && p.Before.Blocked[a.Resource] == "" {
 				continue
 			}
 			if r := after[id]; r != nil && settings.Of(p.Next).Agent(r) == old.Agent {
