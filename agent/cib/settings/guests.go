@@ -133,7 +133,8 @@ func fillContainerStates(c *cib.CIB, nodes []RemoteNode) {
 	}
 	for i, n := range nodes {
 		if g := n.Guest; g != nil {
-			g.Ended = g.Ended && (told[g] == members || isNeverProbed(c, g.Container)) // it may be running where it has no history
+			// It may be running where it has no history, unless it was removed: then its history is deleted after its stop.
+			g.Ended = g.Ended && (told[g] == members || isNeverProbed(c, g.Container) || n.Former && c.Configuration.Resource(g.Container) == nil)
 			if n.Address == "" && g.Host != "" {
 				nodes[i].Address = hostPort(g.Host, g.Port)
 			}
