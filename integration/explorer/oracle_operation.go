@@ -203,11 +203,13 @@ func (w *world) isCutOff(remote *machine) bool {
 	})
 }
 
-// repels reports whether a member may be banned from connecting to a remote node: by its health, or because the connection has failed there.
+// repels reports whether a member may be banned from connecting to a remote node: by its health, because the connection has failed there, or
+// because a failed stop has it fenced.
 func (w *world) repels(member, remote *machine) bool {
 	c := w.state()
 	for name, value := range w.layout(c).Values(slices.Concat(c.NodeByName(member.name).Attributes, c.NodeState(member.name).Attributes)) {
-		if strings.HasPrefix(name, "#health") && value != "green" || strings.HasPrefix(name, "fail-count-"+remote.name+"#start") {
+		if strings.HasPrefix(name, "#health") && value != "green" || strings.HasPrefix(name, "fail-count-"+remote.name+"#start") ||
+			member.fenceable && strings.HasSuffix(name, "#stop_0") {
 			return true
 		}
 	}

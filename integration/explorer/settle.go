@@ -123,6 +123,9 @@ func (w *world) heal() {
 			w.expectReaction(monitorInterval + 2*time.Second)
 			w.unwatched = false
 		}
+		if far := w.findMachine(remoteNode); far != nil && len(far.instances) > 0 && stopsAll(&w.state().Configuration) {
+			w.expectReaction(4 * nodeLease) // without a connection, it stops them when its lease ends
+		}
 		if w.stepBegins = len(w.episode); !w.atRest() {
 			w.settle()
 		}
