@@ -36,13 +36,12 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
-	why := old.unconfirmed(taskStart)
 	for _, r := range configured {
-		if why == "" || r.agent != old.agent || !w.sameService(r, old, old.unanswered) {
+		if r.agent != old.agent || !w.sameService(r, old, old.unanswered) {
 			continue
 		}
 		for _, a := range r.acts {
-			if a.need && (a.task == taskStart || a.task == taskPromote) && r.roleIsVacant(a.task) {
+			if why := old.unconfirmed(a.task); why != "" && a.need && r.roleIsVacant(a.task) {
 				r.formerWhy = "as " + old.id + ", " + why
 				a.block(r.formerWhy)
 			}

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -258,6 +259,22 @@ func TestRemovedResourceKeepsItsStopTimeout(t *testing.T) {
 		}
 		if want := []int64{600_000}; !slices.Equal(got, want) {
 			t.Errorf("%s: the stops have the timeouts %v, want %v", name, got, want)
+		}
+	}
+}
+
+// An operator may have promoted the replica on a node that was then lost in maintenance.
+func TestARenameKeepsTheHoldOfALostNode(t *testing.T) {
+	const clone = "primitive %s ocf:test:svc params svc=db\nclone c %[1]s meta promotable=true\nlocation p c role=Promoted 10: n1"
+	for leftAlone, want := range map[string]int{"": 1, "*": 0} {
+		c := &cib.CIB{}
+		reconfigured(t, c, n1Online+fmt.Sprintf(clone, "db")+"\nrsc_defaults target-role=Unpromoted\nlocation off c -inf: n1")
+		(&story{c: c}).transient("n2", cib.LeftAloneAttribute, leftAlone)
+		st := c.NodeState("n2")
+		st.InCCM, st.CRMD, st.Join, st.Boot = "false", "offline", "down", "1"
+		promoted := reconfigured(t, c, n1Online+fmt.Sprintf(clone, "renamed")).Initial
+		if promoted = slices.DeleteFunc(promoted, func(p Placement) bool { return p.Role != "Promoted" }); len(promoted) != want {
+			t.Errorf("with %q left alone, the primaries are %v", leftAlone, promoted)
 		}
 	}
 }
