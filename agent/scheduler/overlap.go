@@ -217,6 +217,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	for _, r := range instances {
 		if unplanned {
 			o.holdTied(h, r)
+			h.addFrom(o.onNode[n], func(a *action) bool { return endsRole(a) && a.rsc.removed && a.rsc.agent == r.agent }) // it may be another name of r
 			o.holdCapacity(h, r, n)
 			o.holdCapacity(h, r, o.w.byName[op.Peer])
 		}
