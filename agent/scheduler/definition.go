@@ -105,6 +105,38 @@ func (w *world) findDependencies() {
 				flagIf(o.firstTask == taskDemote, transition.DependencyOfPromoted)|flagIf(o.thenTask == taskDemote, transition.DependencyOnPromoted))
 		}
 	}
+	instances := w.instancesByRef()
+	for _, r := range w.all { // a stopped instance records nothing, so its dependents record what lies beyond it
+		for i := 0; r.isLive() && i < len(r.dependencies); i++ {
+			for _, on := range instances[r.dependencies[i].On] {
+				for k := 0; !on.isLive() && k < len(on.dependencies); k++ {
+					if d := through(r.dependencies[i], on.dependencies[k]); !slices.Contains(r.dependencies, d) {
+						r.dependencies = append(r.dependencies, d)
+					}
+				}
+			}
+		}
+	}
+}
+
+// isLive reports whether a primitive is active, or has been given a node.
+func (r *rsc) isLive() bool { return len(r.running) > 0 || r.assigned != nil }
+
+// through returns the dependency that follows from one on a resource, and one of that resource. It orders stops, and forces none.
+func through(first, next transition.Dependency) transition.Dependency {
+	next.Flags &= transition.DependencyOnPromoted | transition.DependencyLapsed | first.Flags&transition.DependencyLocal
+	next.Flags |= first.Flags & (transition.DependencyOfPromoted | transition.DependencyLapsed)
+	return next
+}
+
+func (w *world) instancesByRef() map[transition.Ref][]*rsc {
+	out := map[transition.Ref][]*rsc{}
+	for _, r := range w.all {
+		if r.primitive() {
+			out[r.ref()] = append(out[r.ref()], r)
+		}
+	}
+	return out
 }
 
 // ordersStops reports whether an ordering is between stops or demotions.

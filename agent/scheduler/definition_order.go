@@ -12,12 +12,7 @@ func (w *world) orderAsStarted() {
 	if !slices.ContainsFunc(w.all, (*rsc).outdated) {
 		return
 	}
-	outdated, instances := w.activeRefs(), map[transition.Ref][]*rsc{}
-	for _, r := range w.all {
-		if r.primitive() {
-			instances[r.ref()] = append(instances[r.ref()], r)
-		}
-	}
+	outdated, instances := w.activeRefs(), w.instancesByRef()
 	for _, r := range w.all {
 		for _, n := range r.running {
 			seen := map[transition.Dependency]bool{}
@@ -59,9 +54,7 @@ func (w *world) orderDependency(r *rsc, n *node, d transition.Dependency, instan
 				continue
 			}
 			for _, next := range on.runsWith(m).Dependencies {
-				next.Flags &= transition.DependencyOnPromoted | transition.DependencyLapsed | d.Flags&transition.DependencyLocal
-				next.Flags |= d.Flags & (transition.DependencyOfPromoted | transition.DependencyLapsed)
-				indirect = append(indirect, next)
+				indirect = append(indirect, through(d, next))
 			}
 		}
 	}

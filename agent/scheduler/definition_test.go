@@ -65,6 +65,7 @@ func TestOutdatedInstancesStopAsStarted(t *testing.T) {
 		"deleted group":           {[]string{abc, ""}, "stop c, stop b, stop a", ""},
 		"deleted around another":  {[]string{abc, "+b b"}, "stop c, stop a", "stop b"},
 		"ungrouped, then deleted": {[]string{abc, "+a a; +b b; +c c; rsc_defaults resource-stickiness=1", ""}, "stop c, stop b, stop a", ""},
+		"stopped links":           {[]string{"+a a; +b b meta target-role=Stopped; +x x; group g a b x; +c c; order o Optional: g c", ""}, "stop c, stop a", ""},
 		"deleted member":          {[]string{abc, "+a a; +c c; group g a c"}, "stop b", "stop c"},
 		"renamed member":          {[]string{abc, "+x a; +b b; +c c; group g x b c"}, "stop c, stop b, stop a, monitor x n1, start x, start b", ""},
 		"renamed under unmanaged": {[]string{abc, "+x a; +b b meta is-managed=false; +c c; group g x b c"}, "monitor x", "stop a"},

@@ -231,3 +231,15 @@ func TestAnUnansweredProbeCountsAsStillActive(t *testing.T) {
 		}
 	}
 }
+
+func TestAStopBeforeMigrateFromHasTheDefinitionOfTheSource(t *testing.T) {
+	c := withWeb(t, "batch-limit=1", "", `operation="migrate_to" call-id="7" rc-code="0" op-status="0" migrate_source="a" migrate_target="b"`)
+	want := transition.Definition{Dependencies: []transition.Dependency{{On: transition.RefOf("storage")}}}
+	want.Store(c.Status.Nodes[0].Resources[0].Ops[0])
+	for node, inherits := range map[string]bool{"b": true, "c": false} {
+		stop := cib.OpRecord{Operation: "stop", IntervalMS: "0", OpStatus: "-1"}
+		if Define(c, &cib.NodeState{Uname: node}, "web", cib.Agent{}, nil, &stop); transition.DefinitionOf(&stop).Equal(want) != inherits {
+			t.Errorf("on %s: %+v", node, transition.DefinitionOf(&stop))
+		}
+	}
+}

@@ -22,6 +22,11 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	if rec.Operation == resources.MigrateFrom && (last == nil || last.Operation != resources.MigrateFrom || !isPending(last)) {
 		last = instance.On(c.NodeState(rec.MigrateSource), resource).Latest()
 	}
+	for i := 0; rec.Operation == resources.Stop && (last == nil || isStopped(last)) && i < len(c.Status.Nodes); i++ { // before its migrate_from
+		if left := departure(c.Status.Nodes[i], resource); left != nil && left.MigrateTarget == st.Uname {
+			last = left
+		}
+	}
 	d := transition.DefinitionOf(rec)
 	switch {
 	case last != nil && !isStopped(last) && (rec.Operation != resources.Start || isPending(last)):
