@@ -11,13 +11,12 @@ import (
 // Parameters resolves the parameters of resources as a plan does, without making one: with rules, references, the template, and what is
 // inherited from groups and clones. It is not safe for concurrent use.
 type Parameters struct {
-	w       *world
-	parents map[*cib.Resource]*cib.Resource // nil until the first lookup
+	w *world
 }
 
 // ReadParameters returns the parameters of a state at a time. With the zero time, no date expression holds.
 func ReadParameters(c *cib.CIB, now time.Time) *Parameters {
-	return &Parameters{w: &world{cib: c, now: now, timeless: now.IsZero(), seen: map[string]bool{}}}
+	return &Parameters{w: &world{cib: c, now: now, index: lazyIndex(c), timeless: now.IsZero(), seen: map[string]bool{}}}
 }
 
 // On returns the parameters that a resource gets on a node.
@@ -41,16 +40,8 @@ func (p *Parameters) Of(r *cib.Resource) map[string]string {
 // resolve calls nodeName only if the result can depend on the node.
 func (p *Parameters) resolve(conf *cib.Resource, nodeName func() string) map[string]string {
 	w := p.w
-	if p.parents == nil {
-		w.docs, p.parents = indexReferences(&w.cib.Configuration), map[*cib.Resource]*cib.Resource{}
-		for parent := range w.cib.Configuration.Walk() {
-			for _, child := range parent.Children {
-				p.parents[child] = parent
-			}
-		}
-	}
 	r := &rsc{agent: w.agentOf(conf)}
-	for ; conf != nil; conf = p.parents[conf] {
+	for ; conf != nil; conf = w.index().Parents[conf.ID] {
 		r.params = append(r.params, w.ownParams(conf)...)
 	}
 	if !slices.ContainsFunc(r.params, func(s cib.NVSet) bool { return s.Rule != nil || s.IDRef != "" }) {

@@ -27,9 +27,8 @@ func isInfinite(score string) bool { return scoreOf(score) >= cib.Infinity }
 
 // Settings answers questions about one configuration, which must not change meanwhile. It is not safe for concurrent use.
 type Settings struct {
-	c     *cib.Configuration
-	sets  map[string]*cib.NVSet // by ID, for references to them; nil until one is met
-	pairs map[string]*cib.NVPair
+	c          *cib.Configuration
+	references *cib.Index // nil until one is met
 }
 
 // Of returns the settings of a configuration.
@@ -116,60 +115,20 @@ func (s *Settings) set(set *cib.NVSet) *cib.NVSet {
 	if set.IDRef == "" {
 		return set
 	}
-	s.index()
-	return cmp.Or(s.sets[set.IDRef], set)
+	return cmp.Or(s.index().Set(set), set)
 }
 
 // pair resolves a pair's reference, if any. ok is false if the pair has no value, so that the next level applies.
 func (s *Settings) pair(p *cib.NVPair) (name, value string, ok bool) {
-	name, value, none := p.Name, p.Value, p.NoValue
-	if p.IDRef != "" {
-		s.index()
-		to := s.pairs[p.IDRef]
-		if to == nil {
-			return "", "", false
-		}
-		name = cmp.Or(name, to.Name)
-		value, none = to.Value, to.NoValue
+	if name, value, ok = p.Name, p.Value, !p.NoValue; p.IDRef != "" {
+		name, value, ok = s.index().Pair(p)
 	}
-	return name, value, name != "" && !none && value != "#default"
+	return name, value, ok && name != "" && value != "#default"
 }
 
-// index builds the lookup tables for references, once.
-func (s *Settings) index() {
-	if s.sets != nil {
-		return
+func (s *Settings) index() *cib.Index {
+	if s.references == nil {
+		s.references = cib.NewIndex(s.c)
 	}
-	s.sets, s.pairs = map[string]*cib.NVSet{}, map[string]*cib.NVPair{}
-	add := func(lists ...[]cib.NVSet) {
-		for _, list := range lists {
-			for i := range list {
-				set := &list[i]
-				if set.ID != "" && set.IDRef == "" {
-					s.sets[set.ID] = set
-				}
-				for j := range set.Pairs {
-					if p := &set.Pairs[j]; p.ID != "" && p.IDRef == "" {
-						s.pairs[p.ID] = p
-					}
-				}
-			}
-		}
-	}
-	resource := func(r *cib.Resource) {
-		add(r.Params, r.Meta, r.Utilization)
-		for _, op := range r.Operations.Ops {
-			add(op.Meta, op.Params)
-		}
-	}
-	add(s.c.Options, s.c.RscDefaults, s.c.OpDefaults)
-	for _, n := range s.c.Nodes {
-		add(n.Attributes, n.Utilization)
-	}
-	for r := range s.c.Walk() {
-		resource(r)
-	}
-	for _, t := range s.c.Templates {
-		resource(t)
-	}
+	return s.references
 }

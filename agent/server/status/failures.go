@@ -113,7 +113,7 @@ func failed(op *cib.OpRecord) (failure, bool) {
 	if probe && status <= cib.OpDone && (rc == 0 || rc == 7 || rc == 8) && !strings.HasSuffix(op.ID, "_last_failure_0") {
 		return f, false // a probe tells what is; nothing of it is a failure, unless an event had told of one
 	}
-	target := targetRC(op)
+	target := instance.ExpectedCode(op)
 	switch {
 	case status == cib.OpDone && rc == target:
 		return f, false
@@ -132,17 +132,6 @@ func failed(op *cib.OpRecord) (failure, bool) {
 		f.When = time.Unix(t, 0)
 	}
 	return f, true
-}
-
-// targetRC reads the expected exit code from a transition key ("action:graph:target:uuid"); -1 if there is none.
-func targetRC(op *cib.OpRecord) int {
-	_, rest, _ := strings.Cut(op.TransitionKey, ":")
-	_, rest, _ = strings.Cut(rest, ":")
-	code, _, whole := strings.Cut(rest, ":")
-	if rc, err := strconv.Atoi(code); err == nil && whole {
-		return rc
-	}
-	return -1
 }
 
 var statusTexts = map[int]string{
