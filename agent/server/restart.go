@@ -97,7 +97,9 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	second.Actions = slices.Concat(actions, first.Actions, second.Actions)
 	second.Changes, second.Notes = []api.Change{}, append(second.Notes, reboots...)
 	second.Failures = append(first.Failures, second.Failures...)
-	if !first.Settled {
+	if len(second.Actions) == 0 {
+		second.Notes = append(second.Notes, "nothing was restarted: `paceline explain "+t.Resource.ID+"` shows why")
+	} else if !first.Settled {
 		second.Notes = append(second.Notes, "it was requested to start again before it had stopped")
 	}
 	return second, nil

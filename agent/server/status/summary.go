@@ -90,6 +90,8 @@ func nodes(c *cib.CIB, live Live, p Plan) []api.Node {
 		judgeNode(&node, s, c.NodeState(n.ID), m, known, n, live, p.Nodes[n.Uname])
 		if lost[n.Uname] && slices.Contains([]api.NodeState{api.NodeOnline, api.NodeStandby, api.NodeMaintenance, api.NodeOffline}, node.State) {
 			node.State, node.Online, node.Session, node.Cause = api.NodeUnclean, false, false, connectionLost
+		} else if node.Role == api.RoleRemote && node.State == api.NodeOffline && node.Online { // its session outlasts the connection
+			node.Online, node.Cause = false, "its connection is stopped"
 		}
 		out = append(out, node)
 	}
