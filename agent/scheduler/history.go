@@ -39,18 +39,11 @@ func (h *record) changed() int64 {
 
 // follows reports whether h happened after k, which may be on another node. Transitions decide where they can: clocks differ, and count only seconds.
 func (h *record) follows(k *record) bool {
-	mine, its := h.transition(), k.transition()
-	if mine[0] > 0 && its[0] > 0 && mine != its && h.interval == 0 {
-		return slices.Compare(mine[:], its[:]) > 0
+	mine, its := instance.Transition(h.op), instance.Transition(k.op)
+	if order := slices.Compare(mine, its); mine[0] > 0 && its[0] > 0 && order != 0 && h.interval == 0 {
+		return order > 0
 	}
 	return k.changed() > 0 && h.changed() > k.changed()
-}
-
-// transition returns the term and the number of the transition that ordered the operation. The term is 0 if no coordinator did.
-func (h *record) transition() [2]int {
-	who, graph := transitionOf(h.op.TransitionKey)
-	term, _ := strconv.Atoi(strings.TrimPrefix(who, "paceline-"))
-	return [2]int{term, graph}
 }
 
 // unpackHistory reads what every node has done. Members decide whether remote and guest nodes are up, and all of them whether a bundle's

@@ -47,6 +47,9 @@ func (s subject) migration() {
 		s.do("standby on:" + s.service)
 	}
 	s.do(words("await", s.of("migrate_to", "migrate_to", "migrate_from"), s.service))
+	if s.oneIn(10) { // the source forgets the migration
+		s.do("edit delete "+s.id, s.of("kill", "reset")+" same", "wait 100ms", "join same", "settle", "undo")
+	}
 	s.do(s.of("online same", "online same", "online same", "standby "+s.member(), "maintenance "+s.member(), "reset "+s.member(), "elect",
 		words("refresh", s.ids[s.service], s.member()), "settle"))
 }

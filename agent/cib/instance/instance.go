@@ -273,3 +273,11 @@ func ExpectedCode(op *cib.OpRecord) int {
 	}
 	return -1
 }
+
+// Transition returns the term and the number of the transition that ordered an operation. The term is 0 if no coordinator did.
+func Transition(op *cib.OpRecord) []int {
+	parts := strings.Split(op.TransitionKey+":::", ":") // action, transition, expected code and coordinator
+	term, _ := strconv.Atoi(strings.TrimPrefix(parts[3], "paceline-"))
+	number, _ := strconv.Atoi(parts[1])
+	return []int{term, number}
+}

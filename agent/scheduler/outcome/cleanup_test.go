@@ -243,3 +243,17 @@ func TestAStopBeforeMigrateFromHasTheDefinitionOfTheSource(t *testing.T) {
 		}
 	}
 }
+
+// A removed resource is never probed, so only a stop can show that its migration has left nothing on the target.
+func TestTheTargetOfAForgottenMigrationIsStoppedOnce(t *testing.T) {
+	for stoppedIn, want := range map[string]bool{"4": true, "6": false} {
+		c := withWeb(t, "batch-limit=1", "", `operation="migrate_to" call-id="7" rc-code="0" op-status="0" transition-key="1:5:0:paceline-1" migrate_source="a" migrate_target="b"`)
+		target := withWeb(t, "batch-limit=1", "", `operation="stop" call-id="3" rc-code="0" op-status="0" transition-key="1:`+stoppedIn+`:0:paceline-1"`).Status.Nodes[0]
+		target.ID, target.Uname = "2", "b"
+		c.Status.Nodes, c.Configuration.Nodes = append(c.Status.Nodes, target), append(c.Configuration.Nodes, &cib.Node{ID: "2", Uname: "b"})
+		stop := stopsWhenDeleted(t, answered(t, c, transition.Result{Operation: "monitor", RC: 7, Unasked: true}))
+		if (stop != nil && stop.Node == "b") != want {
+			t.Errorf("after a stop in transition %s: %+v", stoppedIn, stop)
+		}
+	}
+}

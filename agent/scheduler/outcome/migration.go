@@ -1,8 +1,11 @@
 package outcome
 
 import (
+	"slices"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
 
@@ -18,15 +21,22 @@ func departure(source *cib.NodeState, resource string) *cib.OpRecord {
 	return op
 }
 
-// reprobeTarget returns the changes that must accompany the removal of a resource's last operation on a node. They have a migration's target
-// probed, if that still shows the resource as stopped.
+// reprobeTarget returns the changes that must accompany the removal of a resource's last operation on a node. If a migration's target still
+// shows the resource as stopped, it counts as active there until a probe or a stop has answered.
 func reprobeTarget(c *cib.CIB, source *cib.NodeState, resource string) []cib.Change {
 	left := departure(source, resource)
 	if left == nil {
 		return nil
 	}
 	target := c.NodeState(left.MigrateTarget)
-	if h := instance.History(target, resource); h != nil && !instance.Of(h).MayBeActive() {
+	h, agent := instance.History(target, resource), instance.History(source, resource).Agent
+	f := instance.Of(h)
+	stoppedSince := f.Last != nil && f.Last.Operation == resources.Stop && slices.Compare(instance.Transition(f.Last), instance.Transition(left)) >= 0
+	switch {
+	case f.MayBeActive():
+	case settings.InMembership(target) && !stoppedSince && agent != settings.RemoteAgent:
+		return assume(target, &cib.ResourceHistory{ID: resource, Agent: agent}, left, resources.OK)
+	case h != nil:
 		return []cib.Change{Reprobe(target, h)}
 	}
 	return nil
