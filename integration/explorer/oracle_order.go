@@ -144,8 +144,9 @@ func (c *check) checkRemovedOrder() {
 		if y.uses != c.service || y.ordered < c.x.ordered && c.w.layout(c.w.states[c.x.ordered]).isUngrouped(y.service) || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
 			continue
 		}
-		if slices.ContainsFunc(c.w.running(y.service), func(k *instance) bool {
-			return c.w.inMaintenance(c.now, k.on) || k.on.executor == nil && !settings.FencingEnabled(c.then)
+		if slices.ContainsFunc(c.w.machines, func(k *machine) bool {
+			recorded := k.runningOn(y.service) != nil || !k.powered && k.member // without fencing, the cluster cannot know
+			return recorded && c.w.inMaintenance(c.now, k) || k.runningOn(y.service) != nil && k.executor == nil && !settings.FencingEnabled(c.then)
 		}) {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md
 		}
