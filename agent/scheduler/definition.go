@@ -12,10 +12,12 @@ import (
 
 // An active instance has a recorded transition.Definition. That follows the configuration until the instance is outdated, and then says how it stops.
 
-// outdated reports whether an instance was removed, or must restart for another agent or other parameters.
+// outdated reports whether an instance was removed, is promoted but no longer promotable, or must restart for another agent or other parameters.
 func (r *rsc) outdated() bool {
-	return r.removed || r.restart && len(r.changedOn)+len(r.otherAgent) > 0
+	return r.removed || r.losesRoles() || r.restart && len(r.changedOn)+len(r.otherAgent) > 0
 }
+
+func (r *rsc) losesRoles() bool { return !r.removed && r.role == rolePromoted && !r.promotable() }
 
 // defining returns the record with the definition of an instance on a node; nil if there is none.
 func (r *rsc) defining(n *node) *cib.OpRecord {

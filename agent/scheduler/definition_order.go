@@ -50,6 +50,9 @@ func (w *world) orderDependency(r *rsc, n *node, d transition.Dependency, instan
 				flags |= forcesFirst
 			}
 			w.order(first, w.existing(on, task(transition.DependencyOnPromoted), m), flags)
+			if on.losesRoles() {
+				w.order(w.existing(on, taskDemote, m), w.existing(r, taskStart, r.assigned), asStarted)
+			}
 			if on.outdated() {
 				continue
 			}
@@ -62,12 +65,12 @@ func (w *world) orderDependency(r *rsc, n *node, d transition.Dependency, instan
 }
 
 // stillNeeds reports whether a former prerequisite may stop on n only if r does. A resource that remains configured is released from a
-// deleted prerequisite, but not from a renamed one. A removed resource that is left running holds only other removed ones.
+// deleted prerequisite, but not from a renamed one or a former primary. A removed resource that is left running holds only other removed ones.
 func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*rsc) bool {
 	if r.outdated() {
 		return r.managed || r.blocked || on.removed
 	}
-	return on.removed && slices.ContainsFunc(r.dependencies, func(d transition.Dependency) bool {
+	return on.losesRoles() || on.removed && slices.ContainsFunc(r.dependencies, func(d transition.Dependency) bool {
 		return slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
 			due := next.inClone() == nil || next.assigned == n || next.probed.has(n)
 			return due && next.agent == on.agent && !next.hasStarted() && w.sameService(next, on, n)

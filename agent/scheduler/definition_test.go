@@ -77,7 +77,8 @@ func TestOutdatedInstancesStopAsStarted(t *testing.T) {
 			[]string{"+dlm dlm; clone cd dlm" + clones, "+locks dlm; clone cd locks" + clones},
 			"stop fs n2, stop dlm n2, monitor locks n2, start locks n2, start fs n2", "",
 		},
-		"deleted primary": {[]string{primary, ""}, "stop app, demote db n1, stop db n1", ""},
+		"no longer promotable": {[]string{primary, "+db db; clone cd db; +app app"}, "stop app, demote db n1, start app", ""},
+		"deleted primary":      {[]string{primary, ""}, "stop app, demote db n1, stop db n1", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := planAfter(t, c.configurations...)
