@@ -45,6 +45,7 @@ type world struct {
 
 	problems []string
 	seen     map[string]bool // problems already noted
+	policies []cib.Change    // see limitPolicy
 	reasons  []Reason
 	recheck  time.Time
 	rating   bool // merged scores are for promotion, where even a bad one counts

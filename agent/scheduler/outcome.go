@@ -141,8 +141,10 @@ func (w *world) answerTo(k *record) onFail {
 	if (fail == failFence || fail == failStandby) && slices.Contains(k.op.Extra, instance.UnmanagedNote) {
 		fail = failRestart // it may be the operator's work
 	}
-	retired := k.rsc.removed && (k.rc == rcNotInstalled || k.rsc.runsWith(k.node).SparesNode) // no recovery waits for a fencing
-	if w.hopeless(k) || fail == failFence && (retired || w.neverStarted(k)) {                 // then the agent is at fault: the node has done nothing
+	if fail == failFence && k.rsc.removed && (k.rc == rcNotInstalled || k.rsc.runsWith(k.node).SparesNode) {
+		fail = failBlock // no recovery waits for a fencing
+	}
+	if fail = w.limitPolicy(k, fail); w.hopeless(k) || fail == failFence && w.neverStarted(k) { // then the agent is at fault: the node has done nothing
 		return failBlock
 	}
 	return k.sparingNode(fail)

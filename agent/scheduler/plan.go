@@ -139,7 +139,9 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	g, unsafe := w.verified(w.emit())
 	res := &Result{Graph: g, Unsafe: unsafe, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
 	res.InitialInside, res.PlacementsInside = inside, w.inside(true)
-	res.definitions = w.definitionUpdates()
+	if res.definitions = w.definitionUpdates(); len(g.Actions) == 0 { // no recovery waits for their commit
+		res.definitions = append(res.definitions, w.policies...)
+	}
 	w.explain(res)
 	return res
 }

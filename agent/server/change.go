@@ -235,7 +235,7 @@ func confirm(q *request, why []string) error {
 
 // dangers says what of a change deserves a confirmation.
 func dangers(e edit, p status.Preview) []string {
-	why := slices.Concat(e.risks, p.PossibleDuplicates(), p.Readdressed(), p.Abandoned())
+	why := slices.Concat(e.risks, p.PossibleDuplicates(), p.Readdressed(), p.Fenced())
 	down := slices.DeleteFunc(p.Lost(), func(id string) bool { return slices.Contains(e.intendedStops, id) })
 	if len(down) > 0 {
 		why = append(why, status.List(down)+" would no longer run on any node")

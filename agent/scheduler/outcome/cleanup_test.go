@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
+	"paceline/ctl/crm"
 )
 
 const (
@@ -254,6 +255,36 @@ func TestTheTargetOfAForgottenMigrationIsStoppedOnce(t *testing.T) {
 		stop := stopsWhenDeleted(t, answered(t, c, transition.Result{Operation: "monitor", RC: 7, Unasked: true}))
 		if (stop != nil && stop.Node == "b") != want {
 			t.Errorf("after a stop in transition %s: %+v", stoppedIn, stop)
+		}
+	}
+}
+
+func TestAStricterPolicyLeavesAnOldFailureAlone(t *testing.T) {
+	withPolicy := func(c *cib.CIB, operation, policy string) *cib.CIB {
+		c = new(*c)
+		configuration, err := crm.Parse("node 1: a\nprimitive power stonith:fence_test\nprimitive web ocf:test:Dummy op " + operation + " on-fail=" + policy)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Configuration = *configuration
+		return c
+	}
+	for _, x := range []struct {
+		operation, policy string
+		failure           transition.Result
+	}{
+		{"start interval=0", "restart", transition.Result{Operation: "start", RC: 1}},
+		{"stop interval=0", "block", transition.Result{Operation: "stop", RC: 1}},
+	} {
+		c, _ := settled(t, withPolicy(answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), x.failure), x.operation, x.policy))
+		if state := scheduler.Plan(withPolicy(c, x.operation, "fence"), at).Nodes[0].State; state != "unclean" {
+			t.Fatalf("%s: without a recorded policy, the node is %s", x.operation, state)
+		}
+		c = after(t, c, scheduler.Plan(c, at).DefinitionUpdates())
+		for _, policy := range []string{"fence", "standby", "stop"} {
+			if plan := scheduler.Plan(withPolicy(c, x.operation, policy), at); plan.Nodes[0].State != "online" || plan.Graph.Real() > 0 || len(plan.DefinitionUpdates()) > 0 {
+				t.Errorf("%s with on-fail=%s: the node is %s, and %d actions follow", x.operation, policy, plan.Nodes[0].State, plan.Graph.Real())
+			}
 		}
 	}
 }

@@ -24,19 +24,22 @@ func LeftRunning(c *cib.CIB) (out []api.Problem) {
 	return out
 }
 
-// Abandoned describes the nodes that left while resources were unmanaged there, and that are fenced because the change manages those again.
-// Only the daemon may be stopped, while the resources still serve clients.
-func (p Preview) Abandoned() []string {
-	if !canFence(p.Old) || !canFence(p.Next) {
+// Fenced describes the nodes that run resources, and are fenced because of the change. One that left while resources were unmanaged there is
+// fenced when they are managed again, although only its daemon may be stopped.
+func (p Preview) Fenced() []string {
+	if !canFence(p.Next) {
 		return nil
 	}
 	var out []string
 	for _, node := range slices.Sorted(maps.Keys(p.After.Nodes)) {
-		if p.Before.Nodes[node] != string(api.NodeOffline) || p.After.Nodes[node] != string(api.NodeUnclean) {
+		offline := p.Before.Nodes[node] == string(api.NodeOffline)
+		if p.Before.Nodes[node] == string(api.NodeUnclean) || p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
 			continue
 		}
 		active := bases(slices.DeleteFunc(slices.Clone(p.After.Active), func(at Placement) bool { return at.Node != node }))
-		if len(active) > 0 {
+		if len(active) > 0 && !offline {
+			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
+		} else if len(active) > 0 {
 			out = append(out, fmt.Sprintf("%s would be fenced, because %s may still run there; to avoid that, first start pacelined on it, or its connection if that is stopped",
 				node, List(slices.Sorted(maps.Keys(active)))))
 		}
