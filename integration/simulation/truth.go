@@ -103,12 +103,12 @@ func forgets(c *cib.CIB, r *cib.RecordOp) bool {
 	return false
 }
 
-// redefines reports whether a record is written back only to update the definition in it.
+// redefines reports whether a record is written back only to update the definition or the failure policy in it.
 func redefines(c *cib.CIB, r *cib.RecordOp) bool {
-	last, next := instance.On(c.NodeState(r.NodeID), r.Resource).Last, r.Record
-	if last == nil || slices.Equal(last.Extra, next.Extra) {
-		return false
-	}
-	next.Extra = last.Extra
-	return reflect.DeepEqual(*last, next)
+	h := instance.History(c.NodeState(r.NodeID), r.Resource)
+	return h != nil && slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool {
+		next := r.Record
+		next.Extra = op.Extra
+		return !slices.Equal(op.Extra, r.Record.Extra) && reflect.DeepEqual(*op, next)
+	})
 }
