@@ -124,8 +124,8 @@ func (in *invocation) modeWords(mode string) (nodes []string, untilReboot bool, 
 	if n := len(nodes); mode == "standby" && n > 0 && (nodes[n-1] == "reboot" || nodes[n-1] == "forever") {
 		untilReboot, nodes = nodes[n-1] == "reboot", nodes[:n-1]
 	}
-	if n := len(nodes); mode == "maintenance" && n > 1 && nodes[n-1] == "off" { // as for a resource; it would do the opposite
-		return nil, false, usagef("paceline node maintenance: to end it, run `paceline node ready %s`", nodes[0])
+	if n := len(nodes); mode == "maintenance" && n > 1 && (nodes[n-1] == "on" || nodes[n-1] == "off") { // as for a resource
+		return nil, false, usagef("paceline node maintenance takes only node names; `paceline node ready %s` ends the maintenance", nodes[0])
 	}
 	if in.c.Bool("all") && len(nodes) > 0 {
 		return nil, false, usagef("paceline node %s: --all cannot be combined with node names", mode)
