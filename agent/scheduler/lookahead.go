@@ -58,7 +58,8 @@ func (w *world) placedIn(o outlook) *world {
 			continue
 		}
 		for _, n := range r.running {
-			if o == allManaged || w.voluntary(r) || !needsAny(r, taskStop, n) {
+			losesPrimary := func(c *colocation) bool { return c.score >= infinity && needsAny(c.pri, taskStop, n) }
+			if o == allManaged || w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false
