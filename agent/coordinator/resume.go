@@ -68,7 +68,7 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 	}
 	for _, st := range c.snap.CIB.Status.Nodes {
 		var batch []cib.Change
-		woken := woken(before, now, st.Uname)
+		woken := woken(before, now, st)
 		leaves := now.Leaving[st.Uname] && !before.Leaving[st.Uname]
 		switch {
 		case st.InCCM != "true": // it is probed when it joins
@@ -96,8 +96,14 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 }
 
 // woken returns the primitives that an operator may have started or promoted on a node, and that a plan is the first to start or promote elsewhere.
-func woken(before, now scheduler.Unwatched, node string) map[string]bool {
-	out := map[string]bool{}
+// When the node's standby ends, those are all that it does not run.
+func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
+	out, node := map[string]bool{}, st.Uname
+	for i := 0; before.Standby[node] && !now.Standby[node] && i < len(st.Resources); i++ {
+		if h := st.Resources[i]; !mayBeActive(h) {
+			out[cib.BaseID(h.ID)] = true
+		}
+	}
 	for v := range now.Filled {
 		if now.Nodes[node] && !before.Filled[v] && (v.Promoted || !now.Instances[scheduler.Hosted{Primitive: v.Primitive, Node: node}]) {
 			out[v.Primitive] = true

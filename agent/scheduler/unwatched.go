@@ -7,8 +7,9 @@ type Unwatched struct {
 	Nodes      map[string]bool // in maintenance, or remote and disconnected
 	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
 	Leaving    map[string]bool // nodes that are shutting down, and remote nodes whose connection is about to stop
+	Standby    map[string]bool // nodes, on which packages may be upgraded and start their services
 	Maintained map[string]bool // those of Primitives that are in maintenance
-	Instances  map[Hosted]bool // those of Primitives that are active on a node in maintenance
+	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.
 	Filled map[PrimitiveRole]bool
 }
@@ -24,7 +25,7 @@ type PrimitiveRole struct {
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -35,17 +36,16 @@ func (r *Result) Unwatched() Unwatched {
 		if n.kind != kindGuest && n.shutdown && n.online {
 			out.Leaving[n.name] = true
 		}
+		out.Standby[n.name] = n.standby
+		for i := 0; n.maintenance && i < len(r.world.all); i++ {
+			if p := r.world.all[i]; p.primitive() && (p.isRunningOn(n) || p.exchangeable() && p.inClone().clone.withheld.has(n)) {
+				out.Instances[Hosted{cib.BaseID(p.id), n.name}] = true
+			}
+		}
 	}
 	for _, p := range r.world.all {
-		if !p.primitive() || p.managed {
-			continue
-		}
-		id := cib.BaseID(p.id)
-		out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
-		for _, n := range p.running {
-			if n.maintenance {
-				out.Instances[Hosted{id, n.name}] = true
-			}
+		if id := cib.BaseID(p.id); p.primitive() && !p.managed {
+			out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
 		}
 	}
 	for _, a := range r.world.actions {

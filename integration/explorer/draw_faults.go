@@ -68,6 +68,10 @@ func (s subject) workByHand() {
 		s.do("leave "+s.of(other, holder), "settle", byHand("start", "same"), "join same")
 		return
 	}
+	if s.oneIn(8) {
+		s.do("standby "+s.of(other, holder), "settle", byHand("start", "same"), "online same")
+		return
+	}
 	if slices.Contains(s.nodes, remoteNode) && s.oneIn(4) {
 		s.do("edit property stop-all-resources=true", "settle", "wait 20s", byHand("start", remoteNode), "edit property stop-all-resources=false", "settle")
 		return

@@ -50,7 +50,7 @@ func (w *world) setDevice(s Step) error {
 func (w *world) isUnwatched(l *leaf, m *machine) bool {
 	c := w.state()
 	s := w.layout(c)
-	return s.Maintenance() || w.inMaintenance(c, m) || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
+	return s.Maintenance() || w.inMaintenance(c, m) || l.service.pausedOn != nil && len(w.running(l.service)) == 0 || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
 }
 
 // changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, on a remote node whose
@@ -67,7 +67,8 @@ func (w *world) changeByHand(s Step) error {
 	if connection := c.Configuration.Resource(m.name); !m.member {
 		left = connection != nil && (layout.Stopped(connection, nil) || stopsAll(&c.Configuration) && !w.faulted && st != nil && st.Boot != "" && !settings.InMembership(st))
 	}
-	if !left && (!settings.Online(st) && (m.member || !settings.InMembership(st)) || !w.isUnwatched(l, m)) {
+	patched := s.arg(0) == "start" && m.member && settings.Online(st) && layout.NodeTrue(c.NodeByName(m.name), st, "standby") // by a package's upgrade
+	if !left && (!settings.Online(st) && (m.member || !settings.InMembership(st)) || !w.isUnwatched(l, m)) && !patched {
 		return errNotNow
 	}
 	if slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
