@@ -92,6 +92,9 @@ func (a *action) timeout(configured int64) int64 {
 // findDependencies gives each primitive those that stop after it, by its group and the order constraints.
 func (w *world) findDependencies() {
 	for _, g := range w.all {
+		if g.clone != nil && g.clone.ordered {
+			g.dependOn(g, transition.DependencyOnEarlierNodes)
+		}
 		for i := 1; g.kind == cib.KindGroup && g.ordered && i < len(g.kids); i++ {
 			flags := transition.DependencyMandatory | flagIf(g.inClone() != nil, transition.DependencyLocal)
 			g.kids[i].dependOn(g.kids[i-1], flags)
@@ -126,8 +129,8 @@ func (r *rsc) isLive() bool { return len(r.running) > 0 || r.assigned != nil }
 
 // through returns the dependency that follows from one on a resource, and one of that resource. It orders stops, and forces none.
 func through(first, next transition.Dependency) transition.Dependency {
-	next.Flags &= transition.DependencyOnPromoted | transition.DependencyLapsed | first.Flags&transition.DependencyLocal
-	next.Flags |= first.Flags & (transition.DependencyOfPromoted | transition.DependencyLapsed)
+	next.Flags &= transition.DependencyOnEarlierNodes | transition.DependencyOnPromoted | transition.DependencyLapsed | first.Flags&transition.DependencyLocal
+	next.Flags |= first.Flags & (transition.DependencyOnEarlierNodes | transition.DependencyOfPromoted | transition.DependencyLapsed)
 	return next
 }
 

@@ -40,7 +40,7 @@ func (w *world) orderDependency(r *rsc, n *node, d transition.Dependency, instan
 			continue
 		}
 		for _, m := range on.running {
-			if m != n && d.Flags&transition.DependencyLocal != 0 {
+			if m != n && d.Flags&transition.DependencyLocal != 0 || m.idx >= n.idx && d.Flags&transition.DependencyOnEarlierNodes != 0 {
 				continue
 			}
 			flags := asStarted

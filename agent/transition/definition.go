@@ -45,11 +45,12 @@ type DependencyFlags uint8
 
 // The flags of a Dependency.
 const (
-	DependencyMandatory  DependencyFlags = 1 << iota
-	DependencyLocal                      // only on the instance on the same node
-	DependencyOfPromoted                 // it ends with the dependent's demotion, not its stop
-	DependencyOnPromoted                 // it delays the primitive's demotion, not its stop
-	DependencyLapsed                     // it left the configuration while both kept running, so it yields to any other ordering
+	DependencyMandatory      DependencyFlags = 1 << iota
+	DependencyLocal                          // only on the instance on the same node
+	DependencyOfPromoted                     // it ends with the dependent's demotion, not its stop
+	DependencyOnPromoted                     // it delays the primitive's demotion, not its stop
+	DependencyLapsed                         // it left the configuration while both kept running, so it yields to any other ordering
+	DependencyOnEarlierNodes                 // only on the instances on nodes that are configured earlier, as within an ordered clone
 )
 
 const (
