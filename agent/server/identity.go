@@ -98,11 +98,6 @@ func (s *Server) ServeUnix(ctx context.Context, l net.Listener) error {
 	return serveUntil(ctx, srv, l)
 }
 
-// ServePeers answers requests of other nodes on connections whose far end has proved to be a node of this cluster.
-func (s *Server) ServePeers(ctx context.Context, l net.Listener) error {
-	return serveUntil(ctx, httpServer(s.PeerHandler()), l)
-}
-
 // PeerHandler answers requests of other nodes. The caller guarantees that only nodes of this cluster reach it.
 func (s *Server) PeerHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -554,10 +554,9 @@ func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func peer(t *testing.T, c *apitest.Cluster) http.RoundTripper {
 	t.Helper()
 	l := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
-	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	s := server.New(server.Config{Daemon: c, Cluster: c.Services, Plan: apitest.Plan})
-	go func() { done <- s.ServePeers(ctx, l) }()
+	s := &http.Server{Handler: server.New(server.Config{Daemon: c, Cluster: c.Services, Plan: apitest.Plan}).PeerHandler()}
+	go func() { done <- s.Serve(l) }()
 	tr := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		near, far := net.Pipe()
 		select {
@@ -569,7 +568,7 @@ func peer(t *testing.T, c *apitest.Cluster) http.RoundTripper {
 	}}
 	t.Cleanup(func() {
 		tr.CloseIdleConnections()
-		cancel()
+		_ = s.Close()
 		<-done
 	})
 	return tr
