@@ -29,15 +29,14 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 		return nil, nil
 	}
 	unwatched := p.Before.Made.Unwatched()
-	if len(unwatched.Primitives)+len(unwatched.Nodes) == 0 {
-		return nil, nil
-	}
 	ids, reordered := redefined(p.Old, p.Next), losesOrder(p.Old, p.Next)
 	changes := func(name, node string) bool { return ids[cib.BaseID(name)] || ids[node] }
 	covered := func(name, node string) bool {
 		return (reordered || changes(name, node)) && (unwatched.Primitives[cib.BaseID(name)] || unwatched.Nodes[node])
 	}
-	c, err := s.awaitProbes(ctx, q, covered, changes) // those in flight may have looked before the operator's work
+	// A probe that is due, as after a rejoin, needs the outgoing definition too. One in flight may have looked before the operator's work.
+	c, err := s.awaitProbes(ctx, q, func(name, node string) bool { return covered(name, node) || ids[cib.BaseID(name)] },
+		func(name, node string) bool { return changes(name, node) && (covered(name, node) || !confirmed) })
 	if err != nil {
 		return nil, err
 	}
@@ -86,12 +85,12 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required
 			return true
 		}
 		for _, a := range plan.Graph.Actions {
-			if !a.IsProbe() || !covered(a.Resource, a.Node) {
+			if !a.IsProbe() || !covered(a.Resource, a.Node) || !settings.InMembership(snap.CIB.NodeState(a.Node)) {
 				continue
 			}
 			if answered = false; required(a.Resource, a.Node) {
 				failure = api.Errorf(api.CodeRefused, q.what, "%s may have been started by hand on %s, where its probe has not answered within %v", a.Resource, a.Node, locateWait).
-					WithHint("try again when the node is idle, change fewer resources at once, or end the maintenance first")
+					WithHint("try again when the node is idle, or change fewer resources at once; outside maintenance, --yes accepts the risk")
 				break
 			}
 		}
