@@ -78,7 +78,7 @@ func TestOutdatedInstancesStopAsStarted(t *testing.T) {
 			"stop fs n2, stop dlm n2, monitor locks n2, start locks n2, start fs n2", "",
 		},
 		"no longer promotable":  {[]string{primary, "+db db; clone cd db; +app app"}, "stop app, demote db n1, start app", ""},
-		"deleted ordered clone": {[]string{"+a a; +b b; group g a b; clone c g meta ordered=true clone-max=3", ""}, "stop b n2, stop a n2, stop b n1, stop a n1", ""},
+		"deleted ordered clone": {[]string{"+a a; +b b; group g a b; clone c g meta ordered=true clone-max=3", ""}, "stop b n1, stop a n1, stop b n2, stop a n2", ""},
 		"deleted primary":       {[]string{primary, ""}, "stop app, demote db n1, stop db n1", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
