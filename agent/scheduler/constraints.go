@@ -203,7 +203,7 @@ func (w *world) locate(l *cib.Location, r *rsc, setRole string, match []string) 
 
 func (w *world) locateRule(l *cib.Location, rule *cib.Rule, r *rsc, ro role, match []string) {
 	if rule.IDRef != "" {
-		to := w.index().Rules[rule.IDRef]
+		to := w.index.Rules[rule.IDRef]
 		if to == nil {
 			w.problem("no rule has the ID " + rule.IDRef)
 			return

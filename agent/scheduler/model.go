@@ -13,7 +13,7 @@ type world struct {
 	cib     *cib.CIB
 	now     time.Time
 	opts    options
-	index   func() *cib.Index // made when the first reference is met
+	index   *cib.Index
 
 	nodes  []*node // in the order of the configuration; guests and bundle nodes follow
 	byName map[string]*node

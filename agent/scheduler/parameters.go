@@ -16,7 +16,7 @@ type Parameters struct {
 
 // ReadParameters returns the parameters of a state at a time. With the zero time, no date expression holds.
 func ReadParameters(c *cib.CIB, now time.Time) *Parameters {
-	return &Parameters{w: &world{cib: c, now: now, index: lazyIndex(c), timeless: now.IsZero(), seen: map[string]bool{}}}
+	return &Parameters{w: &world{cib: c, now: now, timeless: now.IsZero(), seen: map[string]bool{}}}
 }
 
 // On returns the parameters that a resource gets on a node.
@@ -40,8 +40,11 @@ func (p *Parameters) Of(r *cib.Resource) map[string]string {
 // resolve calls nodeName only if the result can depend on the node.
 func (p *Parameters) resolve(conf *cib.Resource, nodeName func() string) map[string]string {
 	w := p.w
+	if w.index == nil {
+		w.index = cib.NewIndex(&w.cib.Configuration)
+	}
 	r := &rsc{agent: w.agentOf(conf)}
-	for ; conf != nil; conf = w.index().Parents[conf.ID] {
+	for ; conf != nil; conf = w.index.Parents[conf.ID] {
 		r.params = append(r.params, w.ownParams(conf)...)
 	}
 	if !slices.ContainsFunc(r.params, func(s cib.NVSet) bool { return s.Rule != nil || s.IDRef != "" }) {

@@ -149,7 +149,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 // unpack interprets the CIB as a world.
 func unpack(c *cib.CIB, now time.Time) *world {
 	w := &world{
-		cib: c, now: now, index: lazyIndex(c), byName: map[string]*node{}, byID: map[string]*node{},
+		cib: c, now: now, index: cib.NewIndex(&c.Configuration), byName: map[string]*node{}, byID: map[string]*node{},
 		byKey: map[actionKey]*action{}, ordered: map[orderKey]*ordering{}, fences: map[*node]*action{}, seen: map[string]bool{}, problems: []string{},
 	}
 	w.unpackOptions()

@@ -321,13 +321,13 @@ func (w *world) operations(r *rsc) []*cib.Op {
 	seen := map[key]bool{}
 	take := func(list *cib.Operations) {
 		if list.IDRef != "" {
-			if to := w.index().Operations[list.IDRef]; to != nil {
+			if to := w.index.Operations[list.IDRef]; to != nil {
 				list = to
 			}
 		}
 		for _, op := range list.Ops {
 			if op.IDRef != "" {
-				if to := w.index().Ops[op.IDRef]; to != nil {
+				if to := w.index.Ops[op.IDRef]; to != nil {
 					op = to
 				}
 			}

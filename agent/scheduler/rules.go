@@ -33,7 +33,7 @@ func (w *world) holds(r *cib.Rule, at scope, depth int) bool {
 		return false
 	}
 	if r.IDRef != "" {
-		to := w.index().Rules[r.IDRef]
+		to := w.index.Rules[r.IDRef]
 		if to == nil {
 			w.problem("no rule has the ID " + r.IDRef)
 			return false

@@ -1,14 +1,8 @@
 package scheduler
 
 import (
-	"sync"
-
 	"paceline/agent/cib"
 )
-
-func lazyIndex(c *cib.CIB) func() *cib.Index {
-	return sync.OnceValue(func() *cib.Index { return cib.NewIndex(&c.Configuration) })
-}
 
 // values merges sets of name-value pairs: higher scores first, the first to give a name decides its value.
 func (w *world) values(sets []cib.NVSet, at scope) map[string]string {
@@ -28,7 +22,7 @@ func (w *world) valuesInto(out map[string]string, sets []cib.NVSet, at scope) {
 	for i := range sets {
 		s := &sets[i]
 		if s.IDRef != "" {
-			if to := w.index().Sets[s.IDRef]; to != nil {
+			if to := w.index.Sets[s.IDRef]; to != nil {
 				s = to
 			}
 		}
@@ -44,7 +38,7 @@ func (w *world) valuesInto(out map[string]string, sets []cib.NVSet, at scope) {
 func (w *world) pairInto(out map[string]string, p *cib.NVPair) {
 	name, value, none := p.Name, p.Value, p.NoValue
 	if p.IDRef != "" {
-		to := w.index().Pairs[p.IDRef]
+		to := w.index.Pairs[p.IDRef]
 		if to == nil {
 			w.problem("no name-value pair has the ID " + p.IDRef)
 			return
