@@ -17,6 +17,7 @@ func (r *rsc) outdated() bool {
 	return r.removed || r.losesRoles() || r.restart && len(r.changedOn)+len(r.otherAgent) > 0
 }
 
+// losesRoles reports whether a configured instance is promoted, but is not promotable any more.
 func (r *rsc) losesRoles() bool { return !r.removed && r.role == rolePromoted && !r.promotable() }
 
 // defining returns the record with the definition of an instance on a node; nil if there is none.

@@ -7,7 +7,7 @@ type Unwatched struct {
 	Nodes      map[string]bool // in maintenance, or remote and disconnected
 	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
 	Leaving    map[string]bool // nodes that are shutting down, and remote nodes whose connection is about to stop
-	Standby    map[string]bool // nodes, on which packages may be upgraded and start their services
+	Standby    map[string]bool // nodes in standby, where a package upgrade may start a service
 	Maintained map[string]bool // those of Primitives that are in maintenance
 	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.

@@ -23,7 +23,7 @@ const locateWait = 12 * time.Second
 // locateRedefined probes the unmanaged primitives that a change removes, redefines or reorders, on the nodes where they are recorded as stopped.
 // On a remote node whose connection changes, it probes all of them. An operator may have started one there, and only the outgoing definition
 // can find and stop it. It returns notes for the operator. If the probe of a removed or redefined one fails, it asks for confirmation, and
-// without an answer it refuses the change.
+// without an answer it refuses the change. For a managed one, it only waits for the probes that are due.
 func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Preview, confirmed bool) (notes []string, _ error) {
 	if p.Before.Made == nil {
 		return nil, nil
