@@ -259,8 +259,8 @@ func (w *world) heedDependents(r *rsc, must bool) {
 		if c.mandatory() != must || !c.influences() {
 			continue
 		}
-		// A clone is not driven away by a dependent that cannot go along: the dependent alone stays behind.
-		r.scores = w.merge(r.scores, c.dep, r, c, float64(c.score)/infinity, must && r.inClone() != nil)
+		// An instance is not driven away by a dependent that cannot go along: the dependent alone stays behind.
+		r.scores = w.merge(r.scores, c.dep, r, c, float64(c.score)/infinity, must && r.uber().hasInstances())
 	}
 }
 
@@ -300,7 +300,9 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 			k = new(*k)
 			k.attr = c.attr
 		}
-		work = w.merge(work, k.dep, target, k, next, positive)
+		if merged := w.merge(work, k.dep, target, k, next, positive); w.leavesNode(src, merged) || !w.leavesNode(src, work) || w.rating {
+			work = merged
+		}
 	}
 	return work
 }
@@ -328,10 +330,12 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 	}
 }
 
-// isBoundAway reports whether r must run with a resource that is placed on other nodes than n.
+// isBoundAway reports whether r must run with a resource that is placed on other nodes than n, or has a dependent that is banned there.
 func (r *rsc) isBoundAway(n *node) bool {
 	return slices.ContainsFunc(r.withList(), func(c *colocation) bool {
 		return c.score >= infinity && c.depRole == roleUnknown && c.pri.placed && !places(c.pri, n, c.attr)
+	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
+		return c.score >= infinity && c.attr == "#uname" && c.influences() && firstLeaf(c.dep).at(n) <= banned && slices.Max(firstLeaf(c.dep).scores) >= 0
 	})
 }
 

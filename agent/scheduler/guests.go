@@ -1,6 +1,10 @@
 package scheduler
 
-import "paceline/agent/cib"
+import (
+	"slices"
+
+	"paceline/agent/cib"
+)
 
 // guestConnection makes the implicit resource that connects to a guest node. It runs wherever its container does.
 func (w *world) guestConnection(container *rsc, n *node) *rsc {
@@ -48,4 +52,32 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 	container.fills = append(container.fills, r)
 	w.top = append(w.top, r)
 	return r
+}
+
+// isDetached reports whether n is a healthy guest whose connection was stopped for the migration of its container. Its resources keep
+// running until it is connected again.
+func (n *node) isDetached() bool {
+	if n.kind != kindGuest || n.conn == nil || n.conn.failed || len(n.conn.running) > 0 {
+		return false
+	}
+	c := n.conn.container
+	return c != nil && c.migratable && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
+}
+
+// isEnding reports whether the plan stops the container of a guest, other than by a migration.
+func (n *node) isEnding() bool {
+	if n.conn == nil || n.conn.container == nil {
+		return false
+	}
+	c := n.conn.container
+	return !c.migrating && slices.ContainsFunc(c.acting(taskStop), func(a *action) bool { return a.done() && !a.isRemainder() })
+}
+
+// learnFromGuests finds the detached guests that end, so that their resources cannot be stopped through a connection.
+func (w *world) learnFromGuests() {
+	for _, n := range w.nodes {
+		if n.isDetached() && n.isEnding() && len(n.running) > 0 {
+			w.rebooted[n.name] = true
+		}
+	}
 }

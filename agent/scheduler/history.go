@@ -262,8 +262,8 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 		case c == nil:
 			return leaf
 		case c.clone.unique:
-			if number < 0 && inBundle(leaf) {
-				return w.removed(h) // of several in the containers of a host nobody knows which it would be
+			if number < 0 && (inBundle(leaf) || !everActive(records)) {
+				return w.removed(h) // nobody knows which instance it would be
 			}
 			if number < 0 {
 				return w.byRsc[base+":0"]

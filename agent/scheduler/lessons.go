@@ -14,17 +14,18 @@ type lessons struct {
 	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
 	inVain   map[string]bool          // those of them whose wait would not end
+	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
 	outages  map[[2]string]string     // see avoidOutages
 }
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, nil}
+		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, nil}
 }
 
 func (l lessons) count() int {
 	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.stuck) + len(l.crowding) +
-		len(l.unready) + len(l.waiting) + len(l.inVain)
+		len(l.unready) + len(l.waiting) + len(l.inVain) + len(l.rebooted)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.

@@ -42,8 +42,7 @@ func (w *world) learnFromOutlooks() {
 
 // placedIn returns the world of an outlook, with its resources placed.
 func (w *world) placedIn(o outlook) *world {
-	next := unpack(w.cib, w.now)
-	next.lessons = w.lessons
+	next := w.lessons.unpack(w.cib, w.now)
 	for _, n := range next.nodes {
 		n.running, n.instances = nil, nil
 	}

@@ -34,6 +34,8 @@ type world struct {
 	promotedAt map[*rsc][]int // the positions in locations of those for the promoted role
 	whyIndex   whyIndex
 
+	prerequisites map[*rsc][]*rsc // see ties; set only if a resource is starved
+
 	actions []*action
 	byKey   map[actionKey]*action
 	fences  map[*node]*action
@@ -225,6 +227,7 @@ type rsc struct {
 	placed     bool
 	placing    bool
 	merging    bool
+	fed        bool   // its prerequisites have been placed ahead of it
 	turns      []*rsc // clone: its instances in the order in which they were placed, and promoted
 	stopWhy    string
 

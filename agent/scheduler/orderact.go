@@ -214,9 +214,13 @@ func leftWith(r, l *rsc) bool {
 	return left
 }
 
-// dropIdleProbes drops the probes of connections into containers that are not there and will not be.
+// dropIdleProbes drops the probes of connections into containers that are not there and will not be, and those in a guest that ends before
+// it can answer.
 func (w *world) dropIdleProbes() {
 	for _, p := range w.actions {
+		if p.isProbe() && p.node != nil && p.node.kind == kindGuest && !p.node.bundle && !w.isEarly(p) && p.node.isEnding() {
+			p.need = false
+		}
 		if p.task != taskMonitor || p.interval != 0 || p.rsc == nil || p.rsc.guest == nil || p.rsc.container == nil {
 			continue
 		}

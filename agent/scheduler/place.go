@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 
@@ -17,7 +18,7 @@ func (w *world) placeAll() {
 		}
 	}
 	if len(w.starved) > 0 {
-		order = w.prerequisitesFirst(order)
+		w.prerequisites = w.ties().prerequisites
 	}
 	for _, r := range order {
 		if r.isRemote || r.guest != nil {
@@ -36,6 +37,7 @@ func (w *world) placeAll() {
 
 // place gives r (and everything in it) a node, unless it has one. prefer is taken when nothing is better.
 func (w *world) place(r *rsc, prefer *node) *node {
+	w.placePrerequisites(r)
 	switch r.kind {
 	case cib.KindGroup:
 		return w.placeGroup(r, prefer)
@@ -149,8 +151,8 @@ func (w *world) assign(r *rsc, n *node, why string) {
 // choose assigns the best node.
 func (w *world) choose(r *rsc, prefer *node) {
 	list, roomiest := w.candidates(r)
-	if prefer == nil {
-		prefer = roomiest
+	if prefer = cmp.Or(prefer, roomiest); w.pinned[r.id] != "" {
+		prefer = r.current()
 	}
 	if len(list) == 0 {
 		w.assign(r, nil, w.whyNowhere(r))

@@ -97,8 +97,7 @@ func planFrom(l lessons, c *cib.CIB, now time.Time) *Result {
 
 // planWith plans with the lessons, and adds to them. If it does, the result must be discarded.
 func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
-	w := unpack(c, now)
-	w.lessons = l
+	w := l.unpack(c, now)
 	initial, inside := w.active(false), w.inside(false)
 	w.applyConstraints()
 	w.placeAllButWaiting()
@@ -124,6 +123,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 		w.propagate()
 	}
 	w.learnFromRestarts()
+	w.learnFromGuests()
 	w.learnFromBlocks()
 	w.learnFromRepulsions()
 	w.learnFromOutlooks()
@@ -147,9 +147,11 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 }
 
 // unpack interprets the CIB as a world.
-func unpack(c *cib.CIB, now time.Time) *world {
+func unpack(c *cib.CIB, now time.Time) *world { return lessons{}.unpack(c, now) }
+
+func (l lessons) unpack(c *cib.CIB, now time.Time) *world {
 	w := &world{
-		cib: c, now: now, index: cib.NewIndex(&c.Configuration), byName: map[string]*node{}, byID: map[string]*node{},
+		lessons: l, cib: c, now: now, index: cib.NewIndex(&c.Configuration), byName: map[string]*node{}, byID: map[string]*node{},
 		byKey: map[actionKey]*action{}, ordered: map[orderKey]*ordering{}, fences: map[*node]*action{}, seen: map[string]bool{}, problems: []string{},
 	}
 	w.unpackOptions()

@@ -327,6 +327,9 @@ func (w *world) orderInGuest(a *action) {
 		if c.failedUnder(conn) {
 			return
 		}
+		if a.node.isDetached() {
+			w.order(w.existing(conn, taskStart, conn.assigned), a, needsFirst)
+		}
 		for _, s := range conn.acting(taskStop) {
 			w.order(a, s, forcesFirst)
 			if a.task == taskStop {

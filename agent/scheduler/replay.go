@@ -485,6 +485,9 @@ func (w *world) activate(r *rsc, n *node, as role) {
 // lostWith notes that a remote node is gone that something ran on. A guest is recovered with its container; another
 // remote node must be fenced, unless its connection did not fail itself and can be made again.
 func (w *world) lostWith(n *node, r *rsc) {
+	if n.isDetached() && !w.rebooted[n.name] {
+		return
+	}
 	why := r.id + " may still be active there"
 	if n.kind == kindGuest || n.conn != nil && n.conn.failed && !n.conn.current().lost() {
 		w.mark(n, why)

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sort"
 
 	"paceline/agent/cib"
@@ -66,7 +67,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 	}
 	var own, together []*node
 	for _, n := range list {
-		if !fitsOn(n, need) || !r.isRunningOn(n) && w.crowding[[2]string{r.base, n.name}] {
+		if !fitsOn(n, need) && !slices.Contains(n.unmanaged, r) || !r.isRunningOn(n) && w.crowding[[2]string{r.base, n.name}] {
 			continue
 		}
 		own = append(own, n)
@@ -155,38 +156,15 @@ func (w *world) sortForPlacement(list []*rsc) {
 	})
 }
 
-// prerequisitesFirst moves what the starved resources are ordered after ahead of them.
-func (w *world) prerequisitesFirst(list []*rsc) (out []*rsc) {
-	needs, gated := map[*rsc][]*rsc{}, map[*action][]*rsc{}
-	for _, o := range w.orderings {
-		switch {
-		case o.gateThen != nil:
-			gated[o.gateThen] = append(gated[o.gateThen], o.first.uber())
-		case o.flags&needsFirst == 0:
-		case o.gate != nil:
-			needs[o.then.uber()] = append(needs[o.then.uber()], gated[o.gate]...)
-		default:
-			needs[o.then.uber()] = append(needs[o.then.uber()], o.first.uber())
-		}
+// placePrerequisites places what a starved resource depends on, directly or not, ahead of it.
+func (w *world) placePrerequisites(r *rsc) {
+	if !w.starved[r.id] || r.fed {
+		return
 	}
-	seen := map[*rsc]bool{}
-	var visit func(r *rsc)
-	visit = func(r *rsc) {
-		if !seen[r] {
-			seen[r] = true
-			for _, first := range needs[r] {
-				visit(first)
-			}
-			out = append(out, r)
-		}
+	r.fed = true
+	for _, first := range slices.Backward(reachable(r, w.prerequisites)[1:]) {
+		w.place(first, nil)
 	}
-	for _, r := range list {
-		if w.starved[r.id] {
-			visit(r)
-		}
-		out = append(out, r) // placing it again changes nothing
-	}
-	return out
 }
 
 // combinedScores are the scores of r with those of all that is placed in relation to it.

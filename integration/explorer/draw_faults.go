@@ -69,7 +69,7 @@ func (s subject) workByHand() {
 		return
 	}
 	if s.oneIn(8) {
-		s.do("standby "+s.of(other, holder), "settle", byHand("start", "same"), "online same")
+		s.do("standby "+s.of(other, holder), "settle", byHand("upgrade", "same"), "online same")
 		return
 	}
 	if slices.Contains(s.nodes, remoteNode) && s.oneIn(4) {

@@ -181,6 +181,13 @@ func (l *layout) dependents(x *leaf) []*leaf {
 	return list[1:]
 }
 
+// isColocated reports whether a colocation places one primitive by another, which may be nil.
+func (l *layout) isColocated(dependent, primary *leaf) bool {
+	return slices.ContainsFunc(l.colocations, func(k colocation) bool {
+		return slices.Contains(l.under[l.outermost(k.resource)], dependent) && slices.Contains(l.under[l.outermost(k.with)], primary)
+	})
+}
+
 func (l *layout) tieSets(sets []cib.ResourceSet) {
 	var earlier []string
 	for _, set := range sets {

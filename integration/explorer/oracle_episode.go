@@ -52,7 +52,8 @@ func (c *check) recordChange() {
 
 // isolatedCase reports whether nothing but commands and its own faults can restart the service.
 func (c *check) isolatedCase() bool {
-	return c.leaf != nil && c.leaf.single() && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == ""
+	return c.leaf != nil && c.leaf.single() && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == "" &&
+		!slices.ContainsFunc(c.old.dependents(c.leaf), func(x *leaf) bool { return x.service.disturbed })
 }
 
 // checkEpisode judges all that one step has caused between two rests.
@@ -78,7 +79,10 @@ func (w *world) checkEpisode(step Step) {
 		// Without stickiness, or if services compete, one may follow each phase of a step that takes something away and brings it back.
 		returns := slices.Contains([]string{"restart", "reboot", "reset"}, step.Verb) &&
 			(l.pathDependent || l.number(x.Resource, "resource-stickiness", 0) == 0)
-		if !affected && !returns && x.bundle == nil && !w.followsOthers(l, x) {
+		follows := func(k *leaf) bool {
+			return (k == x || !k.single() && slices.Contains(l.dependents(k), x)) && w.followsOthers(l, k)
+		}
+		if !affected && !returns && x.bundle == nil && !slices.ContainsFunc(l.list, follows) {
 			w.checkBounce(l, x, step)
 			w.checkMoves(l, x, step)
 		}
@@ -119,14 +123,19 @@ func (w *world) checkMoves(l *layout, x *leaf, step Step) {
 	}
 }
 
-// followsOthers reports whether the best node of a primitive may have changed between the plans of one step, because of another service:
-// any that changed if there is no stickiness, or else a moved dependent whose stickiness counts for it. See docs/how-to/constraints.md.
+// followsOthers reports whether the best node of a primitive may have changed between the plans of one step, because of another service: any
+// that changed if there is no stickiness, or else a moved dependent whose stickiness counts for it, or another primary of a dependent.
+// See docs/how-to/constraints.md.
 func (w *world) followsOthers(l *layout, x *leaf) bool {
 	return slices.ContainsFunc(w.episode, func(up change) bool {
 		moved := up.operation == resources.Start && slices.ContainsFunc(w.episode, func(down change) bool {
 			return down.service == up.service && down.operation == resources.Stop && down.on != up.on
 		})
-		return up.service != x.service && (l.rebalances && x.single() || moved && slices.Contains(l.dependents(x), l.leafOf(up.service)) &&
-			(!x.single() || len(l.needs[up.service]) > 1))
+		other := l.leafOf(up.service)
+		draws := func(k *leaf) bool {
+			return moved && k == other && (!x.single() || len(l.needs[k.service]) > 1) ||
+				(moved || up.operation == resources.Promote) && l.isColocated(k, other) && l.isColocated(k, x)
+		}
+		return up.service != x.service && (l.rebalances && x.single() || slices.ContainsFunc(l.dependents(x), draws))
 	})
 }

@@ -57,7 +57,7 @@ var verbs = map[string]verb{
 	"sick":   {"SERVICE [COUNT]", "", (*world).hurtService},
 	"flap":   {"SERVICE COUNT", "", (*world).flap},
 	"busy":   {"SERVICE", "", func(w *world, s Step) error { w.service(s.arg(0)).busy = true; return nil }},
-	"byhand": {"start|stop|promote|demote SERVICE NODE", "", (*world).changeByHand},
+	"byhand": {"start|upgrade|stop|promote|demote SERVICE NODE", "", (*world).changeByHand},
 	"break":  {"DEVICE", "", (*world).setDevice},
 	"repair": {"DEVICE", "", (*world).setDevice},
 

@@ -67,7 +67,7 @@ func (w *world) changeByHand(s Step) error {
 	if connection := c.Configuration.Resource(m.name); !m.member {
 		left = connection != nil && (layout.Stopped(connection, nil) || stopsAll(&c.Configuration) && !w.faulted && st != nil && st.Boot != "" && !settings.InMembership(st))
 	}
-	patched := s.arg(0) == "start" && w.inFlight == 0 && m.member && settings.Online(st) && layout.NodeTrue(c.NodeByName(m.name), st, "standby") // by a package's upgrade
+	patched := s.arg(0) == "upgrade" && w.inFlight == 0 && m.member && settings.Online(st) && layout.NodeTrue(c.NodeByName(m.name), st, "standby") // its package starts it
 	if !left && (!settings.Online(st) && (m.member || !settings.InMembership(st)) || !w.isUnwatched(l, m)) && !patched {
 		return errNotNow
 	}
@@ -80,7 +80,7 @@ func (w *world) changeByHand(s Step) error {
 	// The nodes in maintenance are probed before what is down starts, and before every promotion.
 	dormant := w.inMaintenance(c, m) && !left && w.inFlight == 0 && (len(others) == 0 && s.arg(0) == "start" || s.arg(0) == "promote")
 	switch action := s.arg(0); {
-	case action == "start" && x == nil:
+	case (action == "start" || patched) && x == nil:
 		x = &instance{identity: identity{service: service, place: layout.Params(l.Resource)["place"]}, resource: l.ID, configured: true, started: true, foreign: true, unseen: left || patched}
 		if l.previous != nil {
 			x.uses = l.previous.service
