@@ -126,7 +126,7 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 
 // sortForPlacement orders resources where capacity is short: by priority, then those that hold their place firmest.
 func (w *world) sortForPlacement(list []*rsc) {
-	nodes := append([]*node(nil), w.nodes...)
+	nodes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.kind == kindGuest }) // a move may restart those
 	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
 	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {
