@@ -17,8 +17,11 @@ import (
 	"paceline/agent/server/status"
 )
 
-// locateWait bounds each of the two waits of locateRedefined, which must end within api.RequestMax.
-const locateWait = 12 * time.Second
+// The waits of locateRedefined, for one plan and two rounds of probes, must end within api.RequestMax.
+const (
+	planWait   = 3 * time.Second
+	locateWait = 12 * time.Second
+)
 
 // locateRedefined probes the unmanaged primitives that a change removes, redefines or reorders, on the nodes where they are recorded as stopped.
 // On a remote node whose connection changes, it probes all of them. An operator may have started one there, and only the outgoing definition
@@ -33,6 +36,13 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 	changes := func(name, node string) bool { return ids[cib.BaseID(name)] || ids[node] }
 	covered := func(name, node string) bool {
 		return (reordered || changes(name, node)) && (unwatched.Primitives[cib.BaseID(name)] || unwatched.Nodes[node])
+	}
+	// If the previous commit has ended a maintenance, its probes are due only once the coordinator has planned.
+	if _, err := s.waitUntil(ctx, planWait, func(status.Live) bool {
+		plan, _ := s.State.Planned(ctx)
+		return plan == nil || len(ids) == 0 && !reordered || reflect.DeepEqual(plan.Unwatched(), unwatched)
+	}); err != nil {
+		return nil, err
 	}
 	// A probe that is due, as after a rejoin, needs the outgoing definition too. One in flight may have looked before the operator's work.
 	c, err := s.awaitProbes(ctx, q, func(name, node string) bool { return covered(name, node) || ids[cib.BaseID(name)] },

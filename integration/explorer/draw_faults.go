@@ -106,6 +106,7 @@ func (s subject) workByHand() {
 		s.do(s.of(byHand("start", other), byHand("stop", holder)))
 	}
 	s.do(off)
+	s.mayRedefine()
 }
 
 // mayRedefine sometimes ends the definition with which a service was started by hand.
