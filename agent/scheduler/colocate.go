@@ -256,7 +256,7 @@ func (w *world) applyGroupPrimary(r, g *rsc, c *colocation) {
 // heedDependents lets what will be placed with r have its say about where r goes.
 func (w *world) heedDependents(r *rsc, must bool) {
 	for _, c := range r.dependentList() {
-		if c.mandatory() != must || !c.influences() {
+		if c.mandatory() != must || !c.influences() || w.pinned[r.id] != "" {
 			continue
 		}
 		// An instance is not driven away by a dependent that cannot go along: the dependent alone stays behind.
@@ -273,11 +273,11 @@ func (c *colocation) influences() bool {
 // merge adds the preferences of src, which is placed in relation to target, to scores, and returns the sum. What
 // depends on src is asked in turn. Where nothing would be left to choose, scores are returned as they were.
 func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor float64, positive bool) []int {
+	if src.merging || src.givenUp() || c.score < 0 && src.mustFollow(target) {
+		return scores
+	}
 	if src.kind == cib.KindGroup {
 		return w.mergeGroup(scores, src, target, c, factor, positive)
-	}
-	if src.merging || src.givenUp() {
-		return scores
 	}
 	src.merging = true
 	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
@@ -289,7 +289,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	for _, k := range src.dependentList() {
-		if !k.influences() || k.dep == target || k.score < 0 && k.dep.mustFollow(target) {
+		if !k.influences() || k.dep == target {
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are
@@ -356,7 +356,7 @@ func (r *rsc) givenUp() bool {
 
 // mergeGroup asks a group for its preferences: its first member, and through it the others.
 func (w *world) mergeGroup(scores []int, g, target *rsc, c *colocation, factor float64, positive bool) []int {
-	if g.merging || len(g.kids) == 0 {
+	if len(g.kids) == 0 {
 		return scores
 	}
 	g.merging = true

@@ -132,7 +132,13 @@ func (w *world) orderNames(first, then *rsc, n *node) {
 	stop, demote := w.existing(first, taskStop, n), w.existing(then, taskDemote, n)
 	w.order(w.existing(first, taskDemote, n), demote, asStarted|forcesFirst)
 	w.order(demote, stop, asStarted)
-	w.order(stop, w.existing(then, taskStop, n), asStarted|forcesFirst)
+	last := w.existing(then, taskStop, n)
+	for _, e := range last.in {
+		if e.first.task == taskStop && e.first.rsc != first { // of its guest's connection
+			w.order(e.first, stop, asStarted)
+		}
+	}
+	w.order(stop, last, asStarted|forcesFirst)
 }
 
 func (e *edge) isAsStarted() bool { return e.flags&asStarted != 0 }

@@ -21,7 +21,7 @@ const (
 func (w *world) voluntary(r *rsc) bool {
 	n := r.current()
 	return n.usable() && r.assigned != nil && !r.failed && r.managed &&
-		(r.assigned != n && r.at(n) >= 0 || r.role == rolePromoted && r.next == roleUnpromoted) && (w.opts.placement != "default" || len(r.dependentList()) > 0)
+		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted) && (w.opts.placement != "default" || len(r.dependentList()) > 0)
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.

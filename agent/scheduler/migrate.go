@@ -177,10 +177,10 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	}
 }
 
-// heardOf tells whether anything is known of a resource on a node.
+// heardOf tells whether anything is known of a resource on a node, or no probe will add to that because it is removed.
 func heardOf(r *rsc, n *node) bool {
-	if n.stat == nil {
-		return false
+	if n.stat == nil || r.removed {
+		return r.removed
 	}
 	for _, h := range n.stat.Resources {
 		if (h.ID == r.id || h.ID == r.base) && slices.ContainsFunc(interpret(n, h), (*record).tells) {

@@ -68,6 +68,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 				w.place(c.pri, nil)
 			}
 		}
+		r.mayStay = r.mayStay || must && r.current() != nil && r.at(r.current()) >= 0
 		w.heedDependents(r, must)
 	}
 	if r.next == roleStopped {
