@@ -158,15 +158,9 @@ func (m *outgoing) prepareTarget(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o.Params = withMarkers(o.Booted, o.Disks)
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout) // a target that lost power sends no error
 	defer cancel()
 	m.control, err = m.dialTarget(ctx, o)
-	for _, e := range o.Disks {
-		if err != nil && e.Marker != "" && strings.Contains(err.Error(), e.Marker) { // an earlier release does not find the marker
-			return fmt.Errorf("%s refuses the VM: disk %s is not shared with it", m.target, e.Path)
-		}
-	}
 	return err
 }
 

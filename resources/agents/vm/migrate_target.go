@@ -228,9 +228,7 @@ func (r *Runner) serveData(ctx context.Context, c net.Conn, resource string) {
 // serveControl prepares a copy of a VM, and keeps it until it is committed or abandoned.
 func (r *Runner) serveControl(ctx context.Context, c net.Conn, o migrationRequest) {
 	req := internalRequest(o.Machine)
-	if req.Params = o.Booted; o.Booted == nil {
-		req.Params = o.Params
-	}
+	req.Params = o.Booted
 	first, cancel := context.WithTimeout(ctx, prepareTimeout)
 	err := r.startIncoming(first, req, o)
 	cancel()
@@ -308,9 +306,6 @@ func (r *Runner) startIncoming(ctx context.Context, req resources.Request, o mig
 		}
 	}
 	a.state = targetIdle
-	if o.Booted == nil {
-		o.Disks = impliedEvidence(h.disks)
-	}
 	for _, e := range o.Disks {
 		if err := e.verify(s.assumeShared); err != nil {
 			return err

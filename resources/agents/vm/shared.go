@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"golang.org/x/sys/unix"
 
@@ -23,7 +21,7 @@ import (
 // describes each disk that its guest can write, and the target compares before it starts QEMU:
 //
 //	image         a marker file with a random name, created beside the image for this migration; where that cannot tell (an image that is a
-//	              mount point, a source of an earlier release), the lock of the source's QEMU on the image
+//	              mount point), the lock of the source's QEMU on the image
 //	block device  its WWID or UUID (of DRBD, the generation of its data), the start of the partition, and its size
 //
 // Backing files are part of a disk, and are compared likewise. As they are only read, the operator may vouch for identical copies.
@@ -213,33 +211,6 @@ func removeMarkers(list []evidence) {
 			_ = os.Remove(e.Marker) // an empty file that is left does no harm
 		}
 	}
-}
-
-// withMarkers returns parameters in which the markers stand for the disks. A target of an earlier release knows no evidence, but it refuses a
-// machine whose disks it does not find, and uses this parameter for nothing else.
-func withMarkers(params map[string]string, list []evidence) map[string]string {
-	var markers []string
-	for _, e := range list {
-		if e.Marker != "" && !e.Backing && !strings.ContainsFunc(e.Marker, unicode.IsSpace) && len(markers) < partsMax {
-			markers = append(markers, e.Marker)
-		}
-	}
-	if len(markers) > 0 {
-		params = maps.Clone(params)
-		params["disk"] = strings.Join(markers, " ")
-	}
-	return params
-}
-
-// impliedEvidence is the evidence assumed for a source of an earlier release: its QEMU locks images, and nothing is known of devices.
-func impliedEvidence(disks []disk) []evidence {
-	var out []evidence
-	for _, d := range disks {
-		if !d.device {
-			out = append(out, evidence{Path: d.path})
-		}
-	}
-	return out
 }
 
 // verify checks on the target that a disk is the source's. assume accepts a disk that cannot be identified, but none that is known to differ.

@@ -52,13 +52,8 @@ func TestMigrationNeedsTheSameDisk(t *testing.T) {
 		t.Errorf("markers are left: %v", left)
 	}
 
-	// A target of release 0a3b7da checks no evidence, only that the disks exist. The markers are not there.
 	point("source")
-	way.edits.Store(new(func(o *migrationRequest) { removeMarkers(o.Disks); o.Booted, o.Disks = nil, nil }))
-	here.stays("is not shared with it")
-
-	// A source of that release sends no evidence: its lock is the proof.
-	way.edits.Store(new(func(o *migrationRequest) { o.Params, o.Booted, o.Disks = o.Booted, nil, nil }))
+	way.edits.Store(new(func(*migrationRequest) {}))
 	here.moveTo("there", 0, "")
 	there.run("monitor", 0, "")
 }

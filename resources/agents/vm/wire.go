@@ -26,8 +26,7 @@ type migrationRequest struct {
 	// Only in the first request.
 	Arguments []string          `json:"arguments,omitempty"` // of the source's QEMU
 	Dir       string            `json:"dir,omitempty"`       // the run directory on the source
-	Params    map[string]string `json:"params,omitempty"`    // see withMarkers
-	Booted    map[string]string `json:"booted,omitempty"`    // the parameters in force; earlier releases send them as Params, and send no Disks
+	Booted    map[string]string `json:"booted,omitempty"`    // the parameters in force
 	Disks     []evidence        `json:"disks,omitempty"`
 	Seed      []seedFile        `json:"seed,omitempty"`
 	Token     []byte            `json:"token,omitempty"` // of a guest node
