@@ -323,14 +323,9 @@ func runResourceList(in *invocation) error {
 		for _, id := range in.args {
 			r := extension.FindResource(st.Resources, id)
 			if r == nil {
-				var collect func(rs []api.Resource)
-				collect = func(rs []api.Resource) {
-					for _, x := range rs {
-						known[x.ID] = true
-						collect(x.Children)
-					}
+				for x := range extension.Walk(st.Resources...) {
+					known[x.ID] = true
 				}
-				collect(st.Resources)
 				return noResource(id, known)
 			}
 			list = append(list, *r)

@@ -245,16 +245,11 @@ func runLocate(in *invocation) error {
 		return err
 	}
 	list := []location{}
-	var walk func(rs []api.Resource)
-	walk = func(rs []api.Resource) {
-		for _, r := range rs {
-			if len(in.args) == 0 && r.Kind == "primitive" || slices.Contains(in.args, r.ID) {
-				list = append(list, location{r.ID, r.Role, r.Nodes})
-			}
-			walk(r.Children)
+	for r := range extension.Walk(st.Resources...) {
+		if len(in.args) == 0 && r.Kind == "primitive" || slices.Contains(in.args, r.ID) {
+			list = append(list, location{r.ID, r.Role, r.Nodes})
 		}
 	}
-	walk(st.Resources)
 	for _, id := range in.args {
 		if extension.FindResource(st.Resources, id) == nil {
 			return api.Errorf(api.CodeNotFound, "locate "+id, "there is no resource %q", id).WithHint("run `paceline status` to list resources")

@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
+	"paceline/resources/extension"
 )
 
 // serviceUnit is the daemon's unit.
@@ -155,8 +156,7 @@ func (in *invocation) previewStop(node string) (*api.ChangeReply, error) {
 
 // strandedVMs returns the VMs on a node that its standby leaves there, such as those that wait for a migration.
 func strandedVMs(list []api.Resource, node string, planned []api.Action) (ids []string) {
-	for _, r := range list {
-		ids = append(ids, strandedVMs(r.Children, node, planned)...)
+	for r := range extension.Walk(list...) {
 		if (r.Agent == settings.VMAgent.String() || strings.HasSuffix(r.Agent, ":VirtualDomain")) && r.Managed && slices.Contains(r.Nodes, node) &&
 			!slices.ContainsFunc(planned, func(a api.Action) bool { return a.Resource == r.ID }) {
 			ids = append(ids, r.ID)

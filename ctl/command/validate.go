@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/resources/extension"
 )
 
 // primitiveNamed finds a primitive of what is edited, or else committed.
@@ -86,8 +87,8 @@ func runResourceTest(in *invocation) error {
 			return api.Errorf(api.CodeRefused, what, "only OCF agents can be tested outside the cluster, and this is %s", name).
 				WithHint("paceline configure validate-all %s", id)
 		}
-		if at := activeOn(st.Resources, id); len(at) > 0 {
-			return api.Errorf(api.CodeRefused, what, "it is running on %s, and a second instance could cause damage", at[0]).
+		if r := extension.FindResource(st.Resources, id); r != nil && len(r.Nodes) > 0 {
+			return api.Errorf(api.CodeRefused, what, "it is running on %s, and a second instance could cause damage", r.Nodes[0]).
 				WithHint("paceline resource stop %s --wait", id)
 		}
 		if err := in.checkTicketsHeld(what, c, id); err != nil {
@@ -119,19 +120,6 @@ func (in *invocation) checkTicketsHeld(what string, edited *cib.Configuration, i
 		if d.Resource == id && !settings.True(settings.Ticket(state.CIB, d.Ticket).Granted, false) {
 			return api.Errorf(api.CodeRefused, what, "this site does not hold ticket %s, so another site could be running it", d.Ticket).
 				WithHint("stop and test it at the site that holds the ticket")
-		}
-	}
-	return nil
-}
-
-// activeOn lists the nodes on which a primitive is active, wherever in the tree of resources it is.
-func activeOn(list []api.Resource, id string) []string {
-	for _, r := range list {
-		if r.ID == id {
-			return r.Nodes
-		}
-		if at := activeOn(r.Children, id); at != nil {
-			return at
 		}
 	}
 	return nil

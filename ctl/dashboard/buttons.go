@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/api"
+	"paceline/resources/extension"
 )
 
 // act is a button and the command that it runs.
@@ -136,17 +137,8 @@ func replicas(v *api.Status, id string) (nodes []string) {
 
 // resourceIn returns a resource by ID, or the zero value.
 func resourceIn(v *api.Status, id string) api.Resource {
-	return findResource(v.Resources, id)
-}
-
-func findResource(list []api.Resource, id string) api.Resource {
-	for _, r := range list {
-		if r.ID != id {
-			r = findResource(r.Children, id)
-		}
-		if r.ID != "" {
-			return r
-		}
+	if r := extension.FindResource(v.Resources, id); r != nil {
+		return *r
 	}
 	return api.Resource{}
 }

@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // fencingPage shows whether each node can be fenced, and what was fenced.
@@ -103,13 +104,11 @@ func (v *live) fenceTargets(once errorsOnce) table {
 
 func (v *live) fenceDevices() table {
 	t, devices := newTable("Devices", "Device", "State", "Monitored on", "Address"), setOf(v.Fencing.Devices)
-	for i := range v.Resources {
-		walk(&v.Resources[i], func(r *api.Resource) {
-			if devices[r.ID] {
-				t.add(r.ID, cell{Link: v.linkTo("resource", r.ID), Notes: notes(r.Agent)}, cell{Mark: v.stateOf(r, "")},
-					cell{Text: some(r.Nodes)}, cell{Text: v.outline.Addresses[r.ID]})
-			}
-		})
+	for r := range extension.Walk(v.Resources...) {
+		if devices[r.ID] {
+			t.add(r.ID, cell{Link: v.linkTo("resource", r.ID), Notes: notes(r.Agent)}, cell{Mark: v.stateOf(r, "")},
+				cell{Text: some(r.Nodes)}, cell{Text: v.outline.Addresses[r.ID]})
+		}
 	}
 	return t
 }

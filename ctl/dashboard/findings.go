@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // finding is one cause of trouble, with everything that belongs to it.
@@ -130,8 +131,10 @@ func (v *live) failuresByService() (map[string][]failure, []string) {
 		return nil, nil
 	}
 	top := map[string]string{}
-	for i := range v.Resources {
-		walk(&v.Resources[i], func(r *api.Resource) { top[r.ID] = v.Resources[i].ID })
+	for _, service := range v.Resources {
+		for r := range extension.Walk(service) {
+			top[r.ID] = service.ID
+		}
 	}
 	out := map[string][]failure{}
 	var services []string

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/outline"
+	"paceline/resources/extension"
 )
 
 // graphPage has one diagram for each set of connected services.
@@ -93,11 +94,11 @@ func (v *live) graph(query string) graphPage {
 
 // membersOf lists the primitives in a collection.
 func membersOf(r *api.Resource) (out []*api.Resource) {
-	walk(r, func(m *api.Resource) {
-		if m != r && m.Kind == "primitive" {
+	for m := range extension.Walk(r.Children...) {
+		if m.Kind == "primitive" {
 			out = append(out, m)
 		}
-	})
+	}
 	return out
 }
 

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/ctl/outline"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // nodeTables is the section "Nodes". In a large cluster, the nodes that are simply online are in Rest, which is folded.
@@ -49,19 +50,17 @@ func (v *live) NodeTables() nodeTables {
 // utilization sums the needs of the active instances on each node.
 func (v *live) utilization() map[string]outline.Amounts {
 	used := map[string]outline.Amounts{}
-	for i := range v.Resources {
-		walk(&v.Resources[i], func(r *api.Resource) {
-			for name, need := range v.outline.Needs[r.ID] {
-				for _, at := range r.Instances {
-					if used[at.Node] == nil {
-						used[at.Node] = outline.Amounts{}
-					}
-					if at.Role != "Stopped" {
-						used[at.Node][name] += need
-					}
+	for r := range extension.Walk(v.Resources...) {
+		for name, need := range v.outline.Needs[r.ID] {
+			for _, at := range r.Instances {
+				if used[at.Node] == nil {
+					used[at.Node] = outline.Amounts{}
+				}
+				if at.Role != "Stopped" {
+					used[at.Node][name] += need
 				}
 			}
-		})
+		}
 	}
 	return used
 }

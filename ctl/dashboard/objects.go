@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/templates"
+	"paceline/resources/extension"
 )
 
 // object is the detail page of a node or a resource.
@@ -115,15 +116,17 @@ func (o *object) findNode(v *live) bool {
 
 // findResource fills in a resource from the status, and reports whether it exists.
 func (o *object) findResource(v *live) bool {
-	at := slices.IndexFunc(v.Resources, func(r api.Resource) bool { return findResource([]api.Resource{r}, o.Name).ID != "" })
+	at := slices.IndexFunc(v.Resources, func(r api.Resource) bool { return extension.FindResource([]api.Resource{r}, o.Name) != nil })
 	if at < 0 {
 		return false
 	}
 	service := &v.Resources[at]
-	r := findResource(v.Resources[at:at+1], o.Name)
+	r := *extension.FindResource(v.Resources[at:at+1], o.Name)
 	o.State, o.Places, o.Agent = v.stateOf(&r, service.Health), v.placesOf(&r), agentOf(&r)
 	o.members = map[string]bool{}
-	walk(&r, func(m *api.Resource) { o.members[m.ID] = true })
+	for m := range extension.Walk(r) {
+		o.members[m.ID] = true
+	}
 	o.Failures = first(v.failuresOf(slices.DeleteFunc(slices.Clone(v.Failures), func(f api.Failure) bool { return !o.members[f.Resource] })), findingsShown)
 	if o.Notes = modesOf(&r); len(o.Failures) == 0 {
 		o.Notes = append(o.Notes, reasonsOf(&r)...)

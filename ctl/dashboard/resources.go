@@ -6,15 +6,8 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/resources/extension"
 )
-
-// walk calls f with a resource and everything in it.
-func walk(r *api.Resource, f func(*api.Resource)) {
-	f(r)
-	for i := range r.Children {
-		walk(&r.Children[i], f)
-	}
-}
 
 // instancesByNode returns the most notable instance of a resource, or of its members, on each node.
 func instancesByNode(r *api.Resource) map[string]api.Instance {
@@ -22,13 +15,13 @@ func instancesByNode(r *api.Resource) map[string]api.Instance {
 		return slices.Index([]bool{i.Pending != "", i.Failed, i.Role == "Promoted", i.Role == "Unpromoted", true}, true)
 	}
 	at := map[string]api.Instance{}
-	walk(r, func(r *api.Resource) {
+	for r := range extension.Walk(*r) {
 		for _, i := range r.Instances {
 			if old, known := at[i.Node]; !known || rank(i) < rank(old) {
 				at[i.Node] = i
 			}
 		}
-	})
+	}
 	return at
 }
 

@@ -14,6 +14,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/mirrors"
+	"paceline/resources/extension"
 	"paceline/resources/host/clock"
 )
 
@@ -169,18 +170,13 @@ func promoted(list []api.Resource, clone string) []string {
 		if r.ID != clone {
 			continue
 		}
-		var visit func(r api.Resource)
-		visit = func(r api.Resource) {
+		for r := range extension.Walk(r) {
 			for _, in := range r.Instances {
 				if in.Role == "Promoted" || in.Pending == "promote" {
 					out = append(out, in.Node)
 				}
 			}
-			for _, k := range r.Children {
-				visit(k)
-			}
 		}
-		visit(r)
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // monCall is what a call of crm_mon comes to.
@@ -264,7 +265,7 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 			expected = st.Expected == "member"
 		}
 		running := 0
-		for _, r := range leaves(s.Resources) {
+		for _, r := range extension.Primitives(s.Resources...) {
 			for _, in := range r.Instances {
 				if in.Node == n.Name && in.Role != "Stopped" {
 					running++
@@ -277,7 +278,7 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 			"feature_set", cmp.Or(c.Header.FeatureSet, "3.15.0"), "shutdown", is(api.NodeLeaving), "expected_up", word(expected),
 			"is_dc", word(n.Coordinator), "resources_running", fmt.Sprint(running), "type", kind)
 		if m.byNode {
-			for _, r := range leaves(s.Resources) {
+			for _, r := range extension.Primitives(s.Resources...) {
 				for _, in := range r.Instances {
 					if in.Node == n.Name && in.Role != "Stopped" {
 						e.AddChild(m.instance(r, &in, r.ID, s))
@@ -288,16 +289,4 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 		list.AddChild(e)
 	}
 	return list
-}
-
-// leaves lists the primitives in resources.
-func leaves(list []api.Resource) []api.Resource {
-	var out []api.Resource
-	for _, r := range list {
-		if r.Kind == "primitive" {
-			out = append(out, r)
-		}
-		out = append(out, leaves(r.Children)...)
-	}
-	return out
 }

@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // resources lists the configured and orphaned resources in order.
@@ -25,7 +26,7 @@ func (m *monCall) resources(s *api.Status, c *cib.CIB) *etree.Element {
 	}
 	for _, r := range s.Resources {
 		asked := func(k api.Resource) bool { return k.ID == m.resource || tagged(c, m.resource, k.ID) }
-		if m.resource != "" && !asked(r) && !slices.ContainsFunc(leaves(r.Children), asked) {
+		if m.resource != "" && !asked(r) && !slices.ContainsFunc(extension.Primitives(r.Children...), asked) {
 			continue
 		}
 		for _, e := range m.member(r, s, c, unique, 1) {
@@ -114,7 +115,7 @@ func groupInstances(group api.Resource, unique bool, wanted int) []api.Resource 
 }
 
 func uniqueIn(r api.Resource, unique map[string]bool) bool {
-	return slices.ContainsFunc(leaves(r.Children), func(k api.Resource) bool { return unique[k.ID] })
+	return slices.ContainsFunc(extension.Primitives(r.Children...), func(k api.Resource) bool { return unique[k.ID] })
 }
 
 // instances describes the instances of a primitive. Only those of unique clones have numbers.

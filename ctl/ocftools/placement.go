@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
+	"paceline/resources/extension"
 )
 
 // placeByConstraint moves, bans or clears by editing location constraints. It serves for files, and for requests about the promoted role.
@@ -23,12 +24,12 @@ func (r *resourceCall) placeByConstraint(c *call, lifetime time.Duration) error 
 	if err != nil {
 		return err
 	}
-	rsc := findStatus(s.Resources, id)
+	rsc := extension.FindResource(s.Resources, id)
 	if rsc == nil {
 		return fail(exitNoSuch, "Resource '%s' not found", id)
 	}
 	if r.promoted && !slices.ContainsFunc(s.Resources, func(top api.Resource) bool {
-		return (top.Promotable || top.Kind == string(cib.KindBundle)) && findStatus([]api.Resource{top}, id) != nil
+		return (top.Promotable || top.Kind == string(cib.KindBundle)) && extension.FindResource([]api.Resource{top}, id) != nil
 	}) {
 		return fail(exitUnsupported, "%s is not promotable, so nothing was done: omit --promoted", id)
 	}
@@ -103,22 +104,10 @@ func (r *resourceCall) clearConstraints(c *call) error {
 	})
 }
 
-func findStatus(list []api.Resource, id string) *api.Resource {
-	for i, r := range list {
-		if r.ID == id {
-			return &list[i]
-		}
-		if found := findStatus(r.Children, id); found != nil {
-			return found
-		}
-	}
-	return nil
-}
-
 // activeNodes lists the nodes where a resource is active, or promoted.
 func activeNodes(r api.Resource, promoted bool) []string {
 	var nodes []string
-	for _, p := range leaves([]api.Resource{r}) {
+	for _, p := range extension.Primitives(r) {
 		for _, in := range p.Instances {
 			if in.Role != "Stopped" && (!promoted || strings.EqualFold(in.Role, "Promoted")) && !slices.Contains(nodes, in.Node) {
 				nodes = append(nodes, in.Node)

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // list prints all resources and their state.
@@ -41,7 +42,7 @@ func (r *resourceCall) listRaw(c *call) error {
 		return err
 	}
 	var names []string
-	for _, p := range leaves(s.Resources) {
+	for _, p := range extension.Primitives(s.Resources...) {
 		if len(p.Instances) < 2 {
 			names = append(names, p.ID)
 			continue

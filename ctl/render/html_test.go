@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/server/apitest"
 	"paceline/agent/server/status"
+	"paceline/resources/extension"
 )
 
 // TestStatusPage: the page has what the status has, and what others wrote stays text.
@@ -30,7 +31,7 @@ func TestStatusPage(t *testing.T) {
 			want = append(want, "<td>"+n.Name+"<td>")
 		}
 		for _, r := range st.Resources {
-			for _, p := range leaves(r) {
+			for _, p := range extension.Primitives(r) {
 				want = append(want, ">"+p.ID+"<td>"+p.Agent)
 			}
 		}

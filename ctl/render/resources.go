@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/resources/extension"
 )
 
 // resources writes the tree of resources, folded as crm status folds it.
@@ -179,7 +180,7 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 	}
 	fmt.Fprintf(w, "%s* Clone Set: %s [%s]%s%s:\n", indent, r.ID, strings.Join(inner, " "), kind, v.flags(r))
 	if v.Detail {
-		for _, p := range leaves(r) {
+		for _, p := range extension.Primitives(r) {
 			for _, i := range p.Instances {
 				fmt.Fprintf(w, "%s  * %s  (%s):  %s %s%s\n", indent, i.Name, p.Agent, i.State(), i.Node, v.flags(p))
 			}
@@ -198,7 +199,7 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 	}
 	if idle := slices.DeleteFunc(slices.Clone(v.able), func(n string) bool { return slices.Contains(r.Nodes, n) }); len(idle) > 0 {
 		fmt.Fprintf(w, "%s  * Stopped: [ %s ]\n", indent, strings.Join(idle, " "))
-		for _, p := range leaves(r) {
+		for _, p := range extension.Primitives(r) {
 			for _, n := range idle {
 				if why := p.Absent[n]; why != "" {
 					fmt.Fprintf(w, "%s    - %s cannot run on %s: %s\n", indent, p.ID, n, why)
@@ -206,11 +207,11 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 			}
 		}
 	}
-	for _, p := range leaves(r) {
+	for _, p := range extension.Primitives(r) {
 		switch {
 		case p.Pending != "" || p.Blocked != "":
 			fmt.Fprintf(w, "%s  * %s%s\n", indent, p.ID, v.flags(p))
-		case len(p.Nodes) == 0 && len(leaves(r)) > 1:
+		case len(p.Nodes) == 0 && len(extension.Primitives(r)) > 1:
 			fmt.Fprintf(w, "%s  * %s: %s\n", indent, p.ID, v.role(p))
 		}
 		v.why(w, p, indent+"  ")
@@ -219,7 +220,7 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 
 // gather collects, for each role, the nodes on which the first primitive of a clone is.
 func (v View) gather(r api.Resource, at map[string][]string) {
-	for _, p := range leaves(r) {
+	for _, p := range extension.Primitives(r) {
 		for _, i := range p.Instances {
 			if state := i.State(); !slices.Contains(at[state], i.Node) {
 				at[state] = append(at[state], i.Node)
@@ -231,24 +232,12 @@ func (v View) gather(r api.Resource, at map[string][]string) {
 	}
 }
 
-// leaves lists the primitives in a resource.
-func leaves(r api.Resource) []api.Resource {
-	if r.Kind == "primitive" {
-		return []api.Resource{r}
-	}
-	var out []api.Resource
-	for _, c := range r.Children {
-		out = append(out, leaves(c)...)
-	}
-	return out
-}
-
 // resourcesByNode lists what runs under each node, then what runs nowhere.
 func (v View) resourcesByNode(w io.Writer, st *api.Status) {
 	fmt.Fprintln(w, "\nResources by Node:")
 	var all []api.Resource
 	for _, r := range st.Resources {
-		all = append(all, leaves(r)...)
+		all = append(all, extension.Primitives(r)...)
 	}
 	for _, n := range st.Nodes {
 		fmt.Fprintf(w, "  * Node %s: %s\n", n.Name, v.state(n))
@@ -283,7 +272,7 @@ func (v View) briefly(w io.Writer, list []api.Resource) {
 		counts[k]++
 	}
 	for _, top := range list {
-		for _, r := range leaves(top) {
+		for _, r := range extension.Primitives(top) {
 			if len(r.Instances) == 0 {
 				add(key{r.Agent, r.Role})
 			}

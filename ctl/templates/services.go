@@ -11,6 +11,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/resources/extension"
 )
 
 var (
@@ -234,7 +235,7 @@ func writePostgres(b *builder) error {
 // notRunning names the first of the resources that is not active.
 func notRunning(st *api.Status, ids ...string) string {
 	for _, id := range ids {
-		r := findResource(st.Resources, id)
+		r := extension.FindResource(st.Resources, id)
 		if r == nil {
 			return id + " is not running"
 		}
@@ -245,18 +246,6 @@ func notRunning(st *api.Status, ids ...string) string {
 	return ""
 }
 
-func findResource(list []api.Resource, id string) *api.Resource {
-	for i := range list {
-		if list[i].ID == id {
-			return &list[i]
-		}
-		if r := findResource(list[i].Children, id); r != nil {
-			return r
-		}
-	}
-	return nil
-}
-
 // notReplicating says why a database does not yet have a primary, and synchronous replicas on the other nodes that run it.
 func notReplicating(st *api.Status, id string) string {
 	i := slices.IndexFunc(st.Data, func(d api.Data) bool { return d.Resource == id })
@@ -264,7 +253,7 @@ func notReplicating(st *api.Status, id string) string {
 		return id + " has no primary"
 	}
 	data := st.Data[i]
-	for _, node := range findResource(st.Resources, id).Nodes {
+	for _, node := range extension.FindResource(st.Resources, id).Nodes {
 		if !slices.ContainsFunc(data.Nodes, func(c api.DataCopy) bool { return c.Node == node && (c.State == "primary" || c.State == "sync") }) {
 			return "the replica of " + id + " on " + node + " is not synchronous"
 		}

@@ -1,6 +1,7 @@
 package extension
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -93,13 +94,34 @@ func Transient(ns *cib.NodeState, name string) string {
 
 // FindResource finds a resource in a status, at any depth; nil if there is none.
 func FindResource(rs []api.Resource, id string) *api.Resource {
-	for i := range rs {
-		if rs[i].ID == id {
-			return &rs[i]
-		}
-		if r := FindResource(rs[i].Children, id); r != nil {
+	for r := range Walk(rs...) {
+		if r.ID == id {
 			return r
 		}
 	}
 	return nil
+}
+
+// Walk yields resources of a status and everything in them, parents before children.
+func Walk(rs ...api.Resource) iter.Seq[*api.Resource] {
+	return func(yield func(*api.Resource) bool) { walk(rs, yield) }
+}
+
+func walk(rs []api.Resource, yield func(*api.Resource) bool) bool {
+	for i := range rs {
+		if !yield(&rs[i]) || !walk(rs[i].Children, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// Primitives lists the primitives among resources of a status, at any depth.
+func Primitives(rs ...api.Resource) (out []api.Resource) {
+	for r := range Walk(rs...) {
+		if r.Kind == string(cib.KindPrimitive) {
+			out = append(out, *r)
+		}
+	}
+	return out
 }

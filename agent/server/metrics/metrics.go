@@ -144,18 +144,18 @@ var coreClusterMetrics = []metric{
 	scalar("resources_blocked", gauge, "Number of resources that need an action that the cluster cannot run.",
 		func(f *Facts) float64 { return float64(f.Status.Counts.Blocked) }),
 	{"resource_failed", gauge, "1 for each resource with a failure that has not been cleaned up.", []string{"resource"}, func(f *Facts, emit func(float64, ...string)) {
-		primitives(f.Status.Resources, func(r api.Resource) {
+		for _, r := range extension.Primitives(f.Status.Resources...) {
 			if r.Failed {
 				emit(1, r.ID)
 			}
-		})
+		}
 	}},
 	{"resource_blocked", gauge, "1 for each resource that needs an action that the cluster cannot run.", []string{"resource"}, func(f *Facts, emit func(float64, ...string)) {
-		primitives(f.Status.Resources, func(r api.Resource) {
+		for _, r := range extension.Primitives(f.Status.Resources...) {
 			if r.Blocked != "" {
 				emit(1, r.ID)
 			}
-		})
+		}
 	}},
 	scalar("transition_running", gauge, "Whether a transition is in progress.", func(f *Facts) float64 { return extension.Bool(f.Status.Transition.Running) }),
 	scalar("fencings_pending", gauge, "Number of nodes waiting to be fenced.", func(f *Facts) float64 { return float64(len(f.Status.Fencing.Pending)) }),
@@ -249,22 +249,12 @@ var nodeStates = []api.NodeState{
 }
 
 func active(f *Facts, emit func(float64, ...string)) {
-	primitives(f.Status.Resources, func(r api.Resource) {
+	for _, r := range extension.Primitives(f.Status.Resources...) {
 		if len(r.Instances) == 0 {
 			emit(0, r.ID, "", r.Role)
 		}
 		for _, i := range r.Instances {
 			emit(1, r.ID, i.Node, i.Role)
-		}
-	})
-}
-
-// primitives calls do for each primitive, in groups and clones too.
-func primitives(list []api.Resource, do func(api.Resource)) {
-	for _, r := range list {
-		primitives(r.Children, do)
-		if r.Kind == "primitive" {
-			do(r)
 		}
 	}
 }

@@ -3,24 +3,19 @@ package status
 import (
 	"slices"
 
-	"paceline/agent/api"
+	"paceline/resources/extension"
 )
 
 // failedOn lists the nodes on which the resource counts as active only because it failed there and has not been stopped yet.
 func (x explainer) failedOn() []string {
 	var nodes []string
-	var walk func([]api.Resource)
-	walk = func(list []api.Resource) {
-		for _, r := range list {
-			for _, i := range r.Instances {
-				if i.Failed && x.mine(i.Name) && slices.Contains(x.now, i.Node) {
-					nodes = append(nodes, i.Node)
-				}
+	for r := range extension.Walk(x.status.Resources...) {
+		for _, i := range r.Instances {
+			if i.Failed && x.mine(i.Name) && slices.Contains(x.now, i.Node) {
+				nodes = append(nodes, i.Node)
 			}
-			walk(r.Children)
 		}
 	}
-	walk(x.status.Resources)
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
 }

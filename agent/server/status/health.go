@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/resources/extension"
 )
 
 // verdict is the health of a resource.
@@ -99,15 +100,10 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		failedOn: map[string][]string{}, stopping: map[[2]string]bool{}, wanted: map[string]int{}, promoted: map[string]bool{},
 		degraded: map[string][]string{}, tickets: map[string][]settings.TicketDependency{}, verdicts: map[string]verdict{},
 	}
-	var index func(r, top *api.Resource)
-	index = func(r, top *api.Resource) {
-		h.all[r.ID], h.top[r.ID] = r, top
-		for i := range r.Children {
-			index(&r.Children[i], top)
-		}
-	}
 	for i := range st.Resources {
-		index(&st.Resources[i], &st.Resources[i])
+		for r := range extension.Walk(st.Resources[i : i+1]...) {
+			h.all[r.ID], h.top[r.ID] = r, &st.Resources[i]
+		}
 	}
 	for _, x := range st.Problems {
 		h.problems[[2]string{x.Name, x.Object}] = true

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/resources/extension"
 )
 
 // Summarize makes the status of a committed state, of what is known beside it, and of what the scheduler makes of it. It
@@ -304,26 +305,21 @@ func count(st *api.Status) api.Counts {
 			n.Online++
 		}
 	}
-	var walk func(list []api.Resource)
-	walk = func(list []api.Resource) {
-		for _, r := range list {
-			walk(r.Children)
-			if r.Kind != string(cib.KindPrimitive) {
-				continue
-			}
-			n.Resources += max(1, len(r.Instances))
-			n.Active += len(r.Nodes)
-			if r.Disabled {
-				n.Disabled++
-			}
-			if r.Blocked != "" {
-				n.Blocked++
-			}
-			if r.Failed {
-				n.Failed++
-			}
+	for r := range extension.Walk(st.Resources...) {
+		if r.Kind != string(cib.KindPrimitive) {
+			continue
+		}
+		n.Resources += max(1, len(r.Instances))
+		n.Active += len(r.Nodes)
+		if r.Disabled {
+			n.Disabled++
+		}
+		if r.Blocked != "" {
+			n.Blocked++
+		}
+		if r.Failed {
+			n.Failed++
 		}
 	}
-	walk(st.Resources)
 	return n
 }
