@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -25,11 +23,7 @@ var ErrArbitrator = errors.New("this machine is a site arbitrator")
 func (o *Options) arbitratorPath() string { return filepath.Join(o.DataDir, "arbitrator.json") }
 
 // isArbitrator reports whether this machine has an arbitrator's file and is not a cluster member.
-func (o *Options) isArbitrator() bool {
-	_, member := os.Stat(o.filePath())
-	_, arbitrator := os.Stat(o.arbitratorPath())
-	return arbitrator == nil && errors.Is(member, fs.ErrNotExist)
-}
+func (o *Options) isArbitrator() bool { return o.isOutsiderWith(o.arbitratorPath()) }
 
 func (o *Options) arbitratorConfig() (sites.ArbitratorConfig, error) {
 	f, err := sites.OpenFile(o.arbitratorPath())

@@ -106,10 +106,13 @@ func (o *Options) givenPath() string { return filepath.Join(o.RunDir, "masked.js
 func (o *Options) remotePath() string { return filepath.Join(o.DataDir, "remote.json") }
 
 // isRemoteNode reports whether this machine has a remote node's credentials and is not a cluster member.
-func (o *Options) isRemoteNode() bool {
+func (o *Options) isRemoteNode() bool { return o.isOutsiderWith(o.remotePath()) }
+
+// isOutsiderWith reports whether this machine has a file and is not a cluster member.
+func (o *Options) isOutsiderWith(path string) bool {
 	_, member := os.Stat(o.filePath())
-	_, remote := os.Stat(o.remotePath())
-	return remote == nil && errors.Is(member, fs.ErrNotExist)
+	_, err := os.Stat(path)
+	return err == nil && errors.Is(member, fs.ErrNotExist)
 }
 
 // RemoteOrArbitrator reports whether the files on disk make this machine a remote node or an arbitrator.

@@ -209,10 +209,9 @@ func nothing(c cib.Change) bool {
 
 // unchanged answers a request for what is so already.
 func (s *handler) unchanged(ctx context.Context, q *request, snap status.Snapshot, e edit) (*api.ChangeReply, error) {
-	return s.awaitUnchanged(ctx, q, snap, &api.ChangeReply{
-		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, DryRun: e.dryRun, Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{},
-		Notes: []string{"nothing to change: the configuration is already up to date"},
-	}, e)
+	reply := emptyReply(snap, "nothing to change: the configuration is already up to date")
+	reply.DryRun = e.dryRun
+	return s.awaitUnchanged(ctx, q, snap, reply, e)
 }
 
 // guard asks for a word of confirmation before the last copy of something goes down, and before the cluster is left to work
@@ -343,4 +342,12 @@ func nonNil[T any](s []T) []T {
 func (s *handler) previewOf(ctx context.Context, snap status.Snapshot, next *cib.CIB) status.Preview {
 	now := time.Now()
 	return status.Preview{Old: &snap.CIB.Configuration, Next: &next.Configuration, Before: s.planOf(ctx, snap, now), After: s.plan(next, now)}
+}
+
+// emptyReply is the reply to a request that changes nothing.
+func emptyReply(snap status.Snapshot, notes ...string) *api.ChangeReply {
+	return &api.ChangeReply{
+		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision,
+		Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}, Notes: notes,
+	}
 }

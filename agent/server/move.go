@@ -44,11 +44,9 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 		}
 		leaves := cmp.Or(m.where(plan.Wanted), m.from) != m.from || slices.ContainsFunc(m.members, func(id string) bool { return isLeaving(snap.CIB, r.Node, id) })
 		if m.from == r.Node && !leaves && r.Until == 0 && !r.Stay {
-			return &api.ChangeReply{
-				Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision,
-				Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}, Settled: true,
-				Notes: []string{m.resource.ID + " is already running on " + r.Node},
-			}, nil
+			reply := emptyReply(snap, m.resource.ID+" is already running on "+r.Node)
+			reply.Settled = true
+			return reply, nil
 		}
 	} else if m.from == "" {
 		return nil, api.Errorf(api.CodeRefused, q.what, "%s is not running, so it cannot be moved away", m.resource.ID).

@@ -18,10 +18,9 @@ func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 	}
 	batch, forgotten := status.ForgetAll(snap.CIB, r.Node, wanted)
 	if len(batch) == 0 {
-		return &api.ChangeReply{
-			Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, Changes: []api.Change{}, Actions: []api.Action{},
-			Problems: []api.Problem{}, Settled: true, Notes: []string{"nothing to refresh: no resource state is recorded there"},
-		}, nil
+		reply := emptyReply(snap, "nothing to refresh: no resource state is recorded there")
+		reply.Settled = true
+		return reply, nil
 	}
 	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: true, statusOnly: true, wait: time.Duration(r.Wait)}
 	e.derive = func(c *cib.CIB) []cib.Change { batch, _ := status.ForgetAll(c, r.Node, wanted); return batch }

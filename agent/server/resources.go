@@ -133,7 +133,7 @@ func (s *handler) cleanup(ctx context.Context, q *request) (any, error) {
 	if len(kept) > 0 {
 		notes = append(notes, "not cleaned up: "+status.List(kept)+"; a failed resource may still be active on an offline node, so its failure stays until the node returns or is fenced")
 	}
-	reply := &api.ChangeReply{Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}}
+	reply := emptyReply(snap)
 	if len(batch) == 0 {
 		if reply.Notes = notes; notes == nil {
 			reply.Notes = []string{"nothing to clean up: no failure is recorded"}

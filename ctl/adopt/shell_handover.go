@@ -15,6 +15,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
+	"paceline/resources/host/clock"
 )
 
 const (
@@ -67,7 +68,7 @@ func (n *Node) HandOver(ctx context.Context, goal Goal) (*Adoption, error) {
 	wg.Go(func() {
 		for beating.Err() == nil {
 			h.publish(beating)
-			pause(beating, heartbeat)
+			clock.Sleep(beating, heartbeat)
 		}
 	})
 	err = h.run(ctx)
@@ -135,13 +136,6 @@ func (h *handOver) begin(ctx context.Context) (string, error) {
 		}
 	}
 	return health.Node, nil
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 func (h *handOver) publish(ctx context.Context) {
@@ -214,7 +208,7 @@ func (h *handOver) run(ctx context.Context) error {
 			announced = names
 			h.Say(fmt.Sprintf("waiting for %s: `paceline cluster adopt --%s` must run on every node", names, h.view.Goal))
 		}
-		pause(ctx, poll)
+		clock.Sleep(ctx, poll)
 	}
 	return context.Cause(ctx)
 }

@@ -15,6 +15,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/resources/host/clock"
 )
 
 const (
@@ -38,10 +39,8 @@ func until(ctx context.Context, limit time.Duration, try func() error) error {
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, poll) {
 			return context.Cause(ctx)
-		case <-time.After(poll):
 		}
 	}
 }

@@ -1,8 +1,6 @@
 package command
 
 import (
-	"encoding/json"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -209,13 +207,9 @@ func withMembers(c *cib.Configuration, keys map[string]bool) map[string]bool {
 
 // obscured returns a copy in which the values of names that fit a pattern are hidden.
 func obscured(c *cib.Configuration, patterns []string) (*cib.Configuration, error) {
-	text, err := json.Marshal(c)
+	out, err := crm.Copy(c)
 	if err != nil {
-		return nil, fmt.Errorf("copy the configuration: %w", err)
-	}
-	out := &cib.Configuration{}
-	if err := json.Unmarshal(text, out); err != nil {
-		return nil, fmt.Errorf("copy the configuration: %w", err)
+		return nil, err
 	}
 	for _, s := range cib.NewIndex(out).Pairs {
 		for _, p := range patterns {

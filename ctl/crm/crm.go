@@ -87,8 +87,8 @@ func read(base, earlier *cib.Configuration, text string, update bool) (*cib.Conf
 	return d.c, append(notes, d.notes...), nil
 }
 
-// copyOf returns a configuration that shares nothing with the given one.
-func copyOf(c *cib.Configuration) (*cib.Configuration, error) {
+// Copy returns a configuration that shares nothing with the given one.
+func Copy(c *cib.Configuration) (*cib.Configuration, error) {
 	text, err := json.Marshal(c)
 	if err != nil {
 		return nil, fmt.Errorf("copy the configuration: %w", err)

@@ -28,7 +28,7 @@ type document struct {
 func (d *document) index() { d.objects, d.tree = newCatalog(d.c), newForest(d.c) }
 
 func newDocument(base *cib.Configuration, update bool) (*document, error) {
-	c, err := copyOf(base)
+	c, err := Copy(base)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 // imagesOf returns a text for each object, by the printer's key: equal texts mean the same but for IDs of bookkeeping elements
 // that nothing refers to, and defaults that are written or not.
 func imagesOf(c *cib.Configuration) map[string]string {
-	n, err := copyOf(c)
+	n, err := Copy(c)
 	if err != nil {
 		return nil
 	}

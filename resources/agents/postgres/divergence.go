@@ -362,7 +362,7 @@ func (c *controller) stepStarting(ctx context.Context, state cluster.State, caus
 	if time.Since(f.closed) < driftAfter/2 {
 		return busyInterval, nil
 	}
-	if err := errors.Join(c.reportUnavailable(ctx, "stopped"), c.refreshRecord(ctx, 0)); err != nil {
+	if err := errors.Join(c.reportUnavailable(ctx, "stopped", ""), c.refreshRecord(ctx, 0)); err != nil {
 		return 0, err
 	}
 	if sqlState(cause) != cannotConnectNow {

@@ -171,7 +171,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 	}
 	c.record = record
 	if what != StartReplica || s.restoring() {
-		_ = c.reportUnavailable(ctx, "stopped") // the controller reports again
+		_ = c.reportUnavailable(ctx, "stopped", "") // the controller reports again
 		return resources.Result{}
 	}
 	if held, err := r.isResumable(ctx, s, record, req.Node, l); err != nil {

@@ -129,7 +129,7 @@ func (c *controller) reclone(ctx context.Context, state cluster.State, why strin
 		return 0, err
 	}
 	c.log.Info("cloning the database from the primary", "primary", from.name, "err", why)
-	if err := c.reportUnavailable(ctx, "copying"); err != nil {
+	if err := c.reportUnavailable(ctx, "copying", ""); err != nil {
 		return 0, err
 	}
 	if k.divergedRange[1] != 0 && !worthless {

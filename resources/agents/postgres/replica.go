@@ -263,11 +263,11 @@ func (c *controller) reportStopped(ctx context.Context) error {
 }
 
 // reportUnavailable reports an instance without a usable server: it can be neither promoted nor read.
-func (c *controller) reportUnavailable(ctx context.Context, state string) error {
+func (c *controller) reportUnavailable(ctx context.Context, state, note string) error {
 	if err := c.setAttribute(ctx, &c.follower.score, "master-"+c.s.resource, neverPromote); err != nil {
 		return err
 	}
-	return c.reportCopy(ctx, cluster.Copy{State: state, Unreadable: true})
+	return c.reportCopy(ctx, cluster.Copy{State: state, Unreadable: true, Note: note})
 }
 
 // orphanInterval is the polling interval of a replica without a primary. It is short while a failover may be in progress.
@@ -440,7 +440,7 @@ func (c *controller) halt(ctx context.Context) error {
 	if err := c.checkManaged(state); err != nil {
 		return err
 	}
-	if err := c.reportUnavailable(ctx, "stopped"); err != nil {
+	if err := c.reportUnavailable(ctx, "stopped", ""); err != nil {
 		return err
 	}
 	c.disconnect()

@@ -83,7 +83,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		}
 		c.setDegraded(fmt.Sprintf("the backup is of a different database (system identifier %s, expected %s), so it does not replace the data on %s. If that data is not needed, "+
 			"stop the resource, empty %s there, and restore again", l.System, c.record.System, strings.Join(f.holders, " and "), c.s.datadir))
-		return true, c.reportRestore(ctx, "stopped", cluster.RestoreWaits)
+		return true, c.reportUnavailable(ctx, "stopped", cluster.RestoreWaits)
 	case restoreAsReplica:
 		// A recovery that was completed but not adopted has begun a timeline whose number the primary may use too.
 		if f.promoted && !exists(filepath.Join(c.s.datadir, "recovery.signal")) {
@@ -96,14 +96,14 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		why := fmt.Sprintf("%s holds a restored backup. To recover it to its recovery target and discard all later writes on %s, run: paceline node attribute %[1]s set %[3]s %[4]s --until-reboot",
 			c.self, strings.Join(append(f.holders, "all replicas"), " and "), AcceptLoss, c.s.resource)
 		c.setDegraded(why)
-		return true, c.reportRestore(ctx, "stopped", cluster.RestoreWaits)
+		return true, c.reportUnavailable(ctx, "stopped", cluster.RestoreWaits)
 	}
 	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
 	if o := &c.housekeeping; err == nil && consent == c.s.resource && errors.Is(o.restoreFailure, errShortRecovery) {
 		o.restoreFailure, o.shortAccepted = nil, true
 	}
 	if c.housekeeping.restoreFailure != nil { // a recovery can take hours; a restart of the resource tries again
-		return true, c.reportRestore(ctx, "stopped", cluster.RestoreFailed+c.housekeeping.restoreFailure.Error())
+		return true, c.reportUnavailable(ctx, "stopped", cluster.RestoreFailed+c.housekeeping.restoreFailure.Error())
 	}
 	m, err := c.readMarks(ctx)
 	if err != nil {
@@ -117,7 +117,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		return true, err
 	}
 	_, err = c.takeConsent(ctx, c.self, AcceptLoss)
-	if err := errors.Join(err, c.reportRestore(ctx, "copying", cluster.RestoreRuns)); err != nil {
+	if err := errors.Join(err, c.reportUnavailable(ctx, "copying", cluster.RestoreRuns)); err != nil {
 		return true, err
 	}
 	c.setDegraded("")
@@ -140,14 +140,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 	if err := c.r.adoptRestored(ctx, c.s, c.self); err != nil {
 		return true, err
 	}
-	return true, errors.Join(c.s.remove(marker), c.updateBans(ctx, gone, []string{c.self}), c.reportUnavailable(ctx, "stopped"))
-}
-
-func (c *controller) reportRestore(ctx context.Context, state, note string) error {
-	if err := c.setAttribute(ctx, &c.follower.score, "master-"+c.s.resource, neverPromote); err != nil {
-		return err
-	}
-	return c.reportCopy(ctx, cluster.Copy{State: state, Unreadable: true, Note: note})
+	return true, errors.Join(c.s.remove(marker), c.updateBans(ctx, gone, []string{c.self}), c.reportUnavailable(ctx, "stopped", ""))
 }
 
 func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (restoreFacts, error) {
