@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/cibxml"
 )
 
 // commit is one change of the configuration, with the configuration that it made.
@@ -85,9 +84,6 @@ type Commit struct {
 	Message       string
 	Before, After *cib.Configuration // not to be changed
 }
-
-// Differences describes the commit for people.
-func (c Commit) Differences() []cibxml.Difference { return cibxml.Diff(c.Before, c.After) }
 
 // list returns the newest n commits, newest first; n <= 0 means all.
 func (h history) list(n int) []Commit {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/cibxml"
 )
 
 func mustStep(t *testing.T, s *state, e *entry) (*state, Applied) {
@@ -90,7 +91,7 @@ func TestHistory(t *testing.T) {
 		t.Fatalf("%+v", c)
 	}
 	for _, c := range list {
-		d := c.Differences()
+		d := cibxml.Diff(c.Before, c.After)
 		if len(d) != 1 || d[0].Old != fmt.Sprint(c.Revision-2) || d[0].New != fmt.Sprint(c.Revision-1) {
 			t.Fatalf("revision %d: %v", c.Revision, d)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-metrics"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/cibxml"
 )
 
 func TestMemberComesBackWithAnotherAddress(t *testing.T) {
@@ -221,7 +222,7 @@ func TestHistoryOfTheCluster(t *testing.T) {
 		if len(list) != 2 || list[0].User != "adam" || list[0].Revision != 4 || list[1].Message != "nr 2" {
 			t.Fatalf("%+v", list)
 		}
-		if d := fmt.Sprint(list[0].Differences()); !strings.Contains(d, "batch-limit") {
+		if d := fmt.Sprint(cibxml.Diff(list[0].Before, list[0].After)); !strings.Contains(d, "batch-limit") {
 			t.Fatal(d)
 		}
 		if _, err := b.At(9); !errors.Is(err, ErrUnknownRevision) {

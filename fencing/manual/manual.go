@@ -46,11 +46,3 @@ func (c Confirmation) Record() fencing.Record {
 		Detail: c.User + " confirmed that the node is off", Started: at, Completed: at,
 	}
 }
-
-// Done completes a fencing that waits for a device, or for a person.
-func (c Confirmation) Done(started time.Time) fencing.Done {
-	if started.IsZero() {
-		started = c.At
-	}
-	return fencing.Done{OK: true, Device: Device, Detail: c.User + " confirmed that the node is off", Started: started}
-}

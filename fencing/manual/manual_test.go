@@ -25,7 +25,4 @@ func TestConfirmation(t *testing.T) {
 	if r.Target != "n3" || r.Action != "off" || r.Device != Device || r.Origin != "user ada" || r.State != "ok" || r.Started != at.UnixMilli() {
 		t.Errorf("record %+v", r)
 	}
-	if d := c.Done(time.Time{}); !d.OK || d.Device != Device || !d.Started.Equal(at) {
-		t.Errorf("done %+v", d)
-	}
 }

@@ -26,7 +26,6 @@ import (
 	"paceline/agent/timeline"
 	"paceline/ctl/crm"
 	"paceline/resources/agents/job"
-	"paceline/resources/builtin/extensions"
 	"paceline/resources/cluster/purge"
 )
 
@@ -179,7 +178,7 @@ func profileTable(t *testing.T) []string {
 
 func problemsTable(doctor bool) []string {
 	out := tableOf("Code", "Meaning")
-	for _, k := range extensions.ProblemKinds() {
+	for _, k := range problemKinds() {
 		if k.Doctor == doctor {
 			out = append(out, row("`"+k.Name+"`", k.Text))
 		}

@@ -104,7 +104,7 @@ func TestEveryProblemHasAMeaning(t *testing.T) {
 		}
 	}
 	last := ""
-	for _, k := range extensions.ProblemKinds() {
+	for _, k := range problemKinds() {
 		doctor, known := used[k.Name]
 		switch {
 		case !known:
@@ -122,4 +122,16 @@ func TestEveryProblemHasAMeaning(t *testing.T) {
 	for name := range used {
 		t.Errorf("problem %q is in neither api.ProblemKinds nor an extension", name)
 	}
+}
+
+// problemKinds returns api.ProblemKinds with those of the extensions.
+func problemKinds() []api.ProblemKind {
+	kinds := slices.Clone(api.ProblemKinds)
+	for _, x := range extensions.All {
+		for _, k := range x.ProblemKinds {
+			i, _ := slices.BinarySearchFunc(kinds, k.Name, func(k api.ProblemKind, name string) int { return strings.Compare(k.Name, name) })
+			kinds = slices.Insert(kinds, i, k)
+		}
+	}
+	return kinds
 }

@@ -1,9 +1,6 @@
 package register
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // Holder is the proposer with which a site's coordinator acquires and renews one ticket. A round starts with Begin. The caller passes each
 // answer to HandleAnswer, and broadcasts any request that it returns.
@@ -159,6 +156,3 @@ func (h *Holder) Release(now Reading, to string) (Request, bool) {
 	}
 	return Request{Kind: Release, Round: h.round, Ballot: h.given, Lease: back}, true
 }
-
-// Left returns the remaining time of the site's lease.
-func (h *Holder) Left(now Reading) time.Duration { return max(h.until-now, 0) }

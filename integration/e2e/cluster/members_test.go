@@ -368,8 +368,8 @@ func TestRollback(t *testing.T) {
 	must(t, err)
 	starts := 0
 	for _, entries := range journals {
-		for _, r := range executor.Runs(entries) {
-			if r.Resource == "a" && r.Operation == resources.Start {
+		for _, e := range entries {
+			if e.Kind == executor.KindBegin && e.Resource == "a" && e.Operation == resources.Start {
 				starts++
 			}
 		}

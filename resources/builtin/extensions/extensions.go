@@ -2,10 +2,6 @@
 package extensions
 
 import (
-	"slices"
-	"strings"
-
-	"paceline/agent/api"
 	balancer "paceline/resources/agents/balancer/admin"
 	cache "paceline/resources/agents/cache/admin"
 	dlm "paceline/resources/agents/dlm/admin"
@@ -26,16 +22,4 @@ var All = []extension.Extension{
 	job.Extension,
 	dlm.Extension,
 	dlm.Controld,
-}
-
-// ProblemKinds returns api.ProblemKinds with those of the extensions.
-func ProblemKinds() []api.ProblemKind {
-	kinds := slices.Clone(api.ProblemKinds)
-	for _, x := range All {
-		for _, k := range x.ProblemKinds {
-			i, _ := slices.BinarySearchFunc(kinds, k.Name, func(k api.ProblemKind, name string) int { return strings.Compare(k.Name, name) })
-			kinds = slices.Insert(kinds, i, k)
-		}
-	}
-	return kinds
 }

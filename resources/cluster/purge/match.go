@@ -54,9 +54,6 @@ func (l Location) Covers(page Location) bool {
 	return l.path == page.path
 }
 
-// Hits is Covers for a single comparison.
-func Hits(path, page string) bool { return Locate(path).Covers(Locate(page)) }
-
 // unescape decodes percent-encoding, and keeps a % that begins none.
 func unescape(text string) string {
 	if !strings.Contains(text, "%") {

@@ -123,3 +123,6 @@ func TestWhenACacheIsEmptied(t *testing.T) {
 		}
 	}
 }
+
+// Hits is Covers for a single comparison.
+func Hits(path, page string) bool { return Locate(path).Covers(Locate(page)) }
