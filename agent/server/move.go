@@ -180,10 +180,7 @@ func (m *mover) foresee(snap status.Snapshot, change cib.Change) (foreseen, erro
 
 // carryOut commits the preference, waits until the resource has moved, and takes the preference back.
 func (m *mover) carryOut(ctx context.Context, e edit) (any, error) {
-	wait := time.Duration(m.r.Wait)
-	if wait == 0 {
-		wait = api.WaitDefault
-	}
+	wait := cmp.Or(time.Duration(m.r.Wait), api.WaitDefault)
 	e.wait, e.step, e.last = wait, true, true
 	if m.r.DryRun {
 		return m.s.commit(ctx, m.q, e)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,10 +24,7 @@ func (s *handler) waitEndpoint(ctx context.Context, q *request) (any, error) {
 		}
 		rev = v
 	}
-	d := q.wait()
-	if d == 0 {
-		d = api.WaitDefault
-	}
+	d := cmp.Or(q.wait(), api.WaitDefault)
 	return s.waitSettled(ctx, rev, d)
 }
 

@@ -169,10 +169,7 @@ var configureCommitHistoryCommand = command{
 }
 
 func runHistory(in *invocation) error {
-	n := in.c.Int("number")
-	if n == 0 {
-		n = api.HistoryDefault
-	}
+	n := cmp.Or(in.c.Int("number"), api.HistoryDefault)
 	r, err := in.api.History(in.ctx, n)
 	if in.leaderless(err) {
 		if last, lerr := in.api.LastHistory(in.ctx, n); lerr == nil && len(last.Commits) > 0 {

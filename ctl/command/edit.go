@@ -3,6 +3,7 @@ package command
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -163,10 +164,7 @@ func (t *editing) read(text string) (*cib.Configuration, []string, error) {
 
 // openEditor runs the person's editor on a file.
 func (in *invocation) openEditor(name string) error {
-	editor := in.Getenv("VISUAL")
-	if editor == "" {
-		editor = in.Getenv("EDITOR")
-	}
+	editor := cmp.Or(in.Getenv("VISUAL"), in.Getenv("EDITOR"))
 	if editor == "" {
 		if !in.Terminal {
 			return api.Errorf(api.CodeRefused, "edit", "there is no terminal, and neither VISUAL nor EDITOR is set")

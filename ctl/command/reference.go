@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -65,10 +66,7 @@ func Reference() string {
 		line("%s", row)
 	}
 	eachLevel(func(l level) {
-		title := l.name
-		if title == "" {
-			title = "General commands"
-		}
+		title := cmp.Or(l.name, "General commands")
 		line("\n## %s\n\n%s.", title, upperFirst(l.short))
 		for i := range l.commands {
 			l.commands[i].markdown(line, shared)

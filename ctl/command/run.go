@@ -2,6 +2,7 @@ package command
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,10 +77,7 @@ func (s Streams) client() *api.Client {
 	if c := s.remote(); c != nil {
 		return c
 	}
-	socket := s.Getenv("PACELINE_SOCKET")
-	if socket == "" {
-		socket = api.SocketDefault
-	}
+	socket := cmp.Or(s.Getenv("PACELINE_SOCKET"), api.SocketDefault)
 	return api.NewClient(socket)
 }
 

@@ -1,6 +1,7 @@
 package ocftools
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -112,10 +113,7 @@ func AgentNames() []string {
 
 // Main runs the tool of that name with the process's environment and streams, and returns its exit code.
 func Main(name string, args []string) (exitCode int) {
-	socket := os.Getenv("PACELINE_SOCKET")
-	if socket == "" {
-		socket = api.SocketDefault
-	}
+	socket := cmp.Or(os.Getenv("PACELINE_SOCKET"), api.SocketDefault)
 	client := connect(name, socket, os.Getenv)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), budget)

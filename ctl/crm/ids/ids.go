@@ -6,6 +6,7 @@
 package ids
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -105,10 +106,7 @@ func visitResource(r *cib.Resource, v visitor) {
 	visitSets(r.Params, r.ID+"-instance_attributes", v)
 	visitSets(r.Meta, r.ID+"-meta_attributes", v)
 	visitSets(r.Utilization, r.ID+"-utilization", v)
-	owner := r.Operations.ID
-	if owner == "" {
-		owner = r.ID
-	}
+	owner := cmp.Or(r.Operations.ID, r.ID)
 	for _, op := range r.Operations.Ops {
 		if op.IDRef != "" {
 			continue

@@ -313,10 +313,7 @@ func (r *Runner) forgetExit(id procfs.ID) {
 func (r *Runner) end(ctx context.Context, req resources.Request, tree procfs.Tree) resources.Result {
 	// A stop must succeed with parameters that no longer make sense: it then asks by TERM.
 	v := resources.NewValues(&meta, req.Params)
-	sig := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(v.String("stop_signal")), "SIG"))
-	if sig == 0 {
-		sig = unix.SIGTERM
-	}
+	sig := cmp.Or(unix.SignalNum("SIG"+strings.TrimPrefix(strings.ToUpper(v.String("stop_signal")), "SIG")), unix.SIGTERM)
 	soft, cancel := context.WithDeadline(ctx, killTime(ctx, v.Duration("kill_after")))
 	defer cancel()
 	native.Doing(ctx, "waiting for process %d to exit after %s", tree.Root.PID, unix.SignalName(sig))

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -53,10 +54,7 @@ func faultProblem(b api.Balancer, s pool.Service, m pool.Member, f pool.Fault) a
 	if i := slices.IndexFunc(s.Ports, func(p pool.Port) bool { return p.Contains(pool.TCP, f.Port) }); i >= 0 {
 		own = netip.AddrPortFrom(m.Address, s.Ports[i].Target)
 	}
-	holder := b.Node
-	if holder == "" {
-		holder = "its nodes"
-	}
+	holder := cmp.Or(b.Node, "its nodes")
 	problem := func(name, severity, what, hint string) api.Problem {
 		return api.Problem{Name: name, Severity: severity, Object: b.ID, What: what, Hint: hint}
 	}
