@@ -68,9 +68,13 @@ func (n *node) cannotBoot() bool {
 }
 
 // learnFromRepulsions finds the starts that an ordering blocks, and that leave no node to a resource that is anti-colocated with them,
-// or that keep an instance promoted which must be with them.
+// or that keep an instance promoted which must be with them. It also finds the starts beside an anti-colocated resource that cannot leave.
 func (w *world) learnFromRepulsions() {
 	for _, c := range w.colocations {
+		if c.score <= banned && c.depRole == roleUnknown && c.priRole == roleUnknown {
+			w.keepAway(c.dep, c.pri)
+			w.keepAway(c.pri, c.dep)
+		}
 		down := false
 		c.dep.leaves(func(d *rsc) { down = down || d.assigned == nil && d.target != roleStopped })
 		misleads := c.score <= banned && down || c.score >= infinity && c.depRole == rolePromoted && instanceRole(c.dep) == rolePromoted && !c.pri.active(false)
@@ -83,6 +87,17 @@ func (w *world) learnFromRepulsions() {
 				w.unready[[2]string{p.base, n.name}] = a.blocked
 			}
 		})
+	}
+}
+
+// keepAway makes r give up the nodes on which the stop of another resource is blocked.
+func (w *world) keepAway(r, other *rsc) {
+	for _, stop := range leafActions(other, taskStop) {
+		for _, start := range leafActions(r, taskStart) {
+			if stop.isBlocked() && start.done() && start.node == stop.node && !start.rsc.isRunningOn(start.node) {
+				w.unready[[2]string{start.rsc.base, start.node.name}] = stop.blockedText()
+			}
+		}
 	}
 }
 
