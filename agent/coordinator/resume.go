@@ -82,6 +82,9 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		if st.InCCM == "true" && len(woken) > 0 {
 			batch = append(batch, outcome.Resumed(st, woken)...)
 		}
+		if st.InCCM == "true" {
+			batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
+		}
 		if len(before.Primitives)+len(woken) > 0 || before.Nodes[st.Uname] && !now.Nodes[st.Uname] || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
 			c.resumed = c.snap.Revision
 		}
@@ -99,7 +102,7 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 // When the node's standby ends, those are all that it does not run.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
-	for i := 0; before.Standby[node] && !now.Standby[node] && i < len(st.Resources); i++ {
+	for i := 0; facts.Standby.Has(st) && !now.Standby[node] && i < len(st.Resources); i++ {
 		if h := st.Resources[i]; !mayBeActive(h) {
 			out[cib.BaseID(h.ID)] = true
 		}

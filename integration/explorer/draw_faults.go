@@ -69,7 +69,11 @@ func (s subject) workByHand() {
 		return
 	}
 	if s.oneIn(8) {
-		s.do("standby "+s.of(other, holder), "settle", byHand("upgrade", "same"), "online same")
+		s.do("standby "+s.of(other, holder), "settle", byHand("upgrade", "same"))
+		if s.oneIn(3) { // before the new coordinator's first plan
+			s.do("elect", "wait 400ms")
+		}
+		s.do("online same")
 		return
 	}
 	if slices.Contains(s.nodes, remoteNode) && s.oneIn(4) {

@@ -24,6 +24,11 @@ func Text(name string) Fact[string] {
 	return Fact[string]{name, same, same}
 }
 
+// flag returns an attribute that is either set or absent.
+func flag(name string) Fact[bool] {
+	return Fact[bool]{name, func(string) bool { return true }, func(is bool) string { return when(is, "true") }}
+}
+
 func (f Fact[T]) stored(st *cib.NodeState) string {
 	if st != nil {
 		for i := range st.Attributes {

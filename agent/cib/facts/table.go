@@ -26,6 +26,9 @@ var (
 	// LeftAlone is what the node's partition policy may list as unmanaged; see settings.LeftAlone.
 	LeftAlone = Text(cib.LeftAloneAttribute)
 
+	// Standby says that a plan has seen the node in standby, and that the probes at its end are not due yet.
+	Standby = flag("#in-standby")
+
 	// KnownCall, by resource, is the newest call number of a history that was deleted.
 	KnownCall = Fact[int64]{cib.KnownCallAttribute, integer, decimal}
 
@@ -39,9 +42,7 @@ var (
 	PresumedDead = Fact[time.Duration]{cib.PresumedDeadAttribute, duration, func(d time.Duration) string { return decimal(d.Milliseconds()) }}
 
 	// Releasing replaces PresumedDead when self-fencing is switched off, until the node has confirmed that.
-	Releasing = Fact[bool]{"#watchdog-releasing",
-		func(string) bool { return true },
-		func(is bool) string { return when(is, "true") }}
+	Releasing = flag("#watchdog-releasing")
 
 	// Pill says that the node reads its SBD disks.
 	Pill = Fact[PillReader]{cib.PillAttribute,
