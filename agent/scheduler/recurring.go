@@ -48,6 +48,11 @@ func (w *world) keepMonitors() {
 				a.need = a.need && (a.cancelOf == "" || !r.failedOn[a.node]) // a cancellation would delete the failure before its recovery
 			}
 		}
+		if w.will(r, taskDemote, r.assigned) && !w.will(r, taskPromote, r.assigned) { // the next plan promotes it again
+			for _, a := range r.acts {
+				a.need = a.need && (a.interval == 0 || a.targetRC != rcPromoted)
+			}
+		}
 		if len(r.running) > 1 && (!r.frozen || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
 			continue
 		}

@@ -224,7 +224,7 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 		add(o.First, o.FirstAction, o.Then, cmp.Or(o.ThenAction, o.FirstAction))
 	}
 	broken := slices.ContainsFunc(o.Sets, func(set cib.ResourceSet) bool { // an earlier constraint replaces a link of the chain
-		return slices.ContainsFunc(set.Resources, func(first string) bool {
+		return set.Sequential != "false" && slices.ContainsFunc(set.Resources, func(first string) bool {
 			return slices.ContainsFunc(set.Resources, func(then string) bool { return seen[ordering{first: first, then: then}] })
 		})
 	})
