@@ -1,6 +1,8 @@
 package scheduler
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -74,12 +76,8 @@ func (w *world) opMeta(r *rsc, task string, interval int64) map[string]string {
 		}
 		w.valuesInto(out, op.Meta, scope{agent: &r.agent, op: &opScope{task, interval}})
 	} else if probe {
-		if m := w.shortestMonitor(r); m != nil {
-			if m.Timeout != "" {
-				out["timeout"] = m.Timeout
-			} else if v, ok := w.values(m.Meta, scope{})["timeout"]; ok {
-				out["timeout"] = v
-			}
+		if v := w.probeTimeout(r); v != "" {
+			out["timeout"] = v
 		}
 	}
 	w.valuesInto(out, w.cib.Configuration.OpDefaults, scope{agent: &r.agent, op: &opScope{task, interval}})
@@ -95,18 +93,19 @@ func (w *world) opMeta(r *rsc, task string, interval int64) map[string]string {
 	return out
 }
 
-// shortestMonitor is the recurring monitor whose time-out a probe takes when none is configured for it.
-func (w *world) shortestMonitor(r *rsc) *cib.Op {
-	var best *cib.Op
-	for _, op := range r.ops {
-		if op.Name != taskMonitor || !opEnabled(op) || opInterval(op) == 0 {
-			continue
-		}
-		if best == nil || opInterval(op) < opInterval(best) {
-			best = op
-		}
+// probeTimeout returns the timeout of a probe without one of its own: that of the most frequent monitor. A promotable instance that is probed
+// again may be in either role, so it gets the longest.
+func (w *world) probeTimeout(r *rsc) string {
+	monitors := slices.DeleteFunc(slices.Clone(r.ops), func(op *cib.Op) bool { return op.Name != taskMonitor || !opEnabled(op) || opInterval(op) == 0 })
+	if len(monitors) == 0 {
+		return ""
 	}
-	return best
+	meta := func(op *cib.Op) map[string]string { return w.opMeta(r, taskMonitor, opInterval(op)) }
+	if r.promotable() && r.stale != nil {
+		return meta(slices.MaxFunc(monitors, func(a, b *cib.Op) int { return cmp.Compare(w.timeoutOf(meta(a)), w.timeoutOf(meta(b))) }))["timeout"]
+	}
+	m := slices.MinFunc(monitors, func(a, b *cib.Op) int { return cmp.Compare(opInterval(a), opInterval(b)) })
+	return cmp.Or(m.Timeout, w.values(m.Meta, scope{})["timeout"])
 }
 
 // onFailText is what the configuration says of failures of an operation, as it stands there.

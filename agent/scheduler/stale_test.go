@@ -208,3 +208,14 @@ func TestANodeThatIsLostInMaintenanceHoldsStarts(t *testing.T) {
 		}
 	}
 }
+
+func TestTheProbeOfAPrimaryHasTheLongestMonitorTimeout(t *testing.T) {
+	c := settledCluster(t, `primitive db ocf:test:svc op monitor interval=6s role=Promoted timeout=30s op monitor interval=3s role=Unpromoted timeout=3s
+clone db-clone db meta promotable=true`)
+	c, _ = refreshed(t, c, []string{"db"}, "n2")
+	actions := Plan(c, propertyTime).Graph.Actions
+	i := slices.IndexFunc(actions, (*transition.Action).IsProbe)
+	if i < 0 || actions[i].TimeoutMS != 30_000 {
+		t.Errorf("there is no probe with a timeout of 30 s: %+v", actions[max(i, 0)])
+	}
+}
