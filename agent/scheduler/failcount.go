@@ -33,7 +33,7 @@ func rawFailures(r *rsc, n *node, task string) failures {
 		}
 		who, op, perOp := strings.Cut(rest, "#")
 		if !names[who] {
-			if b, num := splitInstance(who); num < 0 || !names[b] {
+			if b, num := splitInstance(who); num < 0 || !names[b] || r.removed {
 				continue
 			}
 		}

@@ -102,7 +102,9 @@ func (c *check) recoversGroup() bool {
 	return len(c.leaf.ancestors) > 0 && slices.ContainsFunc(c.old.under[c.leaf.ancestors[0].ID], func(x *leaf) bool { return x.service.disturbed })
 }
 
-func (c *check) mayBeBlocked(x *leaf) bool { return x.service.disturbed || c.exempt(x) }
+func (c *check) mayBeBlocked(x *leaf) bool {
+	return x.service.disturbed || c.exempt(x) || slices.ContainsFunc(c.w.running(x.service), func(y *instance) bool { return y.on.executor == nil })
+}
 
 // checkStorage treats what a virtual machine is ordered after and colocated with as its storage, unless that migrates itself.
 func (c *check) checkStorage(o ordering) {
