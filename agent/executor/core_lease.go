@@ -18,6 +18,7 @@ type leaseCore struct {
 	until   time.Time // while paused: how long the coordinator may take to open a session before the node is cut off
 	binding bool      // a cut-off node ends itself, and the others count on it: a pause gives no more time
 	held    time.Time // when the lease was last held (see Executor.HoldLease); zero if it was not since the last Hello
+	backlog time.Time // until when messages may have been sent before a long silence
 	frozen  bool      // the lease has run out, and is held or within its grace: nothing is started, and nothing is stopped
 }
 
@@ -96,10 +97,13 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) []leaseEffect {
 	case leaseHello:
 		c.lease, c.policy = e.lease, e.policy
 		c.open, c.renewed, c.acted, c.paused = true, now, "", false
-		c.held, c.frozen = time.Time{}, false
+		c.held, c.backlog, c.frozen = time.Time{}, time.Time{}, false
 	case leaseHold:
 		c.held = now
 	case leaseRenew:
+		if now.Sub(c.renewed) > c.lease/2 {
+			c.backlog = now.Add(c.lease / 2)
+		}
 		if c.open {
 			c.renewed = now
 		}
@@ -110,6 +114,11 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) []leaseEffect {
 	case leaseTick:
 	}
 	return out
+}
+
+// isDelayed reports whether a message that arrives now may have waited in the network for more than half of the lease.
+func (c *leaseCore) isDelayed(now time.Time) bool {
+	return now.Sub(c.renewed) > c.lease/2 || now.Before(c.backlog)
 }
 
 // due is when the node is cut off if nothing comes.

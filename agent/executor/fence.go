@@ -20,6 +20,10 @@ func (e *Executor) fence(o fencing.Order) {
 		e.fenced(o, arrived, errors.New("refused: "+why))
 		return
 	}
+	if e.lease.isDelayed(e.now()) { // another node may have fenced the target meanwhile
+		e.fenced(o, arrived, errors.New("refused: the request may have been delayed by a network outage"))
+		return
+	}
 	if e.fencings >= fencesParallel {
 		e.fenced(o, arrived, fmt.Errorf("refused: %d fence requests are already running on this node", e.fencings))
 		return
