@@ -4,11 +4,14 @@ import "slices"
 
 // holdStorage blocks a stop or demotion under a dependent on the same node that cannot stop, as in maintenance, if either is an instance of a clone
 // or bundle. The ordering alone would not. Nor does a resource start where the instance that it must be with cannot.
-// It reports whether it blocked anything.
+// It reports whether it changed anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
-		if !o.ordersStops() || o.flags&forcesFirst == 0 || !o.then.hasInstances() && !o.first.hasInstances() ||
-			o.then.lacksTicket() { // another site may be waiting
+		if !o.ordersStops() || o.flags&forcesFirst == 0 {
+			continue
+		}
+		held = w.endArrivals(o) || held
+		if !o.then.hasInstances() && !o.first.hasInstances() || o.then.lacksTicket() { // another site may be waiting
 			continue
 		}
 		for _, stop := range leafActions(o.first, o.firstTask) {
@@ -38,6 +41,21 @@ func (w *world) holdStorage() (held bool) {
 		}
 	}
 	return held
+}
+
+// endArrivals abandons the half-finished migrations to a node on which an ordering's prerequisite stops, and reports whether there were any.
+func (w *world) endArrivals(o *ordering) (ended bool) {
+	o.first.leaves(func(r *rsc) {
+		if stop := w.existing(r, taskStop, r.partialTo); r.migrating && stop != nil {
+			for _, under := range leafActions(o.then, taskStop) {
+				if under.done() && under.node == stop.node && !under.rsc.migrating && !under.isRemainder() && !under.rsc.exchangeable() {
+					w.requireAction(stop, "", under, func(*action) {})
+					ended = true
+				}
+			}
+		}
+	})
+	return ended
 }
 
 // isBlocked reports whether an action is needed but cannot run.

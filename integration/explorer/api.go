@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
@@ -160,9 +161,21 @@ func begin[Body any](w *world, method, path string, body Body) *request {
 	return r
 }
 
+// probeWait is how long a commit waits for the probes of what it redefines.
+const probeWait = 12 * time.Second
+
 // post sends a request that changes something, and waits for the answer.
 func post[Body any](w *world, path string, body Body) error {
-	return w.finish(begin(w, http.MethodPost, path, body))
+	began := time.Now()
+	err := w.finish(begin(w, http.MethodPost, path, body))
+	if err == nil && time.Since(began) >= probeWait { // its confirmation has accepted the risk of an unanswered probe: docs/reference/operations.md
+		for _, m := range w.machines {
+			for _, x := range m.instances {
+				x.unseen = x.unseen || x.foreign
+			}
+		}
+	}
+	return err
 }
 
 func (w *world) finish(r *request) error {

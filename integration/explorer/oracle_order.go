@@ -81,6 +81,7 @@ func (c *check) checkStopOrder(o ordering) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
+			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                     // left running, like an unmanaged one
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup()) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
@@ -102,9 +103,7 @@ func (c *check) recoversGroup() bool {
 	return len(c.leaf.ancestors) > 0 && slices.ContainsFunc(c.old.under[c.leaf.ancestors[0].ID], func(x *leaf) bool { return x.service.disturbed })
 }
 
-func (c *check) mayBeBlocked(x *leaf) bool {
-	return x.service.disturbed || c.exempt(x) || slices.ContainsFunc(c.w.running(x.service), func(y *instance) bool { return y.on.executor == nil })
-}
+func (c *check) mayBeBlocked(x *leaf) bool { return x.service.disturbed || c.exempt(x) }
 
 // checkStorage treats what a virtual machine is ordered after and colocated with as its storage, unless that migrates itself.
 func (c *check) checkStorage(o ordering) {
