@@ -135,6 +135,13 @@ func TestMonitorWaitsForRestart(t *testing.T) {
 	run(t, r, req, "stop", 0)
 }
 
+func TestProbeWaitsForAQueuedStart(t *testing.T) {
+	r, req := boot(t), request("prepared")
+	tell(t, r, "StartUnit", "prepared.service", "replace")
+	run(t, r, req, "monitor", 0)
+	run(t, r, req, "stop", 0)
+}
+
 func TestUmbrella(t *testing.T) {
 	r := boot(t)
 	for name, want := range map[string]bool{"brief": true, "slow": false, "good": false, "calls.socket": false, "nowhere": false} {

@@ -116,14 +116,13 @@ func (r *Runner) monitor(ctx context.Context, u unit, req resources.Request) res
 	if res, bad := u.unusable(); bad && (u.active == "inactive" || u.active == "failed") {
 		return res
 	}
-	_, started := r.started.Load(u.name)
 	for pause := settleMin; ; {
 		switch u.active {
 		case "active", "reloading", "refreshing":
 			return resources.Result{Output: u.warning()}
 		case "inactive", "failed":
-			if len(u.job) > 1 && (started || req.Interval > 0) {
-				break // between the stop and the start of a restart
+			if len(u.job) > 1 {
+				break // a start is queued, perhaps as part of a restart
 			}
 			res := resources.Result{Code: resources.NotRunning}
 			if u.active == "failed" || req.Interval > 0 {
