@@ -91,8 +91,11 @@ func (w *world) explainPrimitive(r *rsc) {
 	now, then := r.current(), r.assigned
 	switch {
 	case r.blocked:
-		w.say(r.id, now, "%s is blocked on %s: %s; fix the cause, then clean up the failure", r.id, nodeName(now),
-			r.blockedWhy)
+		remedy := "fix the cause, then clean up the failure"
+		if !r.failed {
+			remedy = "stop all copies but one, then refresh it"
+		}
+		w.say(r.id, now, "%s is blocked on %s: %s; %s", r.id, nodeName(now), r.blockedWhy, remedy)
 	case r.leftOn != nil:
 		w.say(r.id, r.leftOn, "%s", r.leftWhy())
 	case !r.managed && now != nil:

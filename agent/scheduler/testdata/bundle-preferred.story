@@ -66,7 +66,7 @@ plan
 stop queue on a: lease start is blocked: it is blocked by a failure: it is active on 2 nodes, and multiple-active is block
 blocked: start queue on a: lease start is blocked: it is blocked by a failure: it is active on 2 nodes, and multiple-active is block
 blocked: stop lease on a: it failed and is blocked: it is active on 2 nodes, and multiple-active is block
-# lease is blocked on a: it is active on 2 nodes, and multiple-active is block; fix the cause, then clean up the failure
+# lease is blocked on a: it is active on 2 nodes, and multiple-active is block; stop all copies but one, then refresh it
 # queue stops on a: lease start is blocked: it is blocked by a failure: it is active on 2 nodes, and multiple-active is block
 
 # Replicas choose by their numbers: the first one leaves the host that is preferred to one that stays there, and goes to the one with the least on it.

@@ -123,7 +123,7 @@ plan
 nothing to do
 blocked: stop db on b: it failed and is blocked: it is active on 2 nodes, and multiple-active is block
 # ip stays on a: no node is preferred, and this one is the least loaded
-# db is blocked on b: it is active on 2 nodes, and multiple-active is block; fix the cause, then clean up the failure
+# db is blocked on b: it is active on 2 nodes, and multiple-active is block; stop all copies but one, then refresh it
 
 # Nor does what is left stopped for being active twice.
 anew
