@@ -1,6 +1,9 @@
 package scheduler
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // A healthy resource gives up its node or its promotion only for a reason that lasts. Some reasons do not: the stickiness or the promotion score
 // of something that the move stops, capacity that it frees, or the maintenance of another resource. Consecutive plans would then undo each other.
@@ -27,7 +30,7 @@ func (w *world) voluntary(r *rsc) bool {
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
 func (w *world) learnFromOutlooks() {
 	for o := allManaged; o <= finished && slices.ContainsFunc(w.all, w.voluntary); o++ {
-		next := w.placedIn(o)
+		next := w.settledIn(o)
 		for i, r := range w.all {
 			switch then := next.all[i]; {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name:
@@ -40,9 +43,19 @@ func (w *world) learnFromOutlooks() {
 	}
 }
 
-// placedIn returns the world of an outlook, with its resources placed.
-func (w *world) placedIn(o outlook) *world {
-	next := w.lessons.unpack(w.cib, w.now)
+// settledIn returns the world of an outlook, placed so that nothing is evicted for capacity that a plan would keep.
+func (w *world) settledIn(o outlook) *world {
+	l := w.lessons
+	for l.crowding = maps.Clone(l.crowding); ; {
+		known, next := l.count(), w.placedIn(o, l)
+		if next.learnFromEvictions(); l.count() == known {
+			return next
+		}
+	}
+}
+
+func (w *world) placedIn(o outlook, l lessons) *world {
+	next := l.unpack(w.cib, w.now)
 	for _, n := range next.nodes {
 		n.running, n.instances = nil, nil
 	}

@@ -65,7 +65,9 @@ func (c *check) others() []*instance {
 		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
 		assumed = assumed && (!y.leftBehind || y.byHand || y.on.executor != nil) // but it knows what a daemon has left running
-		redefined := y.unseen && y.place != c.place                              // see docs/reference/operations.md
+		// What is renamed and also given other parameters in maintenance counts as another service: docs/reference/operations.md.
+		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID && c.w.inMaintenance(c.then, y.on)
+		redefined := y.unseen && y.place != c.place
 		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed
 	})
 }

@@ -78,7 +78,7 @@ type instance struct {
 
 	secondCopy bool // an operator has started it beside another, and its probe has failed: a move of the other adds no copy
 	leftBehind bool // it was like this when the cluster had a reason to probe it, such as the departure of its node
-	unseen     bool // it was started by hand where no probe could find it
+	unseen     bool // no probe can find it once its parameters change, as after a start by hand beside a stopped daemon
 	foreign    bool // it was started by hand
 }
 
