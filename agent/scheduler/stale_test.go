@@ -128,8 +128,11 @@ func TestAStaleMarkIsHarmlessAsAnOperation(t *testing.T) {
 }
 
 func TestAFailedProbeOnAPassiveNodeSparesTheHealthyCopy(t *testing.T) {
-	for _, rc := range []int{rcUnknownError, rcInsufficient, rcNotConfigured} {
+	for i, rc := range slices.Repeat([]int{rcUnknownError, rcInsufficient, rcNotConfigured}, 2) {
 		c, _ := refreshed(t, settledCluster(t, "group g a b\norder o Mandatory: g c\norder p Mandatory: d g"), []string{"a"}, "n3")
+		if st := c.NodeState("n3"); i%2 == 0 { // as after a reboot
+			st.Resources = slices.DeleteFunc(slices.Clone(st.Resources), func(h *cib.ResourceHistory) bool { return h.ID == "a" })
+		}
 		var changes []string
 		for range 3 {
 			g := Plan(c, propertyTime).Graph

@@ -44,6 +44,10 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 		return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
 	}
+	if failed && Probe(r) && f.Latest() == nil && r.RC != int(resources.NotInstalled) &&
+		slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return isRunning(instance.On(other, rsc)) }) {
+		f.State = instance.Stopped // on a node that has just booted or joined, the failure is no reason to disturb the healthy copy
+	}
 	var drop []string
 	if Probe(r) && !r.Unasked {
 		if f.Stale {
