@@ -19,7 +19,7 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 		for _, n := range old.running {
 			sibling := r.base == oldBase && r.inClone() != nil // another instance of its clone competes only for the promotion
 			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return sibling && a.task != taskPromote })
-			if len(held) == 0 || !sibling && !w.sameService(r, old, n) {
+			if len(held) == 0 || r.base != oldBase && !w.sameService(r, old, n) {
 				continue
 			}
 			for _, a := range held {

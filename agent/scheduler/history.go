@@ -257,8 +257,7 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 		c := leaf.inClone()
 		switch {
 		case c == nil && number >= 0 && leaf.id == base:
-			// Was a clone once and is a plain resource now: its instance is a removed one, unless it is inactive.
-			return w.removed(h)
+			return w.formerInstance(leaf, h) // it was a clone once
 		case c == nil:
 			return leaf
 		case c.clone.unique:
@@ -271,11 +270,7 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 			if r := w.byRsc[leaf.base+":"+strconv.Itoa(number)]; r != nil {
 				return r
 			}
-			r := w.removed(h) // its clone has no such number any more
-			if r != nil && (leaf.maintenance || !w.flag(leaf, "is-managed", true)) {
-				r.managed = false
-			}
-			return r
+			return w.formerInstance(leaf, h) // its clone has no such number any more
 		default:
 			r := w.anonymousInstance(c, leaf, n, records)
 			if r != nil && r.histName == "" && number >= 0 && everActive(records) {
@@ -285,6 +280,15 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 		}
 	}
 	return w.removed(h)
+}
+
+// formerInstance returns the removed resource for a numbered instance of a primitive that is still configured. It shares that one's maintenance.
+func (w *world) formerInstance(leaf *rsc, h *cib.ResourceHistory) *rsc {
+	r := w.removed(h)
+	if r != nil && (leaf.maintenance || !w.flag(leaf, "is-managed", true)) {
+		r.managed = false
+	}
+	return r
 }
 
 // anonymousInstance gives history on a node to an instance: the one already there, else the first that is free. A second

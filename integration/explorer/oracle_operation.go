@@ -170,7 +170,8 @@ func (w *world) checkFencing(m *machine) {
 	if m.powered {
 		w.noteCause()
 		w.fenced = true
-		w.faulted = w.faulted || !m.member // its connection may fail before it is stopped
+		// Its connection, or that to one of its guests, may fail before it is stopped.
+		w.faulted = w.faulted || !m.member || slices.ContainsFunc(w.machines, func(k *machine) bool { return k.host == m })
 	}
 	if !m.member {
 		if justBooted = 10 * time.Second; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
