@@ -420,7 +420,7 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 	}
 	best, any := 0, false
 	for _, m := range w.nodes {
-		if src.scores[m.idx] == absent || !m.usable() || m.attrs[c.attr] != n.attrs[c.attr] {
+		if src.scores[m.idx] == absent || !m.usable() && !src.isLeftOn(m) || m.attrs[c.attr] != n.attrs[c.attr] {
 			continue
 		}
 		if !any || src.scores[m.idx] > best {
