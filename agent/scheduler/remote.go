@@ -401,8 +401,8 @@ func (w *world) orderBehindConnection(a *action) {
 		}
 		w.leaveForRemote(a)
 	case taskStop, taskDemote:
-		if host := conn.current(); conn.failed && !w.opts.fencing && host != nil && !host.lost() {
-			state = connectionAlive // nobody fences the node: what runs there is stopped before the connection is made again
+		if host := conn.current(); conn.failed && !w.opts.fencing && host != nil && !host.lost() && !a.rsc.stale.has(a.node) {
+			state = connectionAlive // nobody fences the node: while its session lasts, what runs there is stopped before the connection is made again
 		}
 		switch state {
 		case connectionAlive:
