@@ -29,7 +29,7 @@ func (l lessons) count() int {
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
-// It also pins a resource that would move to a fuller node, and finds the nodes on which an interleaved instance lacks its counterpart.
+// It also pins a resource that would move in vain, and finds the nodes on which an interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
@@ -44,8 +44,8 @@ func (w *world) learnFromBlocks() {
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0): // it, or they, can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
-		case w.opts.placement == "utilization" && w.voluntary(r) && len(r.util) == 0 && r.at(r.assigned) <= r.at(r.current()) && r.assigned.count > r.current().count+1:
-			w.pinned[r.id] = "a move would not balance the load"
+		case a.task == taskStop && w.movesInVain(r):
+			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && r.inClone() == nil && a.node.cannotBoot(): // one that prefers the guest waits for it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
@@ -59,6 +59,14 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
 		}
 	}
+}
+
+// movesInVain reports whether a primitive that needs no capacity moves to a node with no better score, which is fuller or costs a restart of others.
+func (w *world) movesInVain(r *rsc) bool {
+	if w.opts.placement == "default" || len(r.util) > 0 || !w.voluntary(r) || r.assigned == r.current() || r.at(r.assigned) > r.at(r.current()) {
+		return false
+	}
+	return w.opts.placement == "utilization" && r.assigned.count > r.current().count+1 || len(r.dependentList()) == 0 && len(forcedStops(r)) > 0
 }
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.
