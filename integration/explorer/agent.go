@@ -194,6 +194,9 @@ func (op *operation) end(interrupted bool) {
 	switch {
 	case !op.alive():
 	case op.failure != "":
+		if x := m.find(op.identity); x != nil && x.foreign && op.probe() && unmanagedOn(w.state(), x.resource, m.name) {
+			x.unseen = true // a commit that redefines it asks for confirmation, which the steps give
+		}
 		code = op.fail(m.find(op.identity))
 	case interrupted:
 		if x := m.find(op.identity); x != nil && op.changes() {
