@@ -105,8 +105,8 @@ func (w *world) orderRenamed() {
 		for _, n := range r.running {
 			for _, old := range removed[serviceOf(r, n)] {
 				w.orderNames(r, old, n)
-				for _, a := range r.acting(taskStop) {
-					if old.blocked { // the old name's stop is still due, and would end the service under the new one
+				for _, a := range slices.Concat(r.acting(taskStop), r.acting(taskDemote)) {
+					if old.blocked || slices.ContainsFunc(old.running, func(m *node) bool { return m.maintenance }) { // the old name's stop is still due, and would end the service under the new one
 						a.block(w.formerCopyText(old, n))
 					}
 				}
