@@ -241,7 +241,7 @@ func splitInstance(id string) (string, int) {
 // instanceFor finds the instance that a node's history speaks of, and makes one when there is none.
 func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) *rsc {
 	base, number := splitInstance(h.ID)
-	if r := w.byRsc[h.ID]; r != nil && r.primitive() {
+	if r := w.byRsc[h.ID]; r != nil && r.primitive() && !r.removed {
 		if c := r.inClone(); c == nil || c.clone.unique {
 			return r
 		}
