@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -64,6 +65,11 @@ func (c *Core) reconcileRemotes(now time.Time) {
 			c.finishConnecting(r.Name, true)
 		} else {
 			c.joinRemote(now, r, s, st)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.remotes.waiting)) {
+		if !c.isRemote(name) { // it was deleted before it joined
+			c.finishConnecting(name, false)
 		}
 	}
 	for name, s := range c.sessions {

@@ -104,6 +104,11 @@ func (w *world) findDependencies() {
 			}
 		}
 	}
+	for _, n := range w.nodes {
+		if n.kind == kindGuest && !n.bundle && n.conn != nil && n.conn.container != nil {
+			n.conn.dependOn(n.conn.container, 0)
+		}
+	}
 	for _, o := range w.orderings {
 		if o.ordersStops() && !strings.HasPrefix(o.id, "#") {
 			o.first.dependOn(o.then, flagIf(o.flags&forcesFirst != 0, transition.DependencyMandatory)|
