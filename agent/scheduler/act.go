@@ -134,9 +134,7 @@ func (w *world) actLeave(r *rsc, cur, to *node, restart, multi bool) {
 		w.needOp(stop, "")
 	case !here:
 		w.needOp(stop, "")
-		if to != nil {
-			stop.why = "it moves to " + to.name
-		}
+		stop.why = "it moves to " + to.name
 	case restart:
 		w.needOp(stop, r.restartWhy)
 	case multi && r.recovery == multiStopOnly:

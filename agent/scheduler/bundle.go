@@ -30,19 +30,19 @@ type replica struct {
 	inst      *rsc
 }
 
-func first(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
-}
-
-func bundleOptions(b *cib.Bundle) map[string]string {
+func optionsByName(options []cib.Attr) map[string]string {
 	out := map[string]string{}
-	for _, a := range b.Options {
+	for _, a := range options {
 		out[a.Name] = a.Value
 	}
 	return out
+}
+
+func networkOptions(b *cib.Bundle) map[string]string {
+	if b.Network == nil {
+		return nil
+	}
+	return optionsByName(b.Network.Options)
 }
 
 // bundleNodes adds the guest nodes of a bundle's replicas.
@@ -123,14 +123,7 @@ func (w *world) bundleClone(r *rsc, count, promoted, perHost int) *rsc {
 }
 
 func (w *world) bundleIP(r *rsc, i int) *cib.Resource {
-	net := r.conf.Bundle.Network
-	if net == nil {
-		return nil
-	}
-	opt := map[string]string{}
-	for _, a := range net.Options {
-		opt[a.Name] = a.Value
-	}
+	opt := networkOptions(r.conf.Bundle)
 	start := opt["ip-range-start"]
 	if start == "" {
 		return nil
@@ -165,16 +158,7 @@ func (w *world) bundleConnection(r *rsc, p *replica) {
 	if n == nil {
 		return
 	}
-	opt := map[string]string{}
-	if net := r.conf.Bundle.Network; net != nil {
-		for _, a := range net.Options {
-			opt[a.Name] = a.Value
-		}
-	}
-	port := opt["control-port"]
-	if port == "" {
-		port = "3121"
-	}
+	port := cmp.Or(networkOptions(r.conf.Bundle)["control-port"], "3121")
 	addr := hostAddress
 	if p.ip != nil {
 		addr, _ = p.ip.conf.Params[0].Get("ip")

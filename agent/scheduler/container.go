@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -12,15 +13,10 @@ import (
 // bundleContainer makes the primitive that runs one container of a bundle, with the options its runtime is given.
 func (w *world) bundleContainer(r *rsc, i int) *cib.Resource {
 	b := r.conf.Bundle
-	opt := bundleOptions(b)
+	opt := optionsByName(b.Options)
 	count, _, _ := settings.BundleSize(r.conf.Bundle)
 	id := fmt.Sprintf("%s-%s-%d", r.id, b.Runtime, i)
-	run := &runOptions{rsc: r, number: i, count: count, inner: len(r.conf.Children) > 0, network: map[string]string{}}
-	if b.Network != nil {
-		for _, a := range b.Network.Options {
-			run.network[a.Name] = a.Value
-		}
-	}
+	run := &runOptions{rsc: r, number: i, count: count, inner: len(r.conf.Children) > 0, network: networkOptions(b)}
 	command := opt["run-command"]
 	if command == "" && run.inner {
 		command = "/usr/sbin/pacemaker-remoted"
@@ -101,7 +97,7 @@ func (o *runOptions) mount(m cib.StorageMap, name string) {
 // ports forwards the mapped ports, and the one of the connection, to the container: on its own address if it has one.
 func (o *runOptions) ports(control string) {
 	b := o.rsc.conf.Bundle
-	if bundleOptions(b)["network"] == "host" {
+	if optionsByName(b.Options)["network"] == "host" {
 		return // the container has the ports of its host
 	}
 	at := ""
@@ -112,7 +108,7 @@ func (o *runOptions) ports(control string) {
 				o.add(" -p %s%s:%s", at, p.Range, p.Range)
 				continue
 			}
-			o.add(" -p %s%s:%s", at, p.Port, first(p.InternalPort, p.Port))
+			o.add(" -p %s%s:%s", at, p.Port, cmp.Or(p.InternalPort, p.Port))
 		}
 	}
 	if o.inner {

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"slices"
 
 	"paceline/agent/cib"
@@ -31,16 +32,9 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 		meta.Pairs = append(meta.Pairs, cib.NVPair{Name: "is-managed", Value: v})
 	}
 	conf.Meta = []cib.NVSet{meta}
-	timeout := m["remote-connect-timeout"]
-	if timeout == "" {
-		timeout = "60s"
-	}
 	conf.Operations.Ops = []*cib.Op{
 		{Name: "monitor", Interval: "30s", Timeout: "30s"},
-		{Name: "start", Interval: "0", Timeout: timeout},
-	}
-	if _, ok := m["remote-connect-timeout"]; !ok {
-		conf.Operations.Ops[1].Timeout = "60s"
+		{Name: "start", Interval: "0", Timeout: cmp.Or(m["remote-connect-timeout"], "60s")},
 	}
 	r := w.build(conf, nil, "")
 	if r == nil {

@@ -88,7 +88,7 @@ func (w *world) unpackHistory() {
 
 // hasRemotePeer reports whether an operation is half of a migration from or to a remote node.
 func (w *world) hasRemotePeer(op *cib.OpRecord) bool {
-	from, to := w.nodeNamed(op.MigrateSource), w.nodeNamed(op.MigrateTarget)
+	from, to := w.byName[op.MigrateSource], w.byName[op.MigrateTarget]
 	return from != nil && from.remote() || to != nil && to.remote()
 }
 

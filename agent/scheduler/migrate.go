@@ -11,16 +11,22 @@ import (
 // Live migration has two halves: migrate_to on the source, migrate_from on the target; a stop on the source ends it.
 // The history of one half is told on each node, and either may be missing, under way or failed.
 
-// latest returns the last record of a task of a resource on a node, and whether a later one voids it.
-func (w *world) latest(r *rsc, n *node, task string) (found *record, after []*record) {
+// histories returns the records of a resource on a node, which may be nil, for each name that it has there.
+func histories(r *rsc, n *node) (out [][]*record) {
 	if n == nil || n.stat == nil {
-		return nil, nil
+		return nil
 	}
 	for _, h := range n.stat.Resources {
-		if h.ID != r.id && h.ID != r.base {
-			continue
+		if h.ID == r.id || h.ID == r.base {
+			out = append(out, interpret(n, h))
 		}
-		list := interpret(n, h)
+	}
+	return out
+}
+
+// latest returns the last record of a task of a resource on a node, and those that follow it.
+func (w *world) latest(r *rsc, n *node, task string) (found *record, after []*record) {
+	for _, list := range histories(r, n) {
 		for i, k := range list {
 			if k.task == task {
 				k.rsc = r
@@ -31,39 +37,18 @@ func (w *world) latest(r *rsc, n *node, task string) (found *record, after []*re
 	return found, after
 }
 
-func (w *world) nodeNamed(name string) *node {
-	if name == "" {
-		return nil
-	}
-	return w.byName[name]
-}
-
 // newerOn tells whether something that happened on n after the migration k says what is there now.
 func (w *world) newerOn(r *rsc, n *node, k *record) bool {
-	if n == nil || n.stat == nil {
-		return false
-	}
-	for _, h := range n.stat.Resources {
-		if h.ID != r.id && h.ID != r.base {
-			continue
+	return slices.ContainsFunc(slices.Concat(histories(r, n)...), func(o *record) bool {
+		if o.status == cib.OpPending || o.probe() && o.rc != rcNotRunning && o.rc != rcOK {
+			return false
 		}
-		for _, o := range interpret(n, h) {
-			if o.task == taskMigrateFrom || o.task == taskMigrateTo || o.status == cib.OpPending {
-				continue
-			}
-			if o.probe() && o.rc != rcNotRunning && o.rc != rcOK {
-				continue
-			}
-			newer := o.follows(k)
-			if n == k.node && k.call > 0 && o.call > 0 {
-				newer = o.call > k.call // clocks may be set; a node counts what it does
-			}
-			if newer && (o.task == taskStop || o.task == taskStart || o.task == taskMonitor) {
-				return true
-			}
+		newer := o.follows(k)
+		if n == k.node && k.call > 0 && o.call > 0 {
+			newer = o.call > k.call // clocks may be set; a node counts what it does
 		}
-	}
-	return false
+		return newer && (o.task == taskStop || o.task == taskStart || o.task == taskMonitor)
+	})
 }
 
 // stoppedAfter tells whether a stop followed on the node.
@@ -88,7 +73,7 @@ func (w *world) migrateToPending(s *replayed, k *record) {
 	if s.role < roleStarted {
 		s.role = roleStarted
 	}
-	if target := w.nodeNamed(k.op.MigrateTarget); w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
+	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
 		(s.n.unclean || !s.n.online && heardOf(s.r, target)) {
 		if target.maintenance || !target.online {
 			s.also = target
@@ -100,7 +85,7 @@ func (w *world) migrateToPending(s *replayed, k *record) {
 
 func (w *world) migrateFromPending(s *replayed, k *record) {
 	s.role = roleStarted
-	if source := w.nodeNamed(k.op.MigrateSource); source != nil {
+	if source := w.byName[k.op.MigrateSource]; source != nil {
 		s.r.partialTo, s.r.partialFrom = s.n, source
 	}
 }
@@ -108,7 +93,7 @@ func (w *world) migrateFromPending(s *replayed, k *record) {
 // migrateToDone decides where a resource is after its source has let it go.
 func (w *world) migrateToDone(s *replayed, k *record) {
 	r := s.r
-	target := w.nodeNamed(k.op.MigrateTarget)
+	target := w.byName[k.op.MigrateTarget]
 	from, after := w.latest(r, target, taskMigrateFrom)
 	if from != nil && from.op.MigrateSource != "" && from.op.MigrateSource != s.n.name {
 		from = nil
@@ -160,7 +145,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 // migrateToFailed decides where a resource is after its source could not let it go: still there, or on the way.
 func (w *world) migrateToFailed(s *replayed, k *record) {
 	s.role = roleStarted
-	target := w.nodeNamed(k.op.MigrateTarget)
+	target := w.byName[k.op.MigrateTarget]
 	if target == nil {
 		return
 	}
@@ -179,15 +164,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 
 // heardOf tells whether anything is known of a resource on a node, or no probe will add to that because it is removed.
 func heardOf(r *rsc, n *node) bool {
-	if n.stat == nil || r.removed {
-		return r.removed
-	}
-	for _, h := range n.stat.Resources {
-		if (h.ID == r.id || h.ID == r.base) && slices.ContainsFunc(interpret(n, h), (*record).tells) {
-			return true
-		}
-	}
-	return false
+	return r.removed || slices.ContainsFunc(slices.Concat(histories(r, n)...), (*record).tells)
 }
 
 // tells tells whether the record says anything of where the resource is: a search that is under way does not, nor what would end it there.
@@ -197,33 +174,18 @@ func (h *record) tells() bool {
 
 // stoppedOn tells whether the last thing known of a node is that the resource was stopped, or not found, there.
 func stoppedOn(r *rsc, n *node) bool {
-	if n.stat == nil {
-		return true
+	lists := histories(r, n)
+	if len(lists) == 0 || len(lists[0]) == 0 {
+		return n.stat == nil
 	}
-	for _, h := range n.stat.Resources {
-		if h.ID != r.id && h.ID != r.base {
-			continue
-		}
-		stopped := false
-		for _, k := range interpret(n, h) {
-			switch {
-			case k.task == taskStop && k.rc == rcOK:
-				stopped = true
-			case k.probe() && k.rc == rcNotRunning:
-				stopped = true
-			default:
-				stopped = false
-			}
-		}
-		return stopped
-	}
-	return false
+	k := lists[0][len(lists[0])-1]
+	return k.task == taskStop && k.rc == rcOK || k.probe() && k.rc == rcNotRunning
 }
 
 // migrateFromFailed decides where a resource is after its target could not take it: maybe there, maybe still at home.
 func (w *world) migrateFromFailed(s *replayed, k *record) {
 	s.role = roleStarted
-	source := w.nodeNamed(k.op.MigrateSource)
+	source := w.byName[k.op.MigrateSource]
 	if source == nil {
 		return
 	}

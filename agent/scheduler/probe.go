@@ -64,7 +64,7 @@ func (w *world) probeAnonymous(r *rsc, n *node) bool {
 	}
 	chosen := r.kids[0]
 	for _, k := range r.kids {
-		if placedOn(k, n) {
+		if places(k, n, "") {
 			chosen = k
 			break
 		}
@@ -76,16 +76,6 @@ func (w *world) probeAnonymous(r *rsc, n *node) bool {
 		}
 	}
 	return w.probe(chosen, n)
-}
-
-func placedOn(r *rsc, n *node) bool {
-	found := false
-	r.leaves(func(l *rsc) {
-		if l.assigned == n {
-			found = true
-		}
-	})
-	return found
 }
 
 func (w *world) probePrimitive(r *rsc, n *node) bool {

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -23,21 +24,13 @@ func (w *world) probeMigrationTarget(r *rsc) {
 	if r.refused == nil {
 		return
 	}
-	n := w.nodeNamed(r.refused.op.MigrateTarget)
+	n := w.byName[r.refused.op.MigrateTarget]
 	if n == nil || n.stat == nil || !r.known.has(n) || r.isRunningOn(n) {
 		return
 	}
-	for _, h := range n.stat.Resources {
-		if h.ID != r.id && h.ID != r.base {
-			continue
-		}
-		for _, k := range interpret(n, h) {
-			if k.tells() && !r.refused.follows(k) {
-				return
-			}
-		}
+	if !slices.ContainsFunc(slices.Concat(histories(r, n)...), func(k *record) bool { return k.tells() && !r.refused.follows(k) }) {
+		r.known.remove(n)
 	}
-	r.known.remove(n)
 }
 
 // applyRefusals bans resources from the nodes that rejected them, until the backoff ends.
@@ -47,7 +40,7 @@ func (w *world) applyRefusals() {
 			continue
 		}
 		for i, x := range r.refused.op.Refusals() {
-			n, due := w.nodeNamed(x.Node), w.refusalEnds(r, x)
+			n, due := w.byName[x.Node], w.refusalEnds(r, x)
 			if n == nil || !w.now.Before(due) {
 				continue
 			}
@@ -73,7 +66,7 @@ func (w *world) refusalEnds(r *rsc, x cib.Refusal) time.Time {
 func (w *world) awaitedRetry(r *rsc) string {
 	if r.refused != nil {
 		for _, x := range r.refused.op.Refusals() {
-			if to := w.nodeNamed(x.Node); to != nil && to.usable() && w.now.Before(w.refusalEnds(r, x)) {
+			if to := w.byName[x.Node]; to != nil && to.usable() && w.now.Before(w.refusalEnds(r, x)) {
 				return r.bannedWhy(to)
 			}
 		}

@@ -122,19 +122,12 @@ func (s *replayed) inFlight(k *record) {
 	case taskStart:
 		r.startPending = true
 		s.role = roleStarted
-		s.pending = taskStart
 	case taskPromote:
 		s.role = rolePromoted
-		s.pending = taskPromote
-	case taskMonitor:
 	case taskMigrateTo:
 		s.w.migrateToPending(s, k)
-		s.pending = taskMigrateTo
 	case taskMigrateFrom:
 		s.w.migrateFromPending(s, k)
-		s.pending = taskMigrateFrom
-	default:
-		s.pending = k.task
 	}
 	if k.task != taskMonitor {
 		s.pending = k.task
@@ -185,10 +178,6 @@ func (s *replayed) succeeded(k *record) {
 		s.role, clear = roleStarted, true
 	case taskMigrateTo:
 		s.w.migrateToDone(s, k)
-	case "reload", taskReload:
-		if s.role < roleStarted {
-			s.role = roleStarted
-		}
 	default:
 		if s.role < roleStarted {
 			s.role = roleStarted
