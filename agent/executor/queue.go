@@ -101,7 +101,7 @@ func (e *Executor) enqueue(r *resource, j *job) {
 	if j.kind != jobOrdered {
 		return
 	}
-	if p := r.running; p != nil && p.kind == jobRecurring && changes(j.action.Operation) {
+	if p := r.running; p != nil && p.kind == jobRecurring && (changes(j.action.Operation) || j.action.IsProbe()) {
 		p.preempted = true
 		p.cancel()
 	}
