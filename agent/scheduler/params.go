@@ -217,7 +217,7 @@ func (w *world) forget(r *rsc, n *node, why string) {
 
 func (w *world) forgetRemoved(r *rsc) {
 	for _, n := range r.hist.nodes {
-		if !n.checked() || !r.managed && r.isRunningOn(n) {
+		if !n.checked() || !r.managed && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil { // the source of a migration has yet to stop it
 			continue
 		}
 		w.forget(r, n, "it is no longer configured")
