@@ -312,14 +312,15 @@ func (w *world) rateTogether(r *rsc, scores []int) {
 			table[n.idx] = add(table[n.idx], max(0, k.promoScore))
 		}
 	}
-	for _, c := range r.dependentList() {
-		if c.priRole != rolePromoted || !c.influences() {
-			continue
+	w.rating = true
+	for _, must := range []bool{false, true} { // so that no optional colocation outweighs a ban
+		for _, c := range r.dependentList() {
+			if c.mandatory() == must && c.priRole == rolePromoted && c.influences() {
+				table = w.merge(table, c.dep, r, c, float64(c.score)/infinity, true)
+			}
 		}
-		w.rating = true
-		table = w.merge(table, c.dep, r, c, float64(c.score)/infinity, true)
-		w.rating = false
 	}
+	w.rating = false
 	for _, k := range r.kids {
 		if n := nodeOf(k); n != nil && k.promoScore >= 0 && k.promoScore < infinity {
 			k.promoScore = table[n.idx]
