@@ -288,7 +288,7 @@ func (w *world) impose(a *action, r *rsc, task, why string, push func(*action)) 
 	for _, k := range r.kids {
 		for _, b := range k.acting(task) {
 			w.requireAction(b, why, nil, push)
-			if b.stuck() || b.need && !b.runnable && task == taskStop {
+			if b.stuck() || b.isBlocked() && (task == taskStop || task == taskDemote && collective(k)) {
 				w.blockAction(a, b.blockedText(), push)
 			}
 		}
