@@ -315,12 +315,12 @@ func (w *world) blockAction(a *action, why string, push func(*action)) {
 	}
 }
 
-// keepMembers keeps a healthy group running, like a primitive, if a dependent blocks its stop. Another site may be waiting for one without its ticket,
+// keepMembers keeps a healthy group, or the healthy one of two copies, running, like a primitive, if a dependent blocks its stop. Another site may be waiting for one without its ticket,
 // and the other instances of a dependent clone would stop for nothing.
 func (w *world) keepMembers(stop *action, dependent *rsc, push func(*action)) {
-	if g := stop.rsc; g != nil && g.kind == cib.KindGroup && stop.task == taskStop && !anyFailed(g) && !g.uber().lacksTicket() && dependent != nil && !dependent.hasInstances() {
+	if g := stop.rsc; g != nil && g.kind == cib.KindGroup && stop.task == taskStop && !g.uber().lacksTicket() && dependent != nil && !dependent.hasInstances() {
 		for _, b := range leafActions(g, taskStop) {
-			if !b.pseudo && !b.rsc.lacksTicket() {
+			if healthy := !anyFailed(g) || b.rsc.activeTwice() && !b.rsc.failedOn[b.node]; healthy && !b.pseudo && !b.rsc.lacksTicket() {
 				w.blockAction(b, stop.blocked, push)
 			}
 		}
