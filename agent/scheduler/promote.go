@@ -303,13 +303,13 @@ func (w *world) nodesInRole(r *rsc, ro role) []*node {
 // rateTogether adds to the promotion scores what the clone as a whole prefers, and what resources that want to be with a promoted
 // instance do. An instance that is not fit to be promoted does not become so by that.
 func (w *world) rateTogether(r *rsc, scores []int) {
-	table := copyScores(scores)
+	table, best := copyScores(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
 	for _, k := range r.kids {
 		if n := nodeOf(k); n != nil {
 			if table[n.idx] == absent {
 				table[n.idx] = 0 // containers are for what is in them alone
 			}
-			table[n.idx] = add(table[n.idx], max(0, k.promoScore))
+			table[n.idx], best[n] = add(table[n.idx], max(0, k.promoScore-best[n])), max(best[n], k.promoScore)
 		}
 	}
 	w.rating = true
