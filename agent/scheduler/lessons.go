@@ -55,7 +55,8 @@ func (w *world) learnFromBlocks() {
 			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && len(r.util) > 0:
 			w.starved[r.uber().id] = true
-		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node):
+		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node),
+			a.task == taskStart && a.node.remote() && r.current().usable() && !r.isRunningOn(a.node):
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
 		}
 	}
