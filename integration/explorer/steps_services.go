@@ -3,9 +3,11 @@ package explorer
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/resources"
 )
 
 // This file has the steps that happen to services and fence devices.
@@ -19,6 +21,9 @@ func (w *world) injectFault(s Step) error {
 
 func (w *world) slowDown(s Step) error {
 	w.service(s.arg(0)).delays[delayKey{s.arg(1), w.node(s.arg(3))}] = s.duration(2)
+	if s.arg(1) == resources.Monitor && time.Now().Before(w.reactionBy) { // it may be the one that finds a failure
+		w.reactionBy = w.reactionBy.Add(s.duration(2))
+	}
 	return nil
 }
 
