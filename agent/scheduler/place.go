@@ -76,11 +76,10 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	}
 	w.noteScores(r)
 	switch {
-	case w.opts.stopAll:
-		w.assign(r, nil, "stop-all-resources is set")
-		r.placed = true
 	case !r.managed:
 		w.keepUnmanaged(r)
+	case w.opts.stopAll:
+		w.assign(r, nil, "stop-all-resources is set")
 	case r.activeTwice() && r.recovery == multiStopOnly:
 		w.assign(r, nil, "it is active on multiple nodes, and stays stopped for an operator to inspect")
 	case r.removed && w.opts.stopRemoved:
