@@ -134,8 +134,8 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 			}
 			return
 		}
-		if !heardOf(r, target) {
-			return // a probe will tell
+		if !heardOf(r, target) && target.kind != kindGuest {
+			return // a probe will tell, but a guest that has just booted is not probed
 		}
 		w.activate(r, target, roleStarted)
 		r.partialTo, r.partialFrom = target, s.n
