@@ -62,12 +62,15 @@ func (w *world) learnFromBlocks() {
 	}
 }
 
-// movesInVain reports whether a primitive that needs no capacity moves to a node with no better score, which is fuller or costs a restart of others.
+// movesInVain reports whether a primitive leaves a node that has room for it for one with no better score, which is fuller or costs a restart
+// of others. Nor does it make up for pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
-	if w.opts.placement == "default" || len(r.util) > 0 || !w.voluntary(r) || r.assigned == r.current() || r.at(r.assigned) > r.at(r.current()) {
+	n := r.current()
+	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) || !fitsOn(n, r.util) {
 		return false
 	}
-	return w.opts.placement == "utilization" && r.assigned.count > r.current().count+1 || len(r.dependentList()) == 0 && len(forcedStops(r)) > 0
+	alone := len(r.dependentList()) == 0
+	return alone && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || alone && len(forcedStops(r)) > 0)
 }
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.
