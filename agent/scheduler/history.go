@@ -262,7 +262,7 @@ func (w *world) instanceFor(n *node, h *cib.ResourceHistory, records []*record) 
 			return leaf
 		case c.clone.unique:
 			if number < 0 && (inBundle(leaf) || !everActive(records)) {
-				return w.removed(h) // nobody knows which instance it would be
+				return w.removed(h) // its instance number is unknown
 			}
 			if number < 0 {
 				return w.byRsc[base+":0"]

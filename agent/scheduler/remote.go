@@ -402,7 +402,7 @@ func (w *world) orderBehindConnection(a *action) {
 		w.leaveForRemote(a)
 	case taskStop, taskDemote:
 		if host := conn.current(); conn.failed && !w.opts.fencing && host != nil && !host.lost() && !a.rsc.stale.has(a.node) {
-			state = connectionAlive // nobody fences the node: while its session lasts, what runs there is stopped before the connection is made again
+			state = connectionAlive // the node is not fenced: while its session lasts, its resources stop before it is reconnected
 		}
 		switch state {
 		case connectionAlive:
