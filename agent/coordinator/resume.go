@@ -50,7 +50,8 @@ func (c *Core) recallUnwatched() {
 
 // probeResumed marks as stale what a plan manages again, and reports whether that invalidates the plan. A primitive is probed on all nodes,
 // because it may have been moved. What stays unwatched is probed on a node that is about to leave, because that is the last chance.
-// The nodes in maintenance are probed before anything is recovered, started or promoted.
+// The nodes in maintenance are probed before anything is recovered, started or promoted. A node's standby is committed, so that its end is
+// noticed across an election.
 func (c *Core) probeResumed(plan *scheduler.Result) bool {
 	before, now := c.unwatched, plan.Unwatched()
 	for _, r := range c.remoteNodes() {
@@ -79,10 +80,10 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		case len(before.Primitives) > 0:
 			batch = outcome.Resumed(st, before.Primitives)
 		}
-		if st.InCCM == "true" && len(woken) > 0 {
-			batch = append(batch, outcome.Resumed(st, woken)...)
-		}
 		if st.InCCM == "true" {
+			if len(woken) > 0 {
+				batch = append(batch, outcome.Resumed(st, woken)...)
+			}
 			batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
 		}
 		if len(before.Primitives)+len(woken) > 0 || before.Nodes[st.Uname] && !now.Nodes[st.Uname] || leaves && len(now.Primitives)+len(now.Nodes) > 0 {

@@ -4,7 +4,7 @@ import "slices"
 
 // holdStorage blocks a stop or demotion under a dependent on the same node that cannot stop, as in maintenance, if either is an instance of a clone
 // or bundle. The ordering alone would not. Nor does a resource start where the instance that it must be with cannot.
-// It reports whether it changed anything.
+// It also abandons migrations to a node whose storage stops, and reports whether it changed anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
 		if !o.ordersStops() || o.flags&forcesFirst == 0 {

@@ -315,8 +315,8 @@ func (w *world) blockAction(a *action, why string, push func(*action)) {
 	}
 }
 
-// keepMembers keeps a healthy group, or the healthy one of two copies, running, like a primitive, if a dependent blocks its stop. Another site may be waiting for one without its ticket,
-// and the other instances of a dependent clone would stop for nothing.
+// keepMembers keeps a healthy group running, like a primitive, if a dependent blocks its stop. Of a group that is active twice, it keeps the healthy
+// copy. Another site may be waiting for one without its ticket, and the other instances of a dependent clone would stop for nothing.
 func (w *world) keepMembers(stop *action, dependent *rsc, push func(*action)) {
 	if g := stop.rsc; g != nil && g.kind == cib.KindGroup && stop.task == taskStop && !g.uber().lacksTicket() && dependent != nil && !dependent.hasInstances() {
 		for _, b := range leafActions(g, taskStop) {
