@@ -144,7 +144,9 @@ func (w *world) assign(r *rsc, n *node, why string) {
 			r.next = roleUnpromoted
 		}
 	}
-	n.count++
+	if !w.keepsFailing(r) {
+		n.count++
+	}
 	w.consume(r, n)
 }
 

@@ -210,6 +210,13 @@ func (w *world) retriesStart(r *rsc) bool {
 	return r.isRemote && w.effective(r, r.assigned).count > 0 && rawFailures(r, r.assigned, taskStart).count > 0
 }
 
+// keepsFailing reports whether the connection to a remote node is down after a failed start. It is no load then, or each attempt on another node
+// would move the resources that have no stickiness.
+func (w *world) keepsFailing(r *rsc) bool {
+	return r.isRemote && (r.failed || r.startPending || len(r.running) == 0) &&
+		slices.ContainsFunc(w.nodes, func(n *node) bool { return rawFailures(r, n, taskStart).count > 0 })
+}
+
 // isVacated reports whether a remote node was in use, and is known to run nothing. A connection to it that cannot be made, as after a
 // mistyped address, leaves nothing to recover. The loss of an established connection is handled by loseConnection.
 func (w *world) isVacated(n *node) bool {
