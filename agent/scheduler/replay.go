@@ -507,7 +507,9 @@ func (w *world) applyFailure(r *rsc, n *node, fail onFail, k *record) {
 		if n.online || !n.remote() {
 			w.mark(n, what)
 		}
-		r.failed = true
+		if r.failed = true; r.isRunningOn(n) && n.online && !n.unclean && !n.needsReset {
+			w.applyFailure(r, n, failBlock, k) // the node is not fenced while its container or connection is unmanaged
+		}
 	case failStandby:
 		n.standby, n.standbyFail = true, true
 		r.failed = r.failed || r.isRunningOn(n) // where it was stopped there, it need not be restarted elsewhere
