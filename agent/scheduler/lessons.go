@@ -69,8 +69,7 @@ func (w *world) movesInVain(r *rsc) bool {
 	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) || !fitsOn(n, r.util) {
 		return false
 	}
-	alone := len(r.dependentList()) == 0
-	return alone && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || alone && len(forcedStops(r)) > 0)
+	return len(r.dependentList()) == 0 && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(forcedStops(r)) > 0)
 }
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.

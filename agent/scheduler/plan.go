@@ -101,7 +101,10 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	initial, inside := w.active(false), w.inside(false)
 	w.applyConstraints()
 	w.placeAllButWaiting()
-	w.learnFromEvictions()
+	known := l.count()
+	if w.learnFromEvictions(); l.count() > known {
+		return nil // the evictions would block other actions, and teach false lessons
+	}
 	w.checkParameters()
 	w.findDependencies()
 	w.actAll()
