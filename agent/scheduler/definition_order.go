@@ -135,7 +135,7 @@ func (w *world) orderNames(first, then *rsc, n *node) {
 	last := w.existing(then, taskStop, n)
 	for _, e := range last.in {
 		if e.first.task == taskStop && e.first.rsc != first { // of its guest's connection
-			w.order(e.first, stop, asStarted)
+			w.order(e.first, stop, e.flags|asStarted)
 		}
 	}
 	w.order(stop, last, asStarted|forcesFirst)

@@ -80,6 +80,7 @@ func (c *check) checkStopOrder(o ordering) {
 		for _, y := range c.w.running(k.service) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
+			excused = excused || y.guest == c.m.name                                                                                    // what runs in a guest stops before its container
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
 			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                     // left running, like an unmanaged one
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
