@@ -150,9 +150,7 @@ func (w *world) neededOn(r *rsc, n *node, fails int) bool {
 		return false
 	}
 	allowed := func(dep *rsc, on *node) bool {
-		all := true
-		dep.leaves(func(l *rsc) { all = all && l.target != roleStopped && l.scores[on.idx] > banned })
-		return all
+		return !dep.anyLeaf(func(l *rsc) bool { return l.target == roleStopped || l.scores[on.idx] <= banned })
 	}
 	for whole := r; whole != nil; whole = whole.parent {
 		for _, c := range whole.dependents {
@@ -213,12 +211,7 @@ func (w *world) isRestartingOn(r *rsc, n *node) bool {
 func (w *world) follows(r *rsc, n *node) bool {
 	for ; r != nil && r.kind != cib.KindClone; r = r.parent {
 		for _, c := range r.with {
-			if !c.mandatory() {
-				continue
-			}
-			on := false
-			c.pri.leaves(func(l *rsc) { on = on || l.isRunningOn(n) && !l.failedOn[n] })
-			if on {
+			if c.mandatory() && c.pri.anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) && !l.failedOn[n] }) {
 				return true
 			}
 		}

@@ -231,12 +231,10 @@ const (
 )
 
 func standing(k *rsc) int {
-	n, managed := currentOf(k), true
-	k.leaves(func(l *rsc) { managed = managed && l.managed })
-	switch {
+	switch n := currentOf(k); {
 	case n == nil:
 		return leaving
-	case !managed || !n.online || n.pending || n.unclean || n.maintenance:
+	case k.anyLeaf(func(l *rsc) bool { return !l.managed }) || !n.online || n.pending || n.unclean || n.maintenance:
 		return stuck
 	case firstLeaf(k).at(n) < 0:
 		return unwanted
@@ -305,9 +303,7 @@ func firstLeaf(k *rsc) *rsc {
 }
 
 func anyFailed(k *rsc) bool {
-	failed := false
-	k.leaves(func(l *rsc) { failed = failed || l.failed })
-	return failed
+	return k.anyLeaf(func(l *rsc) bool { return l.failed })
 }
 
 // applyClonePrimary changes the scores of a dependent by where the instances of a clone or bundle are.
@@ -352,10 +348,7 @@ func preferFitter(r, pri *rsc, c *colocation) {
 func instanceNodes(pri *rsc, c *colocation) []*node {
 	var at []*node
 	for _, k := range pri.turns {
-		blocked := false
-		k.leaves(func(l *rsc) {
-			blocked = blocked || l.blocked || l.assigned == nil && l.managed && l.target != roleStopped
-		})
+		blocked := k.anyLeaf(func(l *rsc) bool { return l.blocked || l.assigned == nil && l.managed && l.target != roleStopped })
 		if c.priRole == roleUnpromoted && c.score > 0 && unreadable(k) {
 			continue
 		}
@@ -557,11 +550,9 @@ func taskNode(k *rsc, task string) *node {
 // taskOn tells whether an instance has (or would have) that task on a node.
 func taskOn(k *rsc, task string, n *node) bool {
 	if task == taskStop || task == taskDemote {
-		on := false
-		k.leaves(func(l *rsc) {
-			on = on || slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
+		return k.anyLeaf(func(l *rsc) bool {
+			return slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
 		})
-		return on
 	}
 	if hostOf(nodeOf(k)) != n {
 		return false

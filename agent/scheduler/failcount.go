@@ -256,10 +256,7 @@ func (w *world) clearWhy(r *rsc, n *node) string {
 // not count, while one of an instance that was only redefined later does until it is cleared.
 func (w *world) failedOtherwise(r *rsc, n *node) bool {
 	for _, k := range r.hist.failures {
-		if k.node != n {
-			continue
-		}
-		if !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) {
+		if k.node == n && !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) {
 			return true
 		}
 	}

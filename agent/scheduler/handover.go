@@ -96,9 +96,7 @@ func followsHandover(r *rsc, seen map[*rsc]bool) (found bool) {
 
 // allMigrate reports whether everything in r can migrate.
 func allMigrate(r *rsc) bool {
-	all := true
-	r.leaves(func(l *rsc) { all = all && l.migratable })
-	return all
+	return !r.anyLeaf(func(l *rsc) bool { return !l.migratable })
 }
 
 // stopsServices reports whether a node is about to stop something that a migrated resource may need, such as its storage.

@@ -46,6 +46,8 @@ func (w *world) learnFromBlocks() {
 		case a.node == nil || r == nil:
 		case a.task == taskStop && w.movesInVain(r):
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
+		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).hasDependent):
+			w.pinned[r.id] = "what it would move for cannot run anyway"
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && r.inClone() == nil && a.node.cannotBoot(): // one that prefers the guest waits for it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
@@ -86,8 +88,7 @@ func (w *world) learnFromRepulsions() {
 			w.keepAway(c.dep, c.pri)
 			w.keepAway(c.pri, c.dep)
 		}
-		down := false
-		c.dep.leaves(func(d *rsc) { down = down || d.assigned == nil && d.target != roleStopped })
+		down := c.dep.anyLeaf(func(d *rsc) bool { return d.assigned == nil && d.target != roleStopped })
 		misleads := c.score <= banned && down || c.score >= infinity && c.depRole == rolePromoted && instanceRole(c.dep) == rolePromoted && !c.pri.active(false)
 		if !misleads || !w.quorum {
 			continue

@@ -281,15 +281,7 @@ func movesAlong(a *action) bool {
 	if a.rsc.primitive() {
 		return a.rsc.migrating
 	}
-	all := true
-	a.rsc.leaves(func(l *rsc) {
-		for _, b := range l.acting(beginning(a.task)) {
-			if b.need && !l.migrating && !b.isRemainder() {
-				all = false
-			}
-		}
-	})
-	return all
+	return !slices.ContainsFunc(leafActions(a.rsc, beginning(a.task)), func(b *action) bool { return b.need && !b.rsc.migrating && !b.isRemainder() })
 }
 
 // actMigrations replaces the stop and start of what migrates.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -324,15 +325,14 @@ func (r *rsc) leaves(f func(*rsc)) {
 	}
 }
 
-// isRunningOn tells whether the primitive is active there.
-func (r *rsc) isRunningOn(n *node) bool {
-	for _, m := range r.running {
-		if m == n {
-			return true
-		}
-	}
-	return false
+// anyLeaf reports whether a primitive in r passes a test.
+func (r *rsc) anyLeaf(test func(*rsc) bool) (found bool) {
+	r.leaves(func(l *rsc) { found = found || test(l) })
+	return found
 }
+
+// isRunningOn tells whether the primitive is active there.
+func (r *rsc) isRunningOn(n *node) bool { return slices.Contains(r.running, n) }
 
 // current returns the node it is active on, the first when there are several.
 func (r *rsc) current() *node {

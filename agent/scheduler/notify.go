@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 
 	"paceline/agent/cib"
@@ -62,13 +63,7 @@ func (w *world) notifyClone(r *rsc) {
 // anyReal tells whether some instance of the clone will really do the task. A start that is only sent again is no news: it was told of when it
 // was first sent.
 func (w *world) anyReal(r *rsc, task string) bool {
-	any := false
-	r.leaves(func(l *rsc) {
-		for _, a := range l.acting(task) {
-			any = any || a.done() && !a.again
-		}
-	})
-	return any
+	return slices.ContainsFunc(leafActions(r, task), func(a *action) bool { return a.done() && !a.again })
 }
 
 func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {

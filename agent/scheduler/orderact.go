@@ -207,11 +207,7 @@ func (w *world) followBlocked() {
 
 // leftWith tells whether a part of r is left as it is on the node where l runs: then l can stay there, too.
 func leftWith(r, l *rsc) bool {
-	left := false
-	r.leaves(func(p *rsc) {
-		left = left || (p.blocked || p.frozen) && slices.ContainsFunc(p.running, l.isRunningOn)
-	})
-	return left
+	return r.anyLeaf(func(p *rsc) bool { return (p.blocked || p.frozen) && slices.ContainsFunc(p.running, l.isRunningOn) })
 }
 
 // dropIdleProbes drops the probes of connections into containers that are not there and will not be, and those in a guest that ends before

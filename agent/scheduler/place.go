@@ -254,7 +254,7 @@ func (w *world) leavesNode(r *rsc, scores []int) bool {
 	}
 	open := copyScores(scores)
 	for _, n := range w.nodes {
-		if !fitsOn(n, r.util) || w.crowding[[2]string{r.base, n.name}] && !r.isRunningOn(n) {
+		if !w.hasRoom(n, r) {
 			open[n.idx] = absent
 		}
 	}

@@ -143,8 +143,6 @@ func (w *world) ticketPromoted(r *rsc, t *rscTicket, why string, standby bool) {
 					l.managed, l.frozen = false, true
 				}
 			})
-			r.noPromotion = why
-			return
 		}
 	}
 	r.noPromotion = why

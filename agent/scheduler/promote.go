@@ -179,11 +179,7 @@ func (w *world) unknown(r *rsc) int {
 		if !n.online || !n.pending || n.unclean || n.stat == nil || len(n.stat.Resources) == 0 {
 			continue
 		}
-		told := false
-		for _, k := range r.kids {
-			k.leaves(func(l *rsc) { told = told || l.known.has(n) })
-		}
-		if !told {
+		if !r.anyLeaf(func(l *rsc) bool { return l.known.has(n) }) {
 			count++
 		}
 	}

@@ -60,9 +60,7 @@ func (w *world) applyAccess() {
 
 // closeTo forbids a node to those that need access and do not run there.
 func (r *rsc) closeTo(n *node, why string) {
-	stays := false
-	r.leaves(func(l *rsc) { stays = stays || l.isRunningOn(n) || l.requires != requireUnfencing })
-	if !stays {
+	if !r.anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) || l.requires != requireUnfencing }) {
 		r.spread(n, banned)
 		r.leaves(func(l *rsc) { l.banWhy(n, why) })
 		return

@@ -42,6 +42,11 @@ func fitsOn(n *node, need map[string]int) bool {
 	return true
 }
 
+// hasRoom reports whether r fits on n without evicting another resource.
+func (w *world) hasRoom(n *node, r *rsc) bool {
+	return fitsOn(n, r.util) && (r.isRunningOn(n) || !w.crowding[[2]string{r.base, n.name}])
+}
+
 // compareCapacity is positive when a has more capacity left than b, by the number of attributes in which it leads.
 func compareCapacity(a, b *node) int {
 	names := map[string]bool{}

@@ -35,11 +35,9 @@ func (k *ordering) advisory() bool {
 		return false
 	}
 	return slices.ContainsFunc(k.first.instances(), func(instance *rsc) bool {
-		serves := instance.active(true)
-		instance.leaves(func(l *rsc) {
-			serves = serves && !l.startPending && !slices.ContainsFunc(l.acting(taskStop), func(a *action) bool { return a.need })
+		return instance.active(true) && !instance.anyLeaf(func(l *rsc) bool {
+			return l.startPending || slices.ContainsFunc(l.acting(taskStop), func(a *action) bool { return a.need })
 		})
-		return serves
 	})
 }
 
@@ -83,11 +81,10 @@ func (o *overlap) waiveLoad() {
 			late, fits = append(late, e), fits && !e.first.rsc.removed // its utilization is no longer known
 			for name, amount := range e.first.rsc.util {
 				used[name] += max(amount, 0)
-				fits = fits && used[name] <= n.capacity[name]
 			}
 		}
 		for _, e := range late {
-			if fits {
+			if fits && fitsOn(n, used) {
 				o.waive(e)
 			}
 		}

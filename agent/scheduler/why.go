@@ -215,13 +215,9 @@ func (w *world) whyGroup(r *rsc) []Why {
 
 // goesOn tells whether any primitive in r is going to be active.
 func goesOn(r *rsc, promoted bool) bool {
-	found := false
-	r.leaves(func(l *rsc) {
-		if l.assigned != nil && l.next >= roleStarted && (!promoted || l.next == rolePromoted) {
-			found = true
-		}
+	return r.anyLeaf(func(l *rsc) bool {
+		return l.assigned != nil && l.next >= roleStarted && (!promoted || l.next == rolePromoted)
 	})
-	return found
 }
 
 // primaryOf names what a colocation wants its dependent with.
@@ -265,9 +261,7 @@ func lacks(r *rsc, promoted bool) string {
 
 // settled tells whether the place of everything in r is decided: reasons are also asked for on the way.
 func settled(r *rsc) bool {
-	all := true
-	r.leaves(func(l *rsc) { all = all && l.placed })
-	return all
+	return !r.anyLeaf(func(l *rsc) bool { return !l.placed })
 }
 
 // stoppedText is why something is not active, to follow a sentence part.

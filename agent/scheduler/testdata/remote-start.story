@@ -7,16 +7,13 @@ run
 fail far a start 1
 plan
 ----
-stop fence on b: it moves to a
-start fence on a: no node is preferred, and this one is the least loaded
-    after stop fence on b
 stop far on a: it moves to b
 start far on b: it is the only eligible node
     after stop far on a
 monitor far every 20000ms on b: it is not monitored yet
     after start far on b
     after stop far on a
-# fence moves from b to a: a scores 0, b scores 0
+# fence stays on b: no node is preferred, and this one is the least loaded
 # far moves from a to b: it is banned from a: it failed there, and is not retried until the failure is cleaned up
 # far cannot run on a: it failed there, and is not retried until the failure is cleaned up
 
