@@ -9,7 +9,7 @@ import (
 // actProbes makes a probe for every instance on every node whose state of it is not known.
 func (w *world) actProbes() {
 	for _, n := range w.nodes {
-		if n.unclean || !n.online || n.kind == kindPing || n.conn != nil && n.conn.removed {
+		if n.unclean || !n.online || n.kind == kindPing {
 			continue
 		}
 		if guestIsNew(n) && (n.needsReset || n.conn.container == nil || !n.conn.container.active(false)) {
@@ -81,7 +81,7 @@ func (w *world) probeAnonymous(r *rsc, n *node) bool {
 func (w *world) probePrimitive(r *rsc, n *node) bool {
 	switch {
 	case r.stale.has(n) && r.isRunningOn(n) && !r.removed: // where it was active, it can be probed whatever the configuration says
-	case !w.opts.probes, !n.discovery, !w.unsearched(r, n), guestIsNew(n) && !w.mayBeOn(r, n): // a guest may migrate with its services, or fail to stop
+	case !w.opts.probes, !n.discovery, n.conn != nil && n.conn.removed, !w.unsearched(r, n), guestIsNew(n) && !w.mayBeOn(r, n): // a guest may migrate with its services, or fail to stop
 		return false
 	}
 	a := w.action(r, taskMonitor, n, 0)

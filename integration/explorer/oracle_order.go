@@ -86,6 +86,8 @@ func (c *check) checkStopOrder(o ordering) {
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup()) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
+			policy, _ := c.old.Meta(k.Resource, k.ancestors, "multiple-active")
+			excused = excused || c.recoversGroup() && policy == "block" && k.service.byHand                                                // a second copy blocks it
 			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt) // another site waits for the group
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
