@@ -3,6 +3,8 @@ package scheduler
 import (
 	"cmp"
 	"slices"
+
+	"paceline/agent/cib"
 )
 
 // A healthy resource that can migrate is not stopped for an obstacle that will pass: a target has rejected it, or a clone has yet to
@@ -82,6 +84,9 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		return nil
 	}
 	add := func(needed *rsc) (here bool) {
+		if needed.kind == cib.KindGroup && needed.anyLeaf(func(l *rsc) bool { return l.assigned != nil && !l.isRunningOn(n) }) {
+			return false // it has begun to move
+		}
 		needed.leaves(func(l *rsc) {
 			if l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
 				if here = true; !slices.Contains(list, l) {

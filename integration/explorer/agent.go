@@ -301,7 +301,7 @@ func (op *operation) migrate(x *instance) bool {
 	w := op.m.w
 	target := w.machine(op.Meta["migrate_target"])
 	if !target.powered || target.isolated || op.m.isolated {
-		op.service.disturbed, w.faulted = true, true
+		x.tainted, op.service.disturbed, w.faulted = true, true, true
 		op.m.excuseFailure(false)
 		return false
 	}
