@@ -102,11 +102,11 @@ func (w *world) learnFromRepulsions() {
 	}
 }
 
-// keepAway makes r give up the nodes on which the stop of another resource is blocked.
+// keepAway makes r give up the nodes on which another resource is unmanaged, or blocked from stopping.
 func (w *world) keepAway(r, other *rsc) {
 	for _, stop := range leafActions(other, taskStop) {
 		for _, start := range leafActions(r, taskStart) {
-			if stop.isBlocked() && start.done() && start.node == stop.node && !start.rsc.isRunningOn(start.node) {
+			if (stop.isBlocked() || stop.stuck()) && start.done() && start.node == stop.node && !start.rsc.isRunningOn(start.node) {
 				w.unready[[2]string{start.rsc.base, start.node.name}] = stop.blockedText()
 			}
 		}

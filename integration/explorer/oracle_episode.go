@@ -73,6 +73,9 @@ func (w *world) checkEpisode(step Step) {
 	}
 	for _, x := range l.list {
 		affected := slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool { return k.service.disturbed || slices.Contains(restarted, k) })
+		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
+			return k.service.disturbed && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
+		})
 		if _, isContainer := l.Meta(x.Resource, nil, "remote-node"); isContainer && w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) {
 			continue // its restart is the fencing of its guest
 		}
