@@ -139,6 +139,9 @@ func (w *world) sortForPlacement(list []*rsc) {
 		r.leaves(func(l *rsc) {
 			if n := l.current(); n != nil {
 				hold = max(hold, scores[n.idx]) // the best of its nodes, so that it never gains rank by losing an instance
+				if w.pinned[l.id] != "" {
+					hold = infinity + 1 // ahead of what only an unmanaged dependent holds
+				}
 				if r.kind == cib.KindGroup && scores[n.idx] <= banned && n.usable() {
 					hold = max(hold, r.kids[0].at(n)) // a later member is banned there
 				}
