@@ -179,8 +179,6 @@ func (w *world) quorumAllows(a *action) bool {
 				return true
 			}
 		}
-		a.block("there is no quorum")
-		return false
 	}
 	a.block("there is no quorum")
 	return false

@@ -504,7 +504,7 @@ func (w *world) applyFailure(r *rsc, n *node, fail onFail, k *record) {
 				"then run: paceline resource cleanup %s", n.name, r.id, r.id, r.id))
 			return
 		}
-		if n.online || !n.remote() {
+		if n.online || !n.remote() || n.isDetached() {
 			w.mark(n, what)
 		}
 		if r.failed = true; r.isRunningOn(n) && n.online && !n.unclean && !n.needsReset {

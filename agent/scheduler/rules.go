@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -146,28 +147,18 @@ func compareValues(a, b, kind string, ordered bool) int {
 		x, err1 := strconv.ParseInt(a, 10, 64)
 		y, err2 := strconv.ParseInt(b, 10, 64)
 		if err1 == nil && err2 == nil {
-			return sign(x < y, x > y)
+			return cmp.Compare(x, y)
 		}
 	case "number":
 		x, err1 := strconv.ParseFloat(strings.TrimSpace(a), 64)
 		y, err2 := strconv.ParseFloat(strings.TrimSpace(b), 64)
 		if err1 == nil && err2 == nil {
-			return sign(x < y, x > y)
+			return cmp.Compare(x, y)
 		}
 	case "version":
 		return compareVersions(a, b)
 	}
 	return strings.Compare(strings.ToLower(a), strings.ToLower(b))
-}
-
-func sign(less, more bool) int {
-	switch {
-	case less:
-		return -1
-	case more:
-		return 1
-	}
-	return 0
 }
 
 // compareVersions orders dotted numbers: a missing part is less than any.
@@ -182,7 +173,7 @@ func compareVersions(a, b string) int {
 			m, _ = strconv.Atoi(y[i])
 		}
 		if n != m {
-			return sign(n < m, n > m)
+			return cmp.Compare(n, m)
 		}
 	}
 	return 0

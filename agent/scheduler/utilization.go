@@ -49,16 +49,14 @@ func (w *world) hasRoom(n *node, r *rsc) bool {
 
 // compareCapacity is positive when a has more capacity left than b, by the number of attributes in which it leads.
 func compareCapacity(a, b *node) int {
-	names := map[string]bool{}
-	for k := range a.capacity {
-		names[k] = true
-	}
-	for k := range b.capacity {
-		names[k] = true
-	}
 	lead := 0
-	for k := range names {
-		lead += sign(a.capacity[k] < b.capacity[k], a.capacity[k] > b.capacity[k])
+	for k, left := range a.capacity {
+		lead += cmp.Compare(left, b.capacity[k])
+	}
+	for k, left := range b.capacity {
+		if _, counted := a.capacity[k]; !counted {
+			lead += cmp.Compare(0, left)
+		}
 	}
 	return lead
 }

@@ -57,7 +57,7 @@ func (w *world) whyList(resource string) []Why {
 	for _, r := range w.whyIndex.primitives[resource] {
 		out = append(out, w.whyAnywhere(r)...)
 		for _, n := range w.nodes {
-			if n != r.assigned && !r.isRunningOn(n) || n.unusableWhy() != "" || r.assigned != n {
+			if n != r.assigned || n.unusableWhy() != "" {
 				out = append(out, w.whyNotOn(r, n)...)
 			}
 		}
@@ -162,10 +162,7 @@ func (r *rsc) targetOf() string {
 
 // own tells whether the resource's own meta attributes have a name.
 func own(r *rsc, name string) bool {
-	if r.conf == nil {
-		return false
-	}
-	return slices.ContainsFunc(r.conf.Meta, func(s cib.NVSet) bool {
+	return r.conf != nil && slices.ContainsFunc(r.conf.Meta, func(s cib.NVSet) bool {
 		_, ok := s.Get(name)
 		return ok
 	})

@@ -128,11 +128,12 @@ func (w *world) layout(c *cib.CIB) *layout {
 
 func (l *layout) addLeaf(x *leaf) {
 	for _, a := range x.ancestors {
+		l.notifies = l.notifies || l.MetaTrue(a, nil, "notify", false)
 		siblings := l.under[a.ID]
 		l.under[a.ID] = append(siblings, x)
 		switch {
 		case a.Kind == cib.KindClone:
-			x.clone, l.notifies = a, l.notifies || l.MetaTrue(a, nil, "notify", false)
+			x.clone = a
 		case a.Kind == cib.KindBundle:
 			x.bundle = a
 		case len(siblings) > 0:
