@@ -171,6 +171,9 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 		return
 	}
 	if when == "pre" {
+		if c := n.conn; c != nil && len(c.running) == 0 {
+			w.order(w.existing(c, taskStart, c.assigned), a, yields)
+		}
 		w.order(p.pre, a, 0)
 		w.order(a, p.preOK, 0)
 		return

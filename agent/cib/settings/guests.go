@@ -125,7 +125,7 @@ func fillContainerStates(c *cib.CIB, nodes []RemoteNode) {
 				if active, failed := connected(h); active && !isObsolete(c, st, h) {
 					g.Host, g.Failing = st.Uname, g.Failing || failed || !there
 				}
-				if g.Ended = g.Ended && Inactive(h); member {
+				if g.Ended = g.Ended && (Inactive(h) || isObsolete(c, st, h)); member {
 					told[g]++
 				}
 			}
