@@ -257,11 +257,6 @@ func (r *rsc) acting(task string) []*action {
 }
 
 // done tells whether the action will be in the transition.
-func (a *action) done() bool {
-	if !a.need || !a.runnable || a.dead {
-		return false
-	}
-	return true
-}
+func (a *action) done() bool { return a.need && a.runnable && !a.dead }
 
 func collective(r *rsc) bool { return r.kind != cib.KindPrimitive }

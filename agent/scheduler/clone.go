@@ -36,9 +36,7 @@ func (w *world) placeClone(r *rsc) {
 	}
 	r.next = roleStopped
 	for _, k := range r.kids {
-		if k.next > r.next {
-			r.next = k.next
-		}
+		r.next = max(r.next, k.next)
 	}
 }
 

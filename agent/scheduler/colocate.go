@@ -190,10 +190,7 @@ func (w *world) colocationCounts(r, pri *rsc, c *colocation) bool {
 	if c.depRole != roleUnknown && c.depRole != roleStarted && r.next != c.depRole && !keepsOff {
 		return false
 	}
-	if c.priRole != roleUnknown && pri.next != c.priRole {
-		return false
-	}
-	return true
+	return c.priRole == roleUnknown || pri.next == c.priRole
 }
 
 // applyNodes adds the score of a colocation for the nodes that match where its primary is.

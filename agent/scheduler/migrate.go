@@ -70,9 +70,7 @@ func (w *world) mayKeep(n *node) bool {
 // lost, nobody says how far it came: it may be active on the target as well, and has to be stopped there before it is
 // started on a third node.
 func (w *world) migrateToPending(s *replayed, k *record) {
-	if s.role < roleStarted {
-		s.role = roleStarted
-	}
+	s.role = max(s.role, roleStarted)
 	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
 		(s.n.unclean || !s.n.online && heardOf(s.r, target)) {
 		if target.maintenance || !target.online {

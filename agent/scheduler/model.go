@@ -134,10 +134,7 @@ func (n *node) reached() bool { return n.online && (!n.remote() || n.wasOnline) 
 
 // usable tells whether anything may be placed on the node at all.
 func (n *node) usable() bool {
-	if n == nil || !n.online || n.pending || n.shutdown || n.unclean || n.standby || n.maintenance {
-		return false
-	}
-	return true
+	return n != nil && n.online && !n.pending && !n.shutdown && !n.unclean && !n.standby && !n.maintenance
 }
 
 // role is what an instance is or shall be.

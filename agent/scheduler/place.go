@@ -121,9 +121,7 @@ func (w *world) keepUnmanaged(r *rsc) {
 	w.assign(r, n, "")
 	if n != nil {
 		r.next = r.role
-		if r.next < roleStarted {
-			r.next = roleStarted
-		}
+		r.next = max(r.next, roleStarted)
 	}
 }
 
@@ -285,9 +283,7 @@ func (w *world) placeGroup(r *rsc, prefer *node) *node {
 		if r.assigned == nil {
 			r.assigned = n
 		}
-		if k.next > r.next {
-			r.next = k.next
-		}
+		r.next = max(r.next, k.next)
 	}
 	r.placed = true
 	return r.assigned

@@ -179,9 +179,7 @@ func (s *replayed) succeeded(k *record) {
 	case taskMigrateTo:
 		s.w.migrateToDone(s, k)
 	default:
-		if s.role < roleStarted {
-			s.role = roleStarted
-		}
+		s.role = max(s.role, roleStarted)
 	}
 	if clear {
 		s.clear()
@@ -244,9 +242,7 @@ func (s *replayed) failedStep(k *record) {
 	}
 	switch k.task {
 	case taskStop:
-		if s.role < roleStarted {
-			s.role = roleStarted
-		}
+		s.role = max(s.role, roleStarted)
 		if fail != failFence && !s.n.bundle { // a fenced node, or a container that is started anew, has no part in it any more
 			r.spread(s.n, banned)
 			r.banWhy(s.n, "its stop failed there")
