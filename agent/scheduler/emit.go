@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strconv"
@@ -53,12 +54,7 @@ func (w *world) wanted() []*action {
 
 // anyDoing tells whether some action is more than a mark.
 func anyDoing(list []*action) bool {
-	for _, a := range list {
-		if !a.pseudo && a.kind != transition.KindPseudo {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(a *action) bool { return !a.pseudo && a.kind != transition.KindPseudo })
 }
 
 // inputs are the edges into an action whose first action is in the transition too.
@@ -292,9 +288,7 @@ func (w *world) fillOperation(t *transition.Action, a *action) {
 	if c := r.inClone(); c != nil {
 		w.cloneMetaOf(t, r, c)
 	}
-	for k, v := range a.extraMeta {
-		t.Meta[k] = v
-	}
+	maps.Copy(t.Meta, a.extraMeta)
 	t.Notify, t.NotifyLists, t.CloneLists, t.KnownAs = a.notify, a.notifyLists, a.cloneLists, w.knownAs(a)
 	t.Router = w.routerOf(a)
 	t.Priority = r.uber().priority

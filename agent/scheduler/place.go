@@ -120,8 +120,7 @@ func (w *world) keepUnmanaged(r *rsc) {
 	}
 	w.assign(r, n, "")
 	if n != nil {
-		r.next = r.role
-		r.next = max(r.next, roleStarted)
+		r.next = max(r.role, roleStarted)
 	}
 }
 
@@ -136,7 +135,7 @@ func (w *world) assign(r *rsc, n *node, why string) {
 		r.next = roleStopped
 		return
 	}
-	if r.next < roleStarted || r.next == roleUnknown {
+	if r.next < roleStarted {
 		r.next = roleStarted
 		if r.promotable() {
 			r.next = roleUnpromoted
@@ -274,10 +273,7 @@ func (w *world) placeGroup(r *rsc, prefer *node) *node {
 	r.placing = true
 	defer func() { r.placing = false }()
 	w.noteScores(r)
-	r.next = r.kids[0].next
-	if r.next == roleUnknown {
-		r.next = roleStopped
-	}
+	r.next = max(r.kids[0].next, roleStopped)
 	for _, k := range r.kids {
 		n := w.place(k, prefer)
 		if r.assigned == nil {

@@ -190,12 +190,7 @@ func (w *world) connectionPlaced(r *rsc) {
 	}
 	if r.assigned != nil && r.next != roleStopped {
 		n.online = n.online || r.managed // an unmanaged connection that has failed is not made again
-		if !n.needsReset {
-			n.unclean = false
-		}
-		if n.unseen {
-			n.unclean = false
-		}
+		n.unclean = n.unclean && n.needsReset && !n.unseen
 		return
 	}
 	n.shutdown = true
