@@ -44,7 +44,7 @@ func (r *rsc) runsWith(n *node) transition.Definition {
 func (r *rsc) wasDemotedOn(n *node) bool {
 	list := r.hist.on(n)
 	last := len(list) - 1
-	return last >= 0 && list[last].task == taskDemote && list[last].status == cib.OpDone && !list[last].failed
+	return last >= 0 && list[last].task == taskDemote && (list[last].status == cib.OpDone && !list[last].failed || list[last].failed && r.activeTwice())
 }
 
 // configured returns the definition that an instance would start with.
