@@ -105,10 +105,7 @@ func (w *world) keepNode(r, k *rsc, count map[*node]int, optimal int) *node {
 	if n == nil || !n.usable() || !w.guestReady(n) || k.primitive() && k.failed && k.managed {
 		return nil
 	}
-	if s := r.scores[n.idx]; s == absent || s < 0 {
-		return nil
-	}
-	if count[n] >= optimal {
+	if s := r.scores[n.idx]; s == absent || s < 0 || count[n] >= optimal {
 		return nil
 	}
 	return n
@@ -306,10 +303,7 @@ func anyFailed(k *rsc) bool {
 
 // applyClonePrimary changes the scores of a dependent by where the instances of a clone or bundle are.
 func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
-	if !pri.placed {
-		return
-	}
-	if c.depRole != roleUnknown && c.depRole != roleStarted && r.next != c.depRole {
+	if !pri.placed || c.depRole != roleUnknown && c.depRole != roleStarted && r.next != c.depRole {
 		return
 	}
 	if c.score >= infinity {

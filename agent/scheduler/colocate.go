@@ -162,10 +162,7 @@ func (w *world) applyColocation(r, pri *rsc, c *colocation) {
 		w.applyClonePrimary(r, pri, c)
 		return
 	}
-	if !pri.placed {
-		return
-	}
-	if !w.colocationCounts(r, pri, c) {
+	if !pri.placed || !w.colocationCounts(r, pri, c) {
 		return
 	}
 	if pri.assigned == nil {
@@ -217,7 +214,7 @@ func (w *world) applyNodes(r *rsc, at []*node, c *colocation) {
 }
 
 func (w *world) adopt(r *rsc, work []int, c *colocation) {
-	if c.score <= banned || c.score >= infinity || w.leavesNode(r, work) {
+	if c.mandatory() || w.leavesNode(r, work) {
 		r.scores = work
 	}
 }

@@ -40,11 +40,15 @@ func (r *rsc) runsWith(n *node) transition.Definition {
 	return transition.DefinitionOf(op)
 }
 
-// wasDemotedOn reports whether the last operation on a node was a successful demotion. The copies of a former clone share one role.
+// wasDemotedOn reports whether the last operation on a node was a demotion that need not be repeated. The copies of a former clone share one
+// role, so for them a failed one counts too: the stop follows.
 func (r *rsc) wasDemotedOn(n *node) bool {
 	list := r.hist.on(n)
-	last := len(list) - 1
-	return last >= 0 && list[last].task == taskDemote && (list[last].status == cib.OpDone && !list[last].failed || list[last].failed && r.activeTwice())
+	if len(list) == 0 {
+		return false
+	}
+	last := list[len(list)-1]
+	return last.task == taskDemote && (last.status == cib.OpDone && !last.failed || last.failed && r.activeTwice())
 }
 
 // configured returns the definition that an instance would start with.

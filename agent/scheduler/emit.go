@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -236,7 +237,7 @@ func (w *world) emitAction(a *action, probes *probeTemplates) *transition.Action
 	if t.Kind == transition.KindResource {
 		t.Key = ""
 		probes.fill(t, a)
-	} else if a.kind != transition.KindPseudo || t.Kind != transition.KindPseudo {
+	} else if a.kind != transition.KindPseudo {
 		t.Key = ""
 	}
 	return t
@@ -245,16 +246,12 @@ func (w *world) emitAction(a *action, probes *probeTemplates) *transition.Action
 // fillOperation adds what an executor needs to carry an operation out.
 func (w *world) fillOperation(t *transition.Action, a *action) {
 	r := a.rsc
-	task := a.task
-	if a.cancelOf != "" {
-		task = a.cancelOf
-	}
+	task := cmp.Or(a.cancelOf, a.task)
 	meta := w.opMeta(r, task, a.interval)
 	t.Agent = r.agent
 	if a.cancelOf != "" {
 		meta = map[string]string{"timeout": "0"}
-	}
-	if a.cancelOf == "" {
+	} else {
 		t.TimeoutMS = a.timeout(w.timeoutOf(meta))
 	}
 	if v, ok := meta["start-delay"]; ok {

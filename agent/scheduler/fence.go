@@ -264,9 +264,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 		}
 		hit, devices := false, false
 		r.leaves(func(l *rsc) {
-			if l.agent.Class == "stonith" {
-				devices = true
-			}
+			devices = devices || l.agent.Class == "stonith"
 			// What runs in a guest is lost with it, whether or not it was to stop.
 			if s := w.existing(l, taskStop, n); s != nil && (s.need || n.kind == kindGuest && l.isRunningOn(n)) {
 				hit = true

@@ -53,12 +53,7 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 
 // stoppedAfter tells whether a stop followed on the node.
 func stoppedAfter(after []*record) bool {
-	for _, k := range after {
-		if k.task == taskStop && k.status == cib.OpDone && k.rc == rcOK {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(after, func(k *record) bool { return k.task == taskStop && k.status == cib.OpDone && k.rc == rcOK })
 }
 
 // mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection.

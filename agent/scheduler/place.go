@@ -126,8 +126,7 @@ func (w *world) keepUnmanaged(r *rsc) {
 
 // assign gives r its node, or none.
 func (w *world) assign(r *rsc, n *node, why string) {
-	r.placed = true
-	r.assigned = n
+	r.placed, r.assigned = true, n
 	if n == nil {
 		if r.next != roleStopped || r.stopWhy == "" {
 			r.stopWhy = why
