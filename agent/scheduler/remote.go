@@ -184,7 +184,8 @@ func (w *world) connectionPlaced(r *rsc) {
 	if n == nil || n.conn != r {
 		return
 	}
-	if r.assigned != nil && (!n.online || r.startPending) && len(n.running) == 0 && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
+	needed := len(n.running) > 0 || n.unclean && !n.needsReset && !n.unseen // only the connection can spare it the fencing
+	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
 		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing
 		return
 	}
