@@ -144,7 +144,9 @@ func (w *world) actLeave(r *rsc, cur, to *node, restart, multi bool) {
 	case multi && r.recovery == multiStopOnly:
 		w.needOp(stop, "it is active on multiple nodes")
 	}
-	if r.role == rolePromoted && !r.wasDemotedOn(cur) {
+	// As in Pacemaker, the unpromoted copies of a former clone are demoted too, but once at most, and not if their state may have changed.
+	demoted := slices.ContainsFunc(r.hist.on(cur), func(k *record) bool { return k.task == taskDemote })
+	if r.promotedOn.has(cur) || r.role == rolePromoted && !r.stale.has(cur) && !demoted {
 		demote := w.action(r, taskDemote, cur, 0)
 		switch {
 		case stop.need:

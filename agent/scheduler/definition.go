@@ -40,17 +40,6 @@ func (r *rsc) runsWith(n *node) transition.Definition {
 	return transition.DefinitionOf(op)
 }
 
-// wasDemotedOn reports whether the last operation on a node was a demotion that need not be repeated. The copies of a former clone share one
-// role, so for them a failed one counts too: the stop follows.
-func (r *rsc) wasDemotedOn(n *node) bool {
-	list := r.hist.on(n)
-	if len(list) == 0 {
-		return false
-	}
-	last := list[len(list)-1]
-	return last.task == taskDemote && (last.status == cib.OpDone && !last.failed || last.failed && r.activeTwice())
-}
-
 // configured returns the definition that an instance would start with.
 func (w *world) configured(r *rsc) transition.Definition {
 	timeout := func(meta map[string]string) int64 {

@@ -455,7 +455,9 @@ func (w *world) activate(r *rsc, n *node, as role) {
 	if !r.isRunningOn(n) {
 		r.runOn(n)
 	}
-	r.role = max(r.role, as)
+	if r.role = max(r.role, as); as == rolePromoted {
+		r.promotedOn.add(n)
+	}
 	if n.remote() && !n.online && !n.maintenance && r.managed && w.opts.fencing {
 		w.lostWith(n, r)
 	}
