@@ -49,7 +49,7 @@ func (w *world) learnFromBlocks() {
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).hasDependent):
 			w.pinned[r.id] = "what it would move for cannot run anyway"
 		case !a.isBlocked():
-		case a.task == taskStart && r.at(a.node) <= 0 && r.inClone() == nil && a.node.cannotBoot(): // one that prefers the guest waits for it
+		case a.task == taskStart && r.at(a.node) <= 0 && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot(): // one that prefers the guest waits for it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
 		case a.restartsOthers:
 			w.futile[a.key] = true
