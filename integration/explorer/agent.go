@@ -345,6 +345,7 @@ func (op *operation) setScore(score string, tries int, done func()) {
 	c := w.state()
 	st := c.NodeState(op.m.name)
 	if st == nil || !op.alive() || !op.m.reachable() || tries == 0 {
+		w.unwatched = true // the next monitor sets it
 		done()
 		return
 	}

@@ -19,6 +19,9 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && !m.member && w.isCutOff(m) {
 			m.fenceable = true // a fencing is not withdrawn when a member returns
 		}
+		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && layout.ticketFences && w.ticketLost {
+			m.fenceable = true // nor when the resources of the ticket are deleted
+		}
 		w.checkMonitorOrder(c, plan.Graph, a)
 		l := layout.leaves[cib.BaseID(a.Resource)]
 		if a.Kind != transition.KindResource || l == nil || a.Operation != resources.Promote && (a.Operation != resources.Start || !l.single()) {

@@ -107,6 +107,7 @@ func (w *world) changeByHand(s Step) error {
 	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, dormant, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
 	service.byHand = true
+	m.fenceable = m.fenceable || layout.ticketFences && !x.crashed // it may run without its ticket
 	w.noteCause()
 	return nil
 }
