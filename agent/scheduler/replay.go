@@ -371,10 +371,11 @@ func (s *replayed) finish() {
 	r, n, w := s.r, s.n, s.w
 	left := w.leftAlone(r, n)
 	if !n.online && !n.unclean && !n.maintenance && !n.remote() && !left {
-		if !w.opts.fencing || !r.managed || r.agent.Class == "stonith" || r.isRemote {
+		// A removed resource that was left running stays active, because its new name may be managed.
+		if !w.opts.fencing || !r.managed && !r.removed || r.agent.Class == "stonith" || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
-		if s.role >= roleStarted {
+		if s.role >= roleStarted && r.managed {
 			w.mark(n, r.id+" may still be active there")
 		}
 	}
