@@ -71,14 +71,14 @@ func TestExplore(t *testing.T) {
 	}
 	t.Logf("%d seeds from %d", count, from)
 	groups := map[string][]uint64{}
-	transitions, refused, cpu := 0, 0, time.Duration(0)
+	played, transitions, refused, cpu := 0, 0, 0, time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
 		s, began := Draw(seed), cpuTime(t)
 		if !strings.Contains(s.String(), *having) {
 			continue
 		}
 		out := Run(t, s, options(NoTrace))
-		transitions, cpu = transitions+out.Transitions, cpu+cpuTime(t)-began
+		played, transitions, cpu = played+1, transitions+out.Transitions, cpu+cpuTime(t)-began
 		if out.Refusal != nil {
 			refused++
 			t.Logf("seed %d: the configuration was refused: %.200v", seed, out.Refusal)
@@ -98,7 +98,7 @@ func TestExplore(t *testing.T) {
 		list := groups[group]
 		t.Logf("%5d x %s, in the seeds %v", len(list), group, list[:min(len(list), 8)])
 	}
-	t.Logf("%d transitions in %v of CPU time: %.0f seeds per core-hour", transitions, cpu.Round(time.Second), float64(count)/cpu.Hours())
+	t.Logf("%d seeds and %d transitions in %v of CPU time: %.0f seeds per core-hour", played, transitions, cpu.Round(time.Second), float64(played)/cpu.Hours())
 	if count >= fixedSeeds && uint64(refused) > count/20 {
 		t.Errorf("%d of %d configurations were refused, so they tested nothing", refused, count)
 	}

@@ -62,7 +62,8 @@ func (w *world) checkStatus(c *cib.CIB, l *layout) {
 	for _, m := range w.machines {
 		for _, x := range m.instances {
 			disconnected := x.byHand && !m.member && !settings.InMembership(c.NodeState(m.name))
-			if x.configured && x.running() && !disconnected && !slices.Contains(shown[x.service], m.name) {
+			held := x.guest != "" && l.leafOf(x.service) == nil && l.freezes && w.ticketLost // a deleted container, by what is frozen in it
+			if x.configured && x.running() && !disconnected && !held && !slices.Contains(shown[x.service], m.name) {
 				w.violate(RuleLeak, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
 			}
 		}
