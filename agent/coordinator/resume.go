@@ -100,10 +100,10 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 }
 
 // woken returns the primitives that an operator may have started or promoted on a node, and that a plan is the first to start or promote elsewhere.
-// When the node's standby ends, those are all that it does not run.
+// When the node's standby ends, those are all that it does not run. An offline node keeps its committed standby until it joins.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
-	for i := 0; facts.Standby.Has(st) && !now.Standby[node] && i < len(st.Resources); i++ {
+	for i := 0; st.InCCM == "true" && facts.Standby.Has(st) && !now.Standby[node] && i < len(st.Resources); i++ {
 		if h := st.Resources[i]; !mayBeActive(h) {
 			out[cib.BaseID(h.ID)] = true
 		}
