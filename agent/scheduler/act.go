@@ -46,12 +46,8 @@ func (w *world) actPrimitive(r *rsc) {
 	restart := stay && w.mustRestart(r, n, multi)
 	expected := stay && !restart && multi && r.recovery == multiStopUnexpected
 	for _, cur := range r.running {
-		if stay && cur != n && cur.unclean && r.agent.Class == "stonith" {
-			continue // the copy of a device there ends with its node
-		}
-		if expected && cur == n {
-			w.action(r, taskStop, n, 0).block("its unexpected copies stop first") // and so does what it is ordered after
-			continue
+		if stay && cur != n && cur.unclean && r.agent.Class == "stonith" || expected && cur == n {
+			continue // the copy of a device there ends with its node; the expected copy is left alone until it is the only one
 		}
 		w.actLeave(r, cur, n, restart, multi)
 	}
@@ -220,7 +216,7 @@ func (w *world) orderPrimitive(r *rsc) {
 				w.order(stop, start, 0) // the remainder of a migration: nothing that runs depends on it
 				continue
 			}
-			if r.recovery == multiStopUnexpected && (stop.node != r.assigned || start.pseudo) && r.isRunningOn(start.node) {
+			if r.recovery == multiStopUnexpected && stop.node != r.assigned && r.isRunningOn(start.node) {
 				w.order(stop, start, 0)
 				continue
 			}
