@@ -46,7 +46,7 @@ func (w *world) learnFromBlocks() {
 		case a.node == nil || r == nil:
 		case a.task == taskStop && w.movesInVain(r):
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
-		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).hasDependent):
+		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).dependentIsPlaced):
 			w.pinned[r.id] = "what it would move for cannot run anyway"
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot(): // one that prefers the guest waits for it

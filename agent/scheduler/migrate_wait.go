@@ -37,14 +37,14 @@ func (w *world) placeAllButWaiting() {
 
 // learnFromRestarts finds the resources that this plan stops although they could migrate later, and those that wait in vain.
 func (w *world) learnFromRestarts() {
-	futile := len(w.inVain)
+	before := len(w.inVain)
 	for _, r := range w.all {
 		if wait, known := w.waiting[r.id]; known && (needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target])) {
 			w.inVain[r.id] = true
 		}
 	}
 	for _, r := range w.all { // a wait that is in vain is no reason for another
-		if w.waiting[r.id].why != "" || len(w.inVain) > futile || !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {
+		if w.waiting[r.id].why != "" || len(w.inVain) > before || !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {
 			continue
 		}
 		var wait migrationWait

@@ -247,7 +247,7 @@ type rsc struct {
 	failedWhy, failedTask  string
 	demoteOnly             bool    // its failure calls for a demotion only
 	unfit                  bool    // it could not be promoted: another instance is
-	promotedOn             nodeSet // role is the highest of its copies
+	promotedOn             nodeSet // where it is promoted; role is the highest role of all its copies
 	probed                 nodeSet // nodes that this transition probes
 	withAll, dependentAll  []*colocation
 	noted                  []int  // scores when it was placed

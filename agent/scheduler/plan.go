@@ -95,7 +95,7 @@ func planFrom(l lessons, c *cib.CIB, now time.Time) *Result {
 	}
 }
 
-// planWith plans with the lessons, and adds to them. If it does, the result must be discarded.
+// planWith plans with the lessons, and adds to them. If it does, the result may be nil, and must be discarded.
 func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w := l.unpack(c, now)
 	initial, inside := w.active(false), w.inside(false)
