@@ -90,7 +90,7 @@ func (r *rsc) expectedCode(n *node) int {
 	return rcOK
 }
 
-// orderAfterStale makes the actions that are tied to a stale instance, and the shutdown of its node, wait for its probe.
+// orderAfterStale makes the actions that are tied to a stale or unmanaged instance, and the shutdown of its node, wait for its probe.
 func (w *world) orderAfterStale() {
 	probes := map[*rsc][]*action{} // by top-level resource
 	for _, a := range w.actions {
@@ -98,7 +98,7 @@ func (w *world) orderAfterStale() {
 			w.order(w.existing(a.rsc, taskMonitor, a.node), a, 0)
 		}
 		// A probe that has to wait, for a connection, might wait for one of those actions.
-		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || w.ownsUnit(a.rsc)) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
+		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || !a.rsc.managed || w.ownsUnit(a.rsc)) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
 			probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
 			w.order(a, w.shutdownOf(a.node), 0)
 		}
