@@ -8,10 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"paceline/fencing"
+	"paceline/fencing/internal/bmcs"
 )
 
 // Driver implements fencing.Driver for fencing.IPMI and fencing.Redfish. Its zero value works.
@@ -109,37 +109,13 @@ func Check(dev fencing.Device) error {
 	return err
 }
 
-// monitor queries the other nodes' BMCs. One reply is enough: a BMC loses power with its machine, and the device still fences the rest.
+// monitor queries the other nodes' BMCs.
 func (d Driver) monitor(ctx context.Context, dev fencing.Device) error {
 	if err := Check(dev); err != nil {
 		return fmt.Errorf("%s: %w", dev.Agent, err)
 	}
 	nodes := slices.DeleteFunc(targets(dev), func(n string) bool { return strings.EqualFold(n, d.Node) })
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make(chan error, len(nodes))
-	var first error
-	for asked, failed := 0, 0; failed < len(nodes); {
-		var next <-chan time.Time
-		if asked < len(nodes) {
-			node := nodes[asked]
-			wg.Go(func() { answers <- d.Do(ctx, dev, fencing.Monitor, node) })
-			asked, next = asked+1, time.After(nextBMC)
-		}
-		select {
-		case <-next:
-		case err := <-answers:
-			if err == nil {
-				return nil
-			}
-			if failed++; first == nil {
-				first = err
-			}
-		}
-	}
-	return first
+	return bmcs.Monitor(ctx, nodes, func(ctx context.Context, node string) error { return d.Do(ctx, dev, fencing.Monitor, node) })
 }
 
 // identify compares the system that the BMC controls with the target.

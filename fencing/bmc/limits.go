@@ -8,8 +8,6 @@ const (
 	pollMax = 500 * time.Millisecond
 	// retryPause precedes another attempt after a failed query.
 	retryPause = time.Second
-	// nextBMC is how long a monitor waits for one BMC of a host map before it also asks the next.
-	nextBMC = 3 * time.Second
 	// resendAfter is when an IPMI packet counts as lost.
 	resendAfter = time.Second
 	// logoutWait bounds the wait for the reply to an IPMI logout, which delays a confirmation.

@@ -14,8 +14,6 @@ const (
 	metaDataSoon = 10 * time.Second
 	// metaDataPatience bounds the run where no fencing waits for it.
 	metaDataPatience = 30 * time.Second
-	// nextBMC is how long a monitor waits for one BMC of a host map before it also asks the next.
-	nextBMC = 3 * time.Second
 	// listMax bounds what an agent lists.
 	listMax = 1 << 20
 	// outputMax is how much of the end of its output is kept of an agent that acts.
