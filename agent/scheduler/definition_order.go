@@ -78,17 +78,25 @@ func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*
 	})
 }
 
+// activeService is what is active on a node, under one name or several.
+type activeService struct {
+	origin transition.Ref
+	node   *node
+}
+
+func serviceOf(r *rsc, n *node) activeService {
+	return activeService{cmp.Or(r.runsWith(n).Origin, transition.RefOf(r.nameOn(n))), n}
+}
+
+// hasFormerName reports whether the service of r is also active on n as a removed resource.
+func (r *rsc) hasFormerName(n *node) bool {
+	return slices.ContainsFunc(n.running, func(old *rsc) bool { return old.removed && serviceOf(old, n) == serviceOf(r, n) })
+}
+
 // orderRenamed restarts a service that is active under both its new and its removed name, because the stop of either ends it. The new name
 // stops first, so that no plan finds it recorded as running afterwards.
 func (w *world) orderRenamed() {
-	type service struct {
-		origin transition.Ref
-		node   *node
-	}
-	serviceOf := func(r *rsc, n *node) service {
-		return service{cmp.Or(r.runsWith(n).Origin, transition.RefOf(r.nameOn(n))), n}
-	}
-	removed := map[service][]*rsc{}
+	removed := map[activeService][]*rsc{}
 	for _, r := range w.all {
 		for i := 0; r.removed && i < len(r.running); i++ {
 			s := serviceOf(r, r.running[i])
@@ -105,8 +113,12 @@ func (w *world) orderRenamed() {
 		for _, n := range r.running {
 			for _, old := range removed[serviceOf(r, n)] {
 				w.orderNames(r, old, n)
+				held := slices.ContainsFunc(old.running, func(m *node) bool { return m.maintenance })
+				if held && r.managed && !old.blocked && n.checked() { // the other instances of a clone do not wait for that maintenance
+					w.forget(old, n, "it was renamed to "+r.id)
+				}
 				for _, a := range slices.Concat(r.acting(taskStop), r.acting(taskDemote)) {
-					if old.blocked || slices.ContainsFunc(old.running, func(m *node) bool { return m.maintenance }) { // the old name's stop is still due, and would end the service under the new one
+					if old.blocked || held { // the old name's stop is still due, and would end the service under the new one
 						a.block(w.formerCopyText(old, n))
 					}
 				}

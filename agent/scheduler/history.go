@@ -348,7 +348,7 @@ func everActive(records []*record) bool {
 		case k.task == taskStop && k.rc == 0 && k.status == cib.OpDone:
 			active = false
 		case k.task == taskMonitor && k.rc == rcNotRunning && (k.interval == 0 || k.target == rcNotRunning):
-			active = active && k.interval != 0
+			active = active && k.interval != 0 || instance.Held(k.op) != instance.Unknown
 		case k.task == taskNotify || k.task == taskMigrateTo && k.rc == 0:
 		case k.task == taskMonitor && k.interval == 0 && k.status == cib.OpPending:
 		default:

@@ -36,7 +36,7 @@ func (w *world) replay(r *rsc, n *node, records []*record) {
 	s.finish()
 	for _, k := range records {
 		if n.maintenance && !n.unclean {
-			r.holdFor(n, instance.Held(k.op))
+			w.holdFor(r, n, instance.Held(k.op))
 		}
 	}
 }

@@ -126,8 +126,14 @@ func (w *world) shutdownOf(n *node) *action {
 	return w.byKey[actionKey{nil, "do_shutdown", n, 0, "shutdown"}]
 }
 
-// holdFor keeps other nodes from taking over what an operator has stopped or demoted on a node in maintenance.
-func (r *rsc) holdFor(n *node, held instance.State) {
+// holdFor keeps other nodes from taking over what an operator has stopped or demoted on a node in maintenance. A removed resource counts as
+// still active, which holds the service under any name.
+func (w *world) holdFor(r *rsc, n *node, held instance.State) {
+	if r.removed && held == instance.Promoted {
+		w.activate(r, n, rolePromoted)
+	} else if r.removed && held == instance.Started {
+		w.activate(r, n, roleStarted)
+	}
 	if held == instance.Promoted && r.promotable() && (r.role != rolePromoted || !r.isRunningOn(n)) {
 		r.inClone().clone.reserved.add(n)
 	}

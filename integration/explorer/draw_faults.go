@@ -103,11 +103,13 @@ func (s subject) workByHand() {
 		s.switchRoles()
 	case s.oneIn(4): // the cluster looks while it is stopped
 		s.do(byHand("stop", holder), s.of("reload same", "refresh"), "settle")
+		s.mayRestructure()
 	case s.oneIn(2):
 		s.do(byHand("start", other), byHand("stop", holder))
 		s.mayRedefine()
 	default:
 		s.do(s.of(byHand("start", other), byHand("stop", holder)))
+		s.mayRestructure()
 	}
 	s.do(off)
 	s.mayRedefine()
@@ -118,6 +120,19 @@ func (s subject) mayRedefine() {
 	if s.oneIn(3) {
 		s.do(s.of(words("param", s.ids[s.service], "place v1"), "edit delete "+s.id), "settle")
 	}
+}
+
+// mayRestructure sometimes renames, deletes or regroups a service on which an operator has worked.
+func (s subject) mayRestructure() {
+	switch s.IntN(4) {
+	case 0:
+		s.rename()
+	case 1:
+		s.restructure()
+	default:
+		return
+	}
+	s.do("settle")
 }
 
 // workOnTwoNodes changes a service while two nodes are in maintenance, and ends that on one node at a time.

@@ -177,10 +177,7 @@ func (s subject) restructure() {
 	case kind == 0:
 		s.andBack("edit delete "+s.id, "undo")
 	case kind == 1 && t.kind != bundleTop:
-		s.do(words("edit rename", primitive, primitive+"x"))
-		if s.ids[s.service] += "x"; t.id == primitive {
-			t.id += "x"
-		}
+		s.rename()
 	case kind == 2 && t.kind == groupTop:
 		s.do(words("edit modgroup", t.id, "remove", primitive))
 	case kind == 3 && t.kind == groupTop && other.kind == primitiveTop && len(s.constraints) == 0 && !slices.Contains(s.tied, other): // a constraint could become a cycle
@@ -195,6 +192,17 @@ func (s subject) restructure() {
 		s.andBack(words(all...), "undo")
 	default:
 		s.addConstraint()
+	}
+}
+
+func (s subject) rename() {
+	primitive := s.ids[s.service]
+	if s.top.kind == bundleTop {
+		return
+	}
+	s.do(words("edit rename", primitive, primitive+"x"))
+	if s.ids[s.service] += "x"; s.top.id == primitive {
+		s.top.id += "x"
 	}
 }
 

@@ -120,11 +120,17 @@ func (w *world) checkOperation(op *operation, x *instance) {
 }
 
 func (c *check) checkCount() {
+	paused := c.service.paused
+	if paused != nil && paused.place != c.place && baseID(paused) != c.leaf.ID { // with another name and other parameters, it is another service
+		paused = nil
+	}
 	switch {
-	case c.starts() && c.service.pausedOn != nil && c.leaf.single():
-		c.violate(RuleHandsOff, "an operator works on it on %s", c.service.pausedOn.name)
-	case c.starts() && c.service.pausedOn != nil && c.leaf.clone != nil && c.x == nil && c.old.number(c.leaf.clone, "clone-max", 0) == 1:
-		c.violate(RuleHandsOff, "an operator works on its only instance on %s", c.service.pausedOn.name)
+	case c.starts() && paused != nil && c.leaf.single():
+		c.violate(RuleHandsOff, "an operator works on it on %s", paused.on.name)
+	case c.starts() && paused != nil && c.leaf.clone != nil && c.x == nil && c.old.number(c.leaf.clone, "clone-max", 0) == 1:
+		c.violate(RuleHandsOff, "an operator works on its only instance on %s", paused.on.name)
+	case c.Operation == resources.Promote && paused != nil && paused.promoted && c.leaf.clone != nil && c.old.number(c.leaf.clone, "promoted-max", 1) == 1:
+		c.violate(RuleHandsOff, "an operator works on its primary on %s", paused.on.name)
 	case c.starts():
 		for _, y := range c.others() {
 			if c.leaf.single() || y.number == c.number && (c.number != "" || y.on == c.m) {

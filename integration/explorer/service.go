@@ -19,7 +19,7 @@ type service struct {
 
 	disturbed   bool      // it has had a fault, so a failure is no surprise
 	byHand      bool      // an operator has changed it since the cluster was last found in order
-	pausedOn    *machine  // an operator has stopped it there during the maintenance of that node
+	paused      *instance // an operator has stopped it during the maintenance of its node
 	recoveredAt time.Time // its first start after a power cut
 	lastStop    stopRecord
 }

@@ -133,8 +133,10 @@ func (w *world) configure(next *cib.Configuration) error {
 		return err
 	}
 	w.configurations = append(w.configurations, before.Configuration)
-	for _, m := range w.machines { // a renamed or cloned resource is a new one
-		w.release(m.name)
+	for _, m := range w.machines {
+		if !w.inMaintenance(w.state(), m) {
+			w.release(m.name)
+		}
 	}
 	return nil
 }

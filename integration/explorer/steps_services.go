@@ -55,7 +55,7 @@ func (w *world) setDevice(s Step) error {
 func (w *world) isUnwatched(l *leaf, m *machine) bool {
 	c := w.state()
 	s := w.layout(c)
-	return s.Maintenance() || w.inMaintenance(c, m) || l.service.pausedOn != nil && len(w.running(l.service)) == 0 || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
+	return s.Maintenance() || w.inMaintenance(c, m) || l.service.paused != nil && len(w.running(l.service)) == 0 || s.MetaTrue(l.Resource, l.ancestors, "maintenance", false)
 }
 
 // changeByHand is what an operator does to a service while the cluster does not watch it: on a member that has left, on a remote node whose
@@ -94,7 +94,7 @@ func (w *world) changeByHand(s Step) error {
 	case action == "stop" && x != nil:
 		x.crashed = true
 		if x.healthy() && x.started && w.inMaintenance(c, m) {
-			service.pausedOn = m
+			service.paused = x
 		}
 	case action == "demote" && x != nil && x.promoted:
 		x.promoted, x.promoting = false, false
@@ -154,8 +154,8 @@ func (w *world) expectFound(s *service) {
 // release ends the claims of a node in maintenance on what was stopped there by hand.
 func (w *world) release(node string) {
 	for _, s := range w.services {
-		if s.pausedOn != nil && s.pausedOn.name == node {
-			s.pausedOn = nil
+		if s.paused != nil && s.paused.on.name == node {
+			s.paused = nil
 		}
 	}
 }
