@@ -422,14 +422,13 @@ func (w *world) actClone(r *rsc) {
 	if r.clone.promotable {
 		w.pairs(r)
 		promote, promoted := w.action(r, taskPromote, nil, 0), w.action(r, taskPromoted, nil, 0)
-		demote, demoted := w.action(r, taskDemote, nil, 0), w.action(r, taskDemoted, nil, 0)
+		demoted := w.action(r, taskDemoted, nil, 0)
 		promoted.minimum = 1
 		w.order(running, promote, 0)
 		w.order(demoted, promote, 0)
 		w.order(stopped, promote, 0)
 		w.order(demoted, stop, 0)
 		w.order(demoted, start, 0)
-		w.order(demote, demoted, 0)
 		for _, k := range r.kids {
 			w.wrap(r, k, taskPromote, taskPromoted, anyOf)
 			w.wrap(r, k, taskDemote, taskDemoted, 0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
@@ -121,6 +122,37 @@ func TestRenamedCloneStartsButIsNotPromotedBesideItsFormerPrimary(t *testing.T) 
 	}
 	if got := activeText(reconfigured(t, state, n1Online+clone("y", "n2"))); got != "y@n1 y@n2*" {
 		t.Errorf("after the maintenance, active are %s", got)
+	}
+}
+
+func TestRenamedCloneIsManagedOnNodesThatAreNotInMaintenance(t *testing.T) {
+	clone := func(id string) string {
+		return "primitive " + id + " ocf:test:db\nclone c " + id + " meta promotable=true\n"
+	}
+	state, now := &cib.CIB{}, time.Unix(1900000000, 0)
+	reconfigured(t, state)
+	state.Status.Nodes[1].Attributes = meta("master-x", "5", "master-y", "5")
+	if got := activeText(reconfigured(t, state, n1Online+clone("x"))); got != "x@n1 x@n2*" {
+		t.Fatalf("active are %s", got)
+	}
+	conf, err := crm.Parse("property stonith-enabled=false\nnode n2: n2\n" + n1Maintenance + clone("y"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state.Configuration = *conf
+	probed, _, err := outcome.Execute(state, Plan(state, now).Graph, now, func(a *transition.Action) outcome.Verdict {
+		return outcome.Verdict{Failed: cib.BaseID(a.Resource) == "y" && a.Node == "n2" && a.Operation == taskMonitor, RC: rcPromoted}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	state = owned(probed)
+	transition.Definition{Origin: transition.RefOf("x")}.Store(instance.On(state.NodeState("n2"), "y").Last) // as the coordinator records it
+	if got := activeText(reconfigured(t, state, n1Maintenance+clone("y"))); got != "x@n1 y@n2*" {
+		t.Errorf("active are %s", got)
+	}
+	if got := activeText(reconfigured(t, state, n1Maintenance+clone("y")+"location away c -inf: n2")); got != "x@n1" {
+		t.Errorf("after a ban, active are %s", got)
 	}
 }
 

@@ -183,8 +183,8 @@ func (w *world) actForget(r *rsc) {
 		w.clearFailures(r, n)
 	}
 	for _, n := range r.otherAgent {
-		if (r.next == roleStopped || !r.managed) && r.isRunningOn(n) {
-			continue // it stops first, or stays known as running while it is unmanaged
+		if (r.next == roleStopped || !r.managed) && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil {
+			continue // it stops first, or stays known as running or held while it is unmanaged
 		}
 		w.forget(r, n, "its agent changed")
 	}

@@ -9,16 +9,20 @@ func (w *world) active(after bool) []Placement {
 		if r.kind == cib.KindBundle {
 			out = append(out, w.activeReplicas(r, after)...)
 		}
-		if r.kind != cib.KindPrimitive || inBundle(r) {
-			continue
+		if r.primitive() && !inBundle(r) {
+			out = append(out, w.placements(r, after)...)
 		}
-		if !after {
-			for _, n := range r.running {
-				out = append(out, Placement{r.id, n.name, r.role.String()})
-			}
-			continue
-		}
-		out = append(out, w.activeAfter(r)...)
+	}
+	return out
+}
+
+// placements lists where a primitive is active now, or after the transition.
+func (w *world) placements(r *rsc, after bool) (out []Placement) {
+	if after {
+		return w.activeAfter(r)
+	}
+	for _, n := range r.running {
+		out = append(out, Placement{r.id, n.name, r.role.String()})
 	}
 	return out
 }
@@ -30,15 +34,7 @@ func (w *world) inside(after bool) []Placement {
 		if r.bundle == nil || r.bundle.inner == nil {
 			continue
 		}
-		r.bundle.inner.leaves(func(l *rsc) {
-			if after {
-				out = append(out, w.activeAfter(l)...)
-				return
-			}
-			for _, n := range l.running {
-				out = append(out, Placement{l.id, n.name, l.role.String()})
-			}
-		})
+		r.bundle.inner.leaves(func(l *rsc) { out = append(out, w.placements(l, after)...) })
 	}
 	return out
 }
@@ -49,23 +45,13 @@ func inBundle(r *rsc) bool { return r.uber().kind == cib.KindBundle }
 // activeReplicas lists the replicas of a bundle: each on its container's host, in the role of what runs inside.
 func (w *world) activeReplicas(r *rsc, after bool) []Placement {
 	var out []Placement
-	list := func(k *rsc) []Placement {
-		if after {
-			return w.activeAfter(k)
-		}
-		var p []Placement
-		for _, n := range k.running {
-			p = append(p, Placement{k.id, n.name, k.role.String()})
-		}
-		return p
-	}
 	for _, p := range r.bundle.replicas {
 		if p.container == nil {
 			continue
 		}
-		for _, c := range list(p.container) {
+		for _, c := range w.placements(p.container, after) {
 			if p.inst != nil {
-				inner := list(firstLeaf(p.inst))
+				inner := w.placements(firstLeaf(p.inst), after)
 				if len(inner) == 0 {
 					continue
 				}

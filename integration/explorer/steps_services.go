@@ -139,7 +139,7 @@ func (w *world) noteCommand(s Step) {
 			x.leftBehind = true
 		}
 		far.fenceable = far.fenceable || slices.ContainsFunc(far.instances, func(x *instance) bool { // once it is managed again
-			return x.foreign || unmanagedOn(w.state(), baseID(x), far.name)
+			return x.foreign || unmanagedAnywhere(w.state(), baseID(x))
 		})
 	}
 }
