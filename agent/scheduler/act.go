@@ -306,13 +306,19 @@ func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
 	}
 }
 
-// actGroup makes the pseudo actions of a group around those of its members.
-func (w *world) actGroup(r *rsc) {
-	start, running := w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
-	stop, stopped := w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
+// actMarks makes the pseudo actions that begin and end the start and the stop of a collection.
+func (w *world) actMarks(r *rsc) (start, running, stop, stopped *action) {
+	start, running = w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
+	stop, stopped = w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
 	w.order(start, running, 0)
 	w.order(stop, stopped, 0)
 	w.order(stopped, start, 0)
+	return start, running, stop, stopped
+}
+
+// actGroup makes the pseudo actions of a group around those of its members.
+func (w *world) actGroup(r *rsc) {
+	_, running, _, _ := w.actMarks(r)
 	promotable := r.promotable()
 	if promotable {
 		w.pairs(r)

@@ -309,11 +309,7 @@ func (w *world) actBundle(r *rsc) {
 	for _, k := range r.kids {
 		w.act(k)
 	}
-	start, running := w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
-	stop, stopped := w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
-	w.order(start, running, 0)
-	w.order(stop, stopped, 0)
-	w.order(stopped, start, 0)
+	_, running, stop, stopped := w.actMarks(r)
 	running.minimum = 1
 	for _, p := range r.bundle.replicas {
 		w.actReplica(r, p)

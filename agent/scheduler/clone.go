@@ -397,11 +397,7 @@ func nodeOf(k *rsc) *node { return k.assigned }
 
 // actClone makes the pseudo actions of a clone around those of its instances.
 func (w *world) actClone(r *rsc) {
-	start, running := w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
-	stop, stopped := w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
-	w.order(start, running, 0)
-	w.order(stop, stopped, 0)
-	w.order(stopped, start, 0)
+	start, running, stop, stopped := w.actMarks(r)
 	running.minimum = 1
 	var searched edgeFlag
 	if !r.active(false) { // as with a single resource: it may be active where one cannot look yet

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"paceline/agent/api"
-	"paceline/agent/cib"
 )
 
 func (s *handler) web(ctx context.Context, _ *request) (any, error) {
@@ -36,8 +35,7 @@ func (s *handler) revokeAllTokens(ctx context.Context, q *request) error {
 		return err
 	}
 	for _, t := range snap.CIB.Status.Access {
-		q.objects = append(q.objects, "access token "+t.ID+" of "+t.User)
-		if _, err := s.State.Apply(ctx, Command{Change: cib.Change{SetAccess: &cib.SetAccess{ID: t.ID}}, User: q.who.user}); err != nil {
+		if err := s.setAccess(ctx, q, t, nil); err != nil {
 			return err
 		}
 	}

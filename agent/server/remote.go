@@ -289,11 +289,17 @@ func (s *handler) accessCreate(ctx context.Context, q *request) (any, error) {
 		ID: hash[:tokenID], User: r.User, Scope: r.Scope, Roles: strings.Join(r.Roles, " "), Hash: hash, By: q.who.user,
 		Created: now.Unix(), Expires: expires.Unix(),
 	}
-	q.objects = append(q.objects, "access token "+t.ID+" of "+t.User)
-	if _, err := s.State.Apply(ctx, Command{Change: cib.Change{SetAccess: &cib.SetAccess{ID: t.ID, Token: t}}, User: q.who.user}); err != nil {
+	if err := s.setAccess(ctx, q, t, t); err != nil {
 		return nil, err
 	}
 	return &api.AccessReply{Schema: api.Schema, Text: text, Token: describeToken(t, now)}, nil
+}
+
+// setAccess replaces the stored token with the ID of t by next, or revokes it if next is nil.
+func (s *handler) setAccess(ctx context.Context, q *request, t, next *cib.AccessToken) error {
+	q.objects = append(q.objects, "access token "+t.ID+" of "+t.User)
+	_, err := s.State.Apply(ctx, Command{Change: cib.Change{SetAccess: &cib.SetAccess{ID: t.ID, Token: next}}, User: q.who.user})
+	return err
 }
 
 func checkAccess(q *request, r *api.AccessRequest, c *cib.Configuration) error {
@@ -336,8 +342,7 @@ func (s *handler) accessRevoke(ctx context.Context, q *request) (any, error) {
 		return nil, api.Errorf(api.CodeNotFound, q.what, "no such access token").WithHint("`paceline access token list` lists the tokens")
 	}
 	t := snap.CIB.Status.Access[i]
-	q.objects = append(q.objects, "access token "+t.ID+" of "+t.User)
-	if _, err := s.State.Apply(ctx, Command{Change: cib.Change{SetAccess: &cib.SetAccess{ID: t.ID}}, User: q.who.user}); err != nil {
+	if err := s.setAccess(ctx, q, t, nil); err != nil {
 		return nil, err
 	}
 	return &api.AccessListReply{Schema: api.Schema, Tokens: []api.AccessToken{describeToken(t, time.Now())}}, nil
