@@ -182,7 +182,7 @@ func (w *world) leftWith(r *rsc) (at *node, since int64) {
 	}
 	for _, n := range r.hist.nodes {
 		asked, _ := strconv.ParseInt(n.attrs["shutdown"], 10, 64)
-		if n.online || n.unclean || n.remote() || n.expectedUp {
+		if n.online && !n.shutdown || n.unclean || n.remote() || n.expectedUp {
 			continue
 		}
 		list := r.hist.on(n)

@@ -103,6 +103,9 @@ func (s subject) workByHand() {
 		s.switchRoles()
 	case s.oneIn(4): // the cluster looks while it is stopped
 		s.do(byHand("stop", holder), s.of("reload same", "refresh"), "settle")
+		if s.oneIn(3) { // its package is missing for a while
+			s.do(words("fail", s.service, "probe", s.of("5", "2", "1"), strconv.Itoa(s.members)), "refresh", "settle", s.of("cleanup", "refresh "+s.id, "leave same"), "settle")
+		}
 		s.mayRestructure()
 	case s.oneIn(2):
 		s.do(byHand("start", other), byHand("stop", holder))

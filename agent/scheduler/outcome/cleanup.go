@@ -13,13 +13,14 @@ import (
 
 // Cleanup returns the changes that remove the failure of an instance, if it has one, and have it probed. What may be active stays so until the
 // probe has answered. On a node that cannot be probed, a failure stays until it is recovered, because it may be the reason to fence.
+// The hold of node maintenance stays too.
 func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
 	f := instance.Of(h)
 	if st.InCCM == "false" {
 		if f.State == instance.Failed {
 			return nil
 		}
-		if isFailure(f.Last) && !f.MayBeActive() {
+		if isFailure(f.Last) && !f.MayBeActive() && instance.Held(f.Last) == instance.Unknown {
 			return Forget(st, h.ID)
 		}
 		return clearRecord(st, h.ID)
@@ -40,7 +41,7 @@ func dropFailure(st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
 		return []cib.Change{Reprobe(st, h)}
 	case !isFailure(f.Last):
 		return append(keepCall(st, h.ID, func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }), Reprobe(st, h, drop...))
-	case instance.IsInconclusive(f.Last):
+	case instance.IsInconclusive(f.Last), neverActive(f.Last) && instance.Held(f.Last) != instance.Unknown:
 		return assume(st, h, f.Last, resources.NotRunning, drop...)
 	case neverActive(f.Last), h.Agent == settings.RemoteAgent:
 		return Forget(st, h.ID)

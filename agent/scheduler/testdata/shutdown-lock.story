@@ -124,3 +124,20 @@ nothing to do
 # box cannot run on b: it is locked to a, which is shutting down
 # app is not running: constraint #within-box colocates it with box, which is not running: no node can run it (a: it is offline; b: it is locked to a, which is shutting down)
 # app cannot run on b: it is locked to a, which is shutting down
+
+# The lock also holds in a plan that is made after the stop, and before the node has left.
+anew
+node a b
+option fencing-enabled false
+option shutdown-lock true
+primitive disk
+locate disk a 100
+run
+leave a
+history disk a stop 0
+plan
+----
+do_shutdown  on a: a is shutting down
+# no resources are placed on a: it is shutting down
+# disk is not running: no node can run it (a: it is shutting down; b: it is locked to a, which is shutting down)
+# disk cannot run on b: it is locked to a, which is shutting down
