@@ -371,8 +371,8 @@ func (s *replayed) finish() {
 	r, n, w := s.r, s.n, s.w
 	left := w.leftAlone(r, n)
 	if !n.online && !n.unclean && !n.maintenance && !n.remote() && !left {
-		// A removed resource that was left running stays active, because its new name may be managed.
-		if !w.opts.fencing || !r.managed && !r.removed || r.agent.Class == "stonith" || r.isRemote {
+		// What was left running stays active. So does a removed resource, because its new name may be managed.
+		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.agent.Class == "stonith" || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
 		if s.role >= roleStarted && r.managed {
@@ -429,8 +429,12 @@ func (r *rsc) promotable() bool {
 // leftAlone tells whether a node that is gone was told to leave r running: nobody knows that it has ended. Where nodes are fenced that
 // settles it.
 func (w *world) leftAlone(r *rsc, n *node) bool {
-	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && r.agent.Class != "stonith" &&
-		settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], r.base)
+	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && r.agent.Class != "stonith" && n.leftRunning(r)
+}
+
+// leftRunning reports whether the node's daemon was told not to stop r when it leaves.
+func (n *node) leftRunning(r *rsc) bool {
+	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], r.base)
 }
 
 // instanceOf stands for all instances of one primitive of a clone.

@@ -6,7 +6,6 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
-	"paceline/agent/cib/settings"
 )
 
 // A stale instance (see instance.Facts) is planned in its last observed state, so that it keeps its place and its capacity. It is probed
@@ -39,7 +38,7 @@ func (w *world) markUnreachable() {
 		n.vanished = n.kind == kindMember && n.expectedUp || n.kind == kindRemote && n.conn != nil && n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves()
 		for _, r := range w.all {
 			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && r.agent.Class != "stonith" &&
-				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) && settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], r.base)
+				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) && n.leftRunning(r)
 			if r.known.has(n) && n.kind == kindRemote && (hidden || n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
