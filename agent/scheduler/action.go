@@ -144,7 +144,7 @@ func (w *world) judgeRunnable(a *action) {
 	switch {
 	case n == nil:
 		a.block("there is no node to run it on")
-	case n.maintenance && !n.unclean && !n.remote() && !n.online && r.isRunningOn(n) && (a.task == taskStart || a.task == taskPromote):
+	case (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && !n.remote() && !n.online && r.isRunningOn(n) && (a.task == taskStart || a.task == taskPromote):
 		// It was left running, so it needs neither, and its dependents can stay.
 	case !n.online:
 		a.block(n.name + " is offline")
