@@ -241,7 +241,8 @@ func (w *world) orderRestartsAfterProbes() {
 	}
 	forced := map[*rsc][]*action{} // the same for the probes on all nodes
 	for _, p := range w.actions {
-		if p.task != taskMonitor || p.interval != 0 || !p.done() {
+		fills := p.task == taskStart && !p.pseudo && !p.rsc.uber().active(false)
+		if !p.isProbe() && !fills || !p.done() {
 			continue
 		}
 		stops, known := forced[p.rsc]
@@ -250,7 +251,11 @@ func (w *world) orderRestartsAfterProbes() {
 			forced[p.rsc] = stops
 		}
 		for _, s := range stops {
-			w.order(p, s, 0)
+			if fills { // a later plan could not tell that the dependent has yet to restart
+				w.order(s, p, yields)
+			} else {
+				w.order(p, s, 0)
+			}
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (c *check) recordChange() {
 
 // isolatedCase reports whether nothing but commands and its own faults can restart the service.
 func (c *check) isolatedCase() bool {
-	return c.leaf != nil && c.leaf.single() && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == "" &&
+	return c.leaf != nil && c.leaf.single() && !c.service.byHand && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == "" &&
 		!slices.ContainsFunc(c.old.dependents(c.leaf), func(x *leaf) bool { return x.service.disturbed })
 }
 

@@ -201,6 +201,11 @@ func (f Facts) WasStopped() bool {
 	return f.State == Stopped && f.Pending == nil || IsInconclusive(f.Last)
 }
 
+// MigratedAway reports whether the last operation has sent the instance to another node.
+func (f Facts) MigratedAway() bool {
+	return f.Last != nil && f.Last.Operation == "migrate_to" && f.Last.RC == "0"
+}
+
 // Uninstalled reports whether the last probe missed an agent or a program that the node had before.
 func (f Facts) Uninstalled() bool {
 	return f.Last != nil && f.Last.RC == "5" && slices.Contains(f.Last.Extra, stoppedNote)
@@ -248,7 +253,7 @@ func (f Facts) Hold(next *cib.OpRecord) {
 	held := Held(f.Last)
 	if MayBePromoted(f.Last) {
 		held = Promoted
-	} else if migrated := f.Last != nil && f.Last.Operation == "migrate_to" && f.Last.RC == "0"; f.MayBeActive() && !f.WasStopped() && !migrated {
+	} else if f.MayBeActive() && !f.WasStopped() && !f.MigratedAway() {
 		held = max(held, Started)
 	}
 	if held != Unknown && held != StateAfter(next) && !f.Released {
