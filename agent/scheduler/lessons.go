@@ -34,6 +34,7 @@ func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
+	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) })
 	for _, a := range w.actions {
 		r := a.rsc
 		if w.opts.placement != "default" && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
@@ -44,6 +45,8 @@ func (w *world) learnFromBlocks() {
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0): // it, or they, can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
+		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
+			w.pinned[r.id] = "the load is balanced when the probes have answered"
 		case a.task == taskStop && w.movesInVain(r):
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).dependentIsPlaced):

@@ -16,21 +16,27 @@ var clusterInitCommand = command{
 	path: "cluster init", short: "create a cluster with this node as its first node", run: runInit,
 	long: "Creates the cluster key and the initial configuration, and prints a join token for the next node. All flags are\n" +
 		"optional: the node name defaults to the host name, and the address to the source address of the default route.",
-	flags: []flag{
+	flags: append([]flag{
 		{name: "name", kind: flagText, def: "paceline", usage: "`CLUSTER` name"},
 		{name: "nodes", kind: flagNumber, def: "2", usage: "planned `NUMBER` of nodes; prints a join command for each of the others"},
+	}, memberFlags(flag{name: "profile", kind: flagText, def: "lan, with node-timeout=3s", usage: "timing `PROFILE`: lan, fast or wan"})...),
+	examples: []string{"paceline cluster init --name shop --address 10.0.0.1", "paceline cluster init --address 10.0.0.1 --link 10.1.0.1"},
+}
+
+// memberFlags returns the flags that 'cluster init' and 'cluster join' share, around one that only one of them has.
+func memberFlags(own flag) []flag {
+	return []flag{
 		{name: "node", kind: flagText, def: "the host name", usage: "`NAME` of this node"},
 		{name: "address", kind: flagText, def: "source address of the default route", usage: "`ADDRESS` at which other nodes reach this node"},
 		{name: "link", kind: flagList, usage: "`ADDRESS` of this node on an additional network; list networks in the same order on all nodes"},
-		{name: "profile", kind: flagText, def: "lan, with node-timeout=3s", usage: "timing `PROFILE`: lan, fast or wan"},
+		own,
 		{name: "gossip-port", kind: flagNumber, def: "7946", usage: "gossip `PORT` (UDP and TCP)"},
 		{name: "peer-port", kind: flagNumber, def: "7947", usage: "`PORT` for all other cluster traffic (TCP)"},
 		{name: "watchdog", kind: flagText, usage: "watchdog `DEVICE` that resets this node if the daemon hangs, such as /dev/watchdog"},
 		{name: "watchdog-timeout", kind: flagNumber, def: "5", usage: "watchdog timeout in `SECONDS`"},
 		{name: "sbd", kind: flagList, usage: "shared disk `DEVICE` for SBD poison pills; repeat for up to three disks"},
 		flagJSON,
-	},
-	examples: []string{"paceline cluster init --name shop --address 10.0.0.1", "paceline cluster init --address 10.0.0.1 --link 10.1.0.1"},
+	}
 }
 
 // initNodesMax limits the join tokens that 'cluster init' prints.
@@ -135,19 +141,8 @@ var clusterJoinCommand = command{
 	long: "The token is a secret: pass '-' to read it from standard input, which keeps it out of the process list. With a token\n" +
 		"from `paceline node token NAME`, the machine joins as a remote node instead. A remote node is not a cluster member, and\n" +
 		"the options below do not apply to it.",
-	args: []arg{{name: "TOKEN"}},
-	flags: []flag{
-		{name: "node", kind: flagText, def: "the host name", usage: "`NAME` of this node"},
-		{name: "address", kind: flagText, def: "source address of the default route", usage: "`ADDRESS` at which other nodes reach this node"},
-		{name: "link", kind: flagList, usage: "`ADDRESS` of this node on an additional network; list networks in the same order on all nodes"},
-		{name: "witness", usage: "join as a witness, which votes but runs no resources"},
-		{name: "gossip-port", kind: flagNumber, def: "7946", usage: "gossip `PORT` (UDP and TCP)"},
-		{name: "peer-port", kind: flagNumber, def: "7947", usage: "`PORT` for all other cluster traffic (TCP)"},
-		{name: "watchdog", kind: flagText, usage: "watchdog `DEVICE` that resets this node if the daemon hangs, such as /dev/watchdog"},
-		{name: "watchdog-timeout", kind: flagNumber, def: "5", usage: "watchdog timeout in `SECONDS`"},
-		{name: "sbd", kind: flagList, usage: "shared disk `DEVICE` for SBD poison pills; repeat for up to three disks"},
-		flagJSON,
-	},
+	args:     []arg{{name: "TOKEN"}},
+	flags:    memberFlags(flag{name: "witness", usage: "join as a witness, which votes but runs no resources"}),
 	examples: []string{"paceline cluster join paceline1.eyJ0...", "ssh node1 paceline cluster token | paceline cluster join -"},
 }
 

@@ -62,6 +62,8 @@ history files b monitor 7
 plan
 ----
 start net on a: no node is preferred, and this one is the least loaded
+    after stop disk on a
+    after stop files on a
 stop disk on a: net starts
     after stop files on a
 start disk on a: net starts

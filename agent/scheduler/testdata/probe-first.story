@@ -18,8 +18,10 @@ monitor app on far: its state there is unknown
 start store:0 on far: no node is preferred, and this one is the least loaded
     after monitor store:0 on far
     after start far on a
+    after stop app on a
 start store:1 on a: it is the only eligible node
     after monitor store:0 on far
+    after stop app on a
 stop app on a: it moves to far
     after monitor store:0 on far
     after start far on a
