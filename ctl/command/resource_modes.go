@@ -86,8 +86,7 @@ var resourceBanCommand = command{
 	path: "resource ban", short: "prevent a resource from running on a node", run: runBan,
 	long: "NODE defaults to the node where the resource is running. The constraint remains until 'resource clear', or until\n" +
 		"LIFETIME expires (PT30M, 2h, \"2031-03-04 18:00\"). It is shown in 'status'.",
-	args: []arg{{name: "RESOURCE", kind: argResource}, {name: "NODE", kind: argNode, optional: true},
-		{name: "LIFETIME", optional: true}, {name: "force", kind: argChoice, values: []string{"force"}, optional: true}},
+	args:     placementArgs,
 	flags:    append([]flag{{name: "until", kind: flagDuration, usage: "lift the ban after this `TIME`"}}, writes...),
 	examples: []string{"paceline resource ban web node2 --until 2h", "paceline resource ban web node2 PT30M"},
 }
@@ -212,7 +211,7 @@ func (in *invocation) confirmNetworkSafe() error {
 var resourceRefreshCommand = command{
 	path: "resource refresh", aliases: []string{"reprobe"}, short: "clear failures and probe resources again", run: runRefresh,
 	long:     "Unlike 'cleanup', this also probes resources that have not failed. No resource is stopped for the probe.",
-	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}, {name: "NODE", kind: argNode, optional: true}, {name: "force", kind: argChoice, values: []string{"force"}, optional: true}},
+	args:     reprobeArgs,
 	flags:    []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline resource refresh", "paceline resource refresh web node2 --wait"},
 }

@@ -170,8 +170,7 @@ var resourceMoveCommand = command{
 		"constraint is then removed, unless the resource would move back; in that case it is kept and a note is printed. Moving a\n" +
 		"resource in a group moves the whole group. With LIFETIME (PT30M, 2h, \"2031-03-04 18:00\"), the constraint is kept until\n" +
 		"it expires. Moving a virtual machine back to its source cancels its live migration.",
-	args: []arg{{name: "RESOURCE", kind: argResource}, {name: "NODE", kind: argNode, optional: true},
-		{name: "LIFETIME", optional: true}, {name: "force", kind: argChoice, values: []string{"force"}, optional: true}},
+	args: placementArgs,
 	flags: append([]flag{
 		{name: "stay", usage: "keep the constraint until 'resource clear'"},
 		{name: "until", kind: flagDuration, usage: "keep the constraint for this `TIME`"},
@@ -196,9 +195,16 @@ func runMove(in *invocation) error {
 	})
 }
 
+// The arguments of move and ban, and those of cleanup and refresh.
+var (
+	forceArg      = arg{name: "force", kind: argChoice, values: []string{"force"}, optional: true}
+	placementArgs = []arg{{name: "RESOURCE", kind: argResource}, {name: "NODE", kind: argNode, optional: true}, {name: "LIFETIME", optional: true}, forceArg}
+	reprobeArgs   = []arg{{name: "RESOURCE", kind: argResource, optional: true}, {name: "NODE", kind: argNode, optional: true}, forceArg}
+)
+
 var resourceCleanupCommand = command{
 	path: "resource cleanup", short: "clear failures, probe the resources again and retry", run: runCleanup,
-	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}, {name: "NODE", kind: argNode, optional: true}, {name: "force", kind: argChoice, values: []string{"force"}, optional: true}},
+	args:     reprobeArgs,
 	flags:    []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline resource cleanup", "paceline resource cleanup web node2 --wait"},
 }
