@@ -51,6 +51,15 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 	})
 }
 
+// bootedAfter reports whether n is a guest whose container has started after k, which has erased the guest's history.
+func (w *world) bootedAfter(n *node, k *record) bool {
+	if n.conn == nil || n.conn.container == nil {
+		return false
+	}
+	start, _ := w.latest(n.conn.container, n.conn.container.current(), taskStart)
+	return start != nil && start.follows(k)
+}
+
 // stoppedAfter tells whether a stop followed on the node.
 func stoppedAfter(after []*record) bool {
 	return slices.ContainsFunc(after, func(k *record) bool { return k.task == taskStop && k.status == cib.OpDone && k.rc == rcOK })
@@ -94,7 +103,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 	if from != nil && stoppedAfter(after) && k.follows(from) { // the failure of an earlier migration
 		from = nil
 	}
-	if from == nil && target != nil && w.newerOn(r, target, k) {
+	if from == nil && target != nil && (w.newerOn(r, target, k) || w.bootedAfter(target, k)) {
 		// The target has been heard of since: what it says counts. The source may still hold a remainder.
 		s.role = roleStarted
 		if w.newerOn(r, s.n, k) {
