@@ -13,8 +13,7 @@ import (
 
 var clusterHealthCommand = command{
 	path: "cluster health", short: "check the cluster for current and potential problems (same as 'doctor')", run: runDoctor,
-	args:  []arg{{name: "CHECK", kind: argChoice, values: checkNames, optional: true, repeat: true}},
-	flags: []flag{{name: "strict", usage: "exit with status 1 on warnings too"}, flagJSON}, examples: []string{"paceline cluster health"},
+	args: doctorCommand.args, flags: doctorCommand.flags, examples: []string{"paceline cluster health"},
 }
 
 var doctorCommand = command{
