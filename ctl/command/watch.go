@@ -62,10 +62,7 @@ func (in *invocation) statuses(ctx context.Context, out chan<- seen) error {
 		if first || errors.Is(last, &api.Error{Code: api.CodeForbidden}) {
 			return last
 		}
-		if !send(seen{err: last}) {
-			return nil
-		}
-		if !clock.Sleep(ctx, watchPause) {
+		if !send(seen{err: last}) || !clock.Sleep(ctx, watchPause) {
 			return nil
 		}
 	}
