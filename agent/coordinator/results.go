@@ -179,7 +179,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			c.say("debug", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "took", r.TookMS)
 		case !outcome.IsFailure(r) && r.RC != int(resources.NotRunning):
 			c.say("info", r.Resource+" was found running on "+r.Node)
-		case !outcome.IsFailure(r) && !r.Unasked:
+		case !outcome.IsFailure(r) && (!r.Unasked || !outcome.IsConfigured(c.snap.CIB, &cib.ResourceHistory{ID: r.Resource, Agent: r.Agent})):
 			c.say("info", r.Resource+" was found stopped on "+r.Node)
 		default:
 			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "rc", r.RC, "reason", r.ExitReason)

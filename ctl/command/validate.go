@@ -142,7 +142,7 @@ func runSchema(in *invocation) error {
 var configureUpgradeCommand = command{
 	path: "configure upgrade", short: "do nothing: the configuration always uses the latest schema", run: runUpgrade,
 	long: "Provided for compatibility. 'configure import' and 'configure load' upgrade their input automatically.",
-	args: []arg{{name: "force", kind: argChoice, values: []string{"force"}, optional: true}}, examples: []string{"paceline configure upgrade"},
+	args: []arg{forceArg}, examples: []string{"paceline configure upgrade"},
 }
 
 func runUpgrade(in *invocation) error {

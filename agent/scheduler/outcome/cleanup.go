@@ -66,7 +66,7 @@ func failureRecords(f instance.Facts) []string {
 
 // Release is Cleanup for a resource that an operator names in a refresh. That also forgets a removed resource that the cluster does not or cannot stop.
 func Release(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
-	if st.InCCM != "false" && !isConfigured(c, h) && (!stopsRemoved(c, st) || isFailure(instance.Of(h).Last)) {
+	if st.InCCM != "false" && !IsConfigured(c, h) && (!stopsRemoved(c, st) || isFailure(instance.Of(h).Last)) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
 	return Cleanup(c, st, h)
@@ -80,7 +80,7 @@ func ReleaseOn(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Chan
 	if st.InCCM == "false" && st.Expected == "down" && !f.MayBeActive() || st.InCCM != "false" && (unusable || instance.Held(f.Last) != instance.Unknown) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
-	if st.InCCM != "false" && isRunning(f) && f.Failure == nil && nodeInMaintenance(c, st) && isConfigured(c, h) {
+	if st.InCCM != "false" && isRunning(f) && f.Failure == nil && nodeInMaintenance(c, st) && IsConfigured(c, h) {
 		return []cib.Change{mark(st, h, instance.ReleasedNote)}
 	}
 	return Release(c, st, h)
@@ -97,8 +97,8 @@ func neverActive(op *cib.OpRecord) bool {
 		slices.Contains(op.Extra, cib.Attr{Name: cib.UnstartedAttribute, Value: "true"})
 }
 
-// isConfigured reports whether the scheduler knows the resource. Guest connections and bundle parts have no primitives.
-func isConfigured(c *cib.CIB, h *cib.ResourceHistory) bool {
+// IsConfigured reports whether the scheduler knows the resource. Guest connections and bundle parts have no primitives.
+func IsConfigured(c *cib.CIB, h *cib.ResourceHistory) bool {
 	id := cib.BaseID(h.ID)
 	r := c.Configuration.Resource(id)
 	return r != nil && r.Kind == cib.KindPrimitive || h.Agent == settings.RemoteAgent ||

@@ -63,7 +63,7 @@ func Reconcile(c *cib.CIB, st *cib.NodeState, inv *Inventory) (out []Mismatch) {
 		f, h, why := instance.Of(held[x.Resource]), &cib.ResourceHistory{ID: x.Resource, Agent: x.Agent}, ""
 		switch {
 		case inv.Unsettled[x.Resource], f.Pending != nil:
-		case f.State == instance.Unknown && NewestCall(st, h.ID) > 0 && !isConfigured(c, h): // see Release
+		case f.State == instance.Unknown && NewestCall(st, h.ID) > 0 && !IsConfigured(c, h): // see Release
 		case f.State == instance.Unknown:
 			why = "it is running on the node, but the status has no record of it"
 		case f.State == instance.Stopped:

@@ -188,10 +188,7 @@ func (r *Runner) Serve(ctx context.Context, l net.Listener) {
 func (r *Runner) expire(ctx context.Context, resource string, after time.Duration) {
 	a := r.incomingOf(resource)
 	mine := a.currentGeneration()
-	if !clock.Sleep(ctx, after) {
-		return
-	}
-	if a.currentGeneration() != mine {
+	if !clock.Sleep(ctx, after) || a.currentGeneration() != mine {
 		return
 	}
 	if err := r.handleEvent(ctx, internalRequest(resource), eventExpire); err != nil {

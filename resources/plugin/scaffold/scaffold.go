@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -105,11 +106,7 @@ func sdk() (map[string][]byte, error) {
 
 // write makes the files, none of which may be there.
 func write(dir string, files map[string][]byte) ([]string, error) {
-	var made []string
-	for path := range files {
-		made = append(made, path)
-	}
-	slices.Sort(made)
+	made := slices.Sorted(maps.Keys(files))
 	for _, path := range made {
 		if _, err := os.Lstat(filepath.Join(dir, path)); !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%s already exists", filepath.Join(dir, path))
