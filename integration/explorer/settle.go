@@ -179,7 +179,8 @@ func (w *world) resolveBlocked() (found bool) {
 		for _, m := range w.machines { // what is blocked has no monitor
 			found = found || slices.ContainsFunc(m.instances, func(y *instance) bool { return y.service == x.service && y.crashed })
 		}
-		for i, y := range w.running(x.service) {
+		hidden := func(y *instance) bool { return y.unseen && y.place != l.Params(x.Resource)["place"] } // no probe finds it, so it blocks nothing
+		for i, y := range slices.DeleteFunc(w.running(x.service), hidden) {
 			if i > 0 || y.sick {
 				w.hurt(y, true)
 				found = true
