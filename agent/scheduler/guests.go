@@ -48,14 +48,14 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 	return r
 }
 
-// isDetached reports whether n is a healthy guest whose connection was stopped for the migration of its container. Its resources keep
+// isDetached reports whether n is a healthy guest whose connection was stopped, as for the migration of its container. Its resources keep
 // running until it is connected again.
 func (n *node) isDetached() bool {
 	if n.kind != kindGuest || n.conn == nil || n.conn.failed || len(n.conn.running) > 0 {
 		return false
 	}
 	c := n.conn.container
-	return c != nil && c.migratable && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
+	return c != nil && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
 }
 
 // isEnding reports whether the plan stops the container of a guest, other than by a migration.
