@@ -55,7 +55,7 @@ func (n *node) isDetached() bool {
 		return false
 	}
 	c := n.conn.container
-	return c != nil && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
+	return c != nil && !n.bundle && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
 }
 
 // isEnding reports whether the plan stops the container of a guest, other than by a migration.
