@@ -3,6 +3,7 @@ package adopt
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -81,9 +82,7 @@ func (s *section) merged(name string) *section {
 	for _, c := range s.children {
 		if c.name == name {
 			out.line, out.children = c.line, append(out.children, c.children...)
-			for k, v := range c.values {
-				out.values[k] = v
-			}
+			maps.Copy(out.values, c.values)
 		}
 	}
 	return out
