@@ -12,7 +12,7 @@ import (
 
 // A daemon that is stopped in maintenance leaves its resources running, so the site must not give their ticket away.
 func TestTicketStaysWhileAResourceIsLeftBehind(t *testing.T) {
-	m := maintenances[2] // of the resource; in a wider maintenance the scheduler itself takes it for active
+	m := maintenances[2] // of the resource
 	// A move does not begin while the resource is unmanaged, but a revocation does.
 	for when, to := range map[string]string{"before the move": "west", "during a revocation": ""} {
 		t.Run(when, func(t *testing.T) {

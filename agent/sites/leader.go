@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -480,7 +481,8 @@ func (l *leader) awaitInactive(ctx context.Context, ticket string, t *managedTic
 			if l.tenure.Err() != nil {
 				return fmt.Errorf("ticket %s was not released, because this node lost its role as coordinator (hint: check `paceline site status`, then repeat the command)", ticket)
 			}
-			return fmt.Errorf("the resources that depend on ticket %s did not stop in time, so the site keeps the ticket: %w", ticket, ctx.Err())
+			return cmp.Or(l.checkLeftBehind(ticket),
+				fmt.Errorf("the resources that depend on ticket %s did not stop in time, so the site keeps the ticket: %w", ticket, ctx.Err()))
 		}
 	}
 	return nil
@@ -497,8 +499,8 @@ func (l *leader) stopForMove(ctx context.Context, ticket string, t *managedTicke
 	return l.awaitInactive(ctx, ticket, t)
 }
 
-// checkLeftBehind returns an error if a resource of the ticket may run on a node that left while it was unmanaged. Node.Inactive does not
-// see it, because the scheduler ignores an unmanaged resource on such a node.
+// checkLeftBehind returns an error if a resource of the ticket may run on a node that left while it was unmanaged. Node.Inactive sees
+// only those that were recorded as active there.
 func (l *leader) checkLeftBehind(ticket string) error {
 	if why := l.leftBehind(ticket); why != "" {
 		return fmt.Errorf("this site keeps ticket %s: %s", ticket, why)

@@ -3,6 +3,7 @@ package ocftools
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -160,9 +161,7 @@ func (s sections) choose(include, exclude []string) error {
 					s[n] = on == (name == "all")
 				}
 			case name == "default":
-				for n, v := range defaultSections(false) {
-					s[n] = v
-				}
+				maps.Copy(s, defaultSections(false))
 			case slices.Contains(sectionNames, name):
 				s[name] = on
 			default:
