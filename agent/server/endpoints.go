@@ -301,9 +301,7 @@ func (s *handler) leave(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.Node == "" {
-		r.Node = l.Node
-	}
+	r.Node = cmp.Or(r.Node, l.Node)
 	if another := q.who.forwarded != "" || r.Node != l.Node; another {
 		for _, m := range l.Members {
 			if m.Name == r.Node && m.State == status.MemberAlive {
