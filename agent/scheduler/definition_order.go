@@ -94,7 +94,8 @@ func (r *rsc) hasFormerName(n *node) bool {
 }
 
 // orderRenamed restarts a service that is active under both its new and its removed name, because the stop of either ends it. The new name
-// stops first, so that no plan finds it recorded as running afterwards.
+// stops first, so that no plan finds it recorded as running afterwards. If the removed name waits for the maintenance of another node, the new
+// one takes the service over.
 func (w *world) orderRenamed() {
 	removed := map[activeService][]*rsc{}
 	for _, r := range w.all {

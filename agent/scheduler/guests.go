@@ -49,7 +49,7 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 }
 
 // isDetached reports whether n is a healthy guest whose connection was stopped, as for the migration of its container. Its resources keep
-// running until it is connected again.
+// running until it is connected again. The container of a bundle is restarted instead.
 func (n *node) isDetached() bool {
 	if n.kind != kindGuest || n.conn == nil || n.conn.failed || len(n.conn.running) > 0 {
 		return false

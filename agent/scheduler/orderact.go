@@ -231,7 +231,8 @@ func (w *world) dropIdleProbes() {
 	}
 }
 
-// orderRestartsAfterProbes lets what is restarted because of a resource wait until it is known where that resource is.
+// orderRestartsAfterProbes lets what is restarted because of a resource wait until it is known where that resource is. If it is
+// stopped, its start waits for the stops of those dependents.
 func (w *world) orderRestartsAfterProbes() {
 	w.dropIdleProbes()
 	for _, r := range w.all {

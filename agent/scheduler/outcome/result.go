@@ -131,6 +131,7 @@ func overstates(code resources.ExitCode, f instance.Facts) bool {
 }
 
 // confirms reports whether a probe has found an instance as an operation left it. The record of that operation stays, because it says more.
+// A completed migration left nothing on its source, so a probe that finds the instance there replaces it.
 func confirms(f instance.Facts, r transition.Result) bool {
 	return isRunning(f) && f.Last.Operation != resources.Monitor && !f.MigratedAway() && r.Status == cib.OpDone && r.Digest == f.Last.OpDigest &&
 		(r.RC == int(resources.OK) && f.State == instance.Started || r.RC == int(resources.RunningPromoted) && f.State == instance.Promoted)
