@@ -29,7 +29,7 @@ func (l lessons) count() int {
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
-// It also pins a resource that would move in vain, and finds the nodes on which an interleaved instance lacks its counterpart.
+// It also pins a resource that would move in vain or before a probe has answered, and finds the nodes on which an interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
