@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 )
 
 // Agent is the agent's name, and Controld the name that Pacemaker's configurations use for it.
@@ -31,11 +32,5 @@ var meta = resources.MetaData{
 		{Name: "configdir", ShortDesc: ignored},
 		{Name: "daemon", ShortDesc: ignored},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 90 * time.Second},
-		{Name: resources.Stop, Timeout: 100 * time.Second},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 30 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.Start: 90 * time.Second, resources.Stop: 100 * time.Second, resources.ValidateAll: 30 * time.Second}),
 }

@@ -28,6 +28,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -45,13 +46,7 @@ var meta = resources.MetaData{
 		{Name: "directory", Required: true, ShortDesc: "Directory shared by all nodes"},
 		{Name: "name", ShortDesc: "Name of the lease in the directory; by default the resource name"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 10 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.Monitor: 10 * time.Second}),
 }
 
 // The events of the log.

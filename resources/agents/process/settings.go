@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -46,13 +47,7 @@ var meta = resources.MetaData{
 		{Name: "pidfile", ShortDesc: "File to write the process ID to. A probe adopts a copy of the command that was started by hand only if this file names it"},
 		{Name: "state", ShortDesc: "State file in which the agent records the process; it must not survive a reboot"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 20 * time.Second},
-		{Name: resources.Monitor, Timeout: 10 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{resources.Monitor: 10 * time.Second}),
 }
 
 // settings are a request's parameters, read.
