@@ -126,7 +126,10 @@ func (f *Fencer) Confirm(now time.Time, target, origin string) {
 		return
 	}
 	x, _ := f.join(now, target, fencing.Off, origin)
-	x.attempt.cancel()
+	if t := x.attempt; t.running() { // an order that was sent cannot be recalled
+		t.ask, t.done = func(time.Time, fencing.Ask) { t.cancel() }, func(time.Time, fencing.Done) {}
+		f.superseded[target] = t
+	}
 	f.succeeded(now, x, ev)
 }
 
@@ -149,7 +152,7 @@ func (f *Fencer) Retain(g *transition.Graph) {
 
 // Activated notes that a node was told to start something, so that the success of a running attempt does not count.
 func (f *Fencer) Activated(node string) {
-	if f.Runs(node) {
+	if f.Due(node) {
 		f.fences[node].obsolete = true
 	}
 }
@@ -158,7 +161,9 @@ func (f *Fencer) Activated(node string) {
 func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fences[node].unfences() }
 
 // Runs reports whether a node may lose its power at any moment.
-func (f *Fencer) Runs(node string) bool { return f.Due(node) && f.fences[node].attempt.running() }
+func (f *Fencer) Runs(node string) bool {
+	return f.Due(node) && f.fences[node].attempt.running() || f.superseded[node].running()
+}
 
 // ConfirmedAt returns when a node was fenced in this term; the zero time if it was not, or has joined since.
 func (f *Fencer) ConfirmedAt(node string) time.Time { return f.confirmed[node].at }

@@ -68,19 +68,22 @@ type Fencer struct {
 	fences    map[string]*fence // by target
 	confirmed map[string]confirmation
 	tests     map[string]*task
-	power     powerOns
-	checks    checks
-	survey    survey
-	agents    agents
+	// superseded has, by target, the attempt during which an operator confirmed the fencing. It ends with the order that it has sent.
+	superseded map[string]*task
+	power      powerOns
+	checks     checks
+	survey     survey
+	agents     agents
 }
 
 // New returns an idle Fencer.
 func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 	return &Fencer{
 		Host: h, Tasks: Tasks{Send: send}, fences: map[string]*fence{}, confirmed: map[string]confirmation{}, tests: map[string]*task{},
-		power:  powerOns{frozen: map[string]int{}},
-		checks: checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
-		survey: survey{retries: map[subject]retry{}},
+		superseded: map[string]*task{},
+		power:      powerOns{frozen: map[string]int{}},
+		checks:     checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
+		survey:     survey{retries: map[subject]retry{}},
 	}
 }
 
