@@ -247,9 +247,7 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 
 func (l *layout) addColocation(k *cib.Colocation) {
 	l.tie(k.Resource, k.With)
-	if strings.HasSuffix(k.Score, "INFINITY") {
-		l.tie(l.outermost(k.Resource), k.With) // a member's mandatory colocation applies to its whole group
-	}
+	known := len(l.colocations)
 	l.tieSets(k.Sets)
 	backward := slices.Clone(k.Sets) // each set depends on the next one
 	slices.Reverse(backward)
@@ -260,10 +258,17 @@ func (l *layout) addColocation(k *cib.Colocation) {
 	}
 	for j, set := range k.Sets {
 		if j > 0 { // without a score: it only counts as a second primary
-			l.colocations = append(l.colocations, colocation{id: k.ID, resource: k.Sets[j-1].Resources[0], with: set.Resources[0]})
+			for _, dependent := range k.Sets[j-1].Resources {
+				l.colocations = append(l.colocations, colocation{id: k.ID, resource: dependent, with: set.Resources[0]})
+			}
 		}
 		for i := 1; i < len(set.Resources) && set.Sequential != "false"; i++ {
 			l.colocations = append(l.colocations, colocation{k.ID, k.Score, k.NodeAttribute, set.Resources[i], set.Role, set.Resources[i-1], set.Role})
+		}
+	}
+	if strings.HasSuffix(k.Score, "INFINITY") {
+		for _, pair := range l.colocations[known:] {
+			l.tie(l.outermost(pair.resource), pair.with) // a member's mandatory colocation applies to its whole group
 		}
 	}
 }
