@@ -230,7 +230,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 			}
 			continue
 		}
-		if !n.online || n.pending || n.unclean || n.shutdown {
+		if !n.online || n.pending || n.unclean || n.shutdown || !r.managed && r.isRunningOn(n) {
 			continue
 		}
 		if r.excluded.has(n) && !w.discoverable(r, n) { // like a probe, it would have masks instead of credentials
