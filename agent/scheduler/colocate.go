@@ -278,7 +278,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	}
 	src.merging = true
 	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
-	if c.score >= infinity && !w.rating && w.required(scores) == nil {
+	if c.score >= infinity && !w.rating && !slices.ContainsFunc(w.required(scores), func(n *node) bool { return src.at(n) >= 0 }) {
 		w.narrowToPlaced(src, target)
 	}
 	work := w.mergeScores(scores, src, c, factor, positive)
