@@ -321,13 +321,8 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 	}
 }
 
-// preferFitter has what must be with an instance in a role prefer the one that is better placed. An unmanaged dependent makes its
-// instance look best, so r then prefers to stay.
+// preferFitter has what must be with an instance in a role prefer the one that is better placed.
 func preferFitter(r, pri *rsc, c *colocation) {
-	if n := r.current(); n != nil && slices.ContainsFunc(pri.dependents, func(k *colocation) bool { return !firstLeaf(k.dep).managed }) {
-		r.addAt(n, 1)
-		return
-	}
 	for _, k := range pri.kids {
 		if n := nodeOf(k); n != nil && k.next == c.priRole {
 			r.addAt(n, max(0, firstLeaf(k).at(n)))
@@ -355,9 +350,8 @@ func instanceNodes(pri *rsc, c *colocation) []*node {
 // its instances would only change places. So does a colocation with a role, which is one wish however many have that role.
 func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 	before := r.scores
-	if i := slices.Index(at, r.current()); i >= 0 { // last, so that r does not leave it only because of the order of the instances
-		at = append(slices.Delete(at, i, i+1), r.current())
-	}
+	// Its current node comes last, so that r does not leave it only because of the order of the instances.
+	sort.SliceStable(at, func(i, j int) bool { return at[i] != at[j] && at[j] == r.current() })
 	for _, n := range at {
 		count := copyScores(r.scores)
 		for _, m := range w.nodes {

@@ -16,11 +16,13 @@ type lessons struct {
 	inVain   map[string]bool          // those of them whose wait would not end
 	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
 	outages  map[[2]string]string     // see avoidOutages
+
+	managesAll bool // the plan is only made for the outlook allManaged
 }
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, nil}
+		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, nil, false}
 }
 
 func (l lessons) count() int {

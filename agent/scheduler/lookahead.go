@@ -24,7 +24,8 @@ const (
 func (w *world) voluntary(r *rsc) bool {
 	n := r.current()
 	return n.usable() && r.assigned != nil && !r.failed && r.managed &&
-		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted) && (w.opts.placement != "default" || len(r.dependentList()) > 0)
+		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted) &&
+		(w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance)
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
@@ -46,6 +47,14 @@ func (w *world) learnFromOutlooks() {
 // settledIn returns the world of an outlook, placed so that nothing is evicted for capacity that a plan would keep.
 func (w *world) settledIn(o outlook) *world {
 	l := w.lessons
+	if o == allManaged {
+		if !w.inMaintenance {
+			return w
+		}
+		l = newLessons()
+		l.managesAll = true
+		return planFrom(l, w.cib, w.now).world
+	}
 	for l.crowding = maps.Clone(l.crowding); ; {
 		known, next := l.count(), w.placedIn(o, l)
 		if next.learnFromEvictions(); l.count() == known {
@@ -61,7 +70,7 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 	}
 	for i, r := range w.all {
 		then := next.all[i]
-		then.running, then.managed = nil, then.managed || o == allManaged && !r.blocked
+		then.running = nil
 		if o == finished {
 			for _, p := range w.activeAfter(r) {
 				then.role, then.failed = parseRole(p.Role), false
@@ -71,7 +80,7 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 		}
 		for _, n := range r.running {
 			losesPrimary := func(c *colocation) bool { return c.score >= infinity && needsAny(c.pri, taskStop, n) }
-			if o == allManaged || w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
+			if !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false

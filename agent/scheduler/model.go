@@ -53,6 +53,8 @@ type world struct {
 	recheck  time.Time
 	rating   bool // merged scores are for promotion, where even a bad one counts
 
+	inMaintenance bool // some resource is unmanaged, and not because of a failure
+
 	timeless bool // there is no time to evaluate date expressions against
 
 	lessons

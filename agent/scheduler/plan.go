@@ -166,6 +166,11 @@ func (l lessons) unpack(c *cib.CIB, now time.Time) *world {
 	w.unpackResources()
 	w.unpackHistory()
 	w.separateStrays()
+	for _, r := range w.all {
+		if !r.managed && !r.blocked {
+			r.managed, w.inMaintenance = l.managesAll, !l.managesAll
+		}
+	}
 	return w
 }
 
@@ -176,6 +181,7 @@ func (w *world) applyConstraints() {
 	w.bindContainers()
 	w.bindBundles()
 	w.keepOffRemotes()
+	w.keepOutOfGuests()
 	w.sortColocations()
 	w.applyLocations()
 	w.noteExclusions()

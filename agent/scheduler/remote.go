@@ -123,6 +123,21 @@ func (w *world) keepOffRemotes() {
 	}
 }
 
+// keepOutOfGuests bans from each guest the primitives and groups that its container is ordered after: neither could start first.
+func (w *world) keepOutOfGuests() {
+	for _, o := range w.orderings {
+		if o.first == nil || o.then == nil || o.flags&needsFirst == 0 || o.thenTask != taskStart || o.first.hasInstances() {
+			continue
+		}
+		o.then.leaves(func(l *rsc) {
+			if g := guestIn(l); g != nil && !g.bundle {
+				o.first.spread(g, banned)
+				o.first.banWhy(g, l.id+" is ordered after it")
+			}
+		})
+	}
+}
+
 // holdsGuest tells whether a guest node runs inside of r.
 func holdsGuest(r *rsc) bool { return guestIn(r) != nil }
 

@@ -39,10 +39,23 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 		w.violate(RuleUnordered, c, "the verifier holds back %s", unsafe)
 	}
 	for _, problem := range plan.Problems {
-		if strings.Contains(problem, "form a loop") || strings.Contains(problem, "keep requiring") {
+		if strings.Contains(problem, "form a loop") && !w.runsInsideDependent(layout) || strings.Contains(problem, "keep requiring") {
 			w.violate(RuleLoop, c, "%s", problem)
 		}
 	}
+}
+
+// runsInsideDependent reports whether a service runs in a guest whose container has since been ordered after it. That is a real cycle: each
+// of the two has to stop first.
+func (w *world) runsInsideDependent(l *layout) bool {
+	return slices.ContainsFunc(l.list, func(container *leaf) bool {
+		name, _ := l.Meta(container.Resource, nil, "remote-node")
+		guest := w.findMachine(name)
+		return guest != nil && slices.ContainsFunc(guest.instances, func(x *instance) bool {
+			inside := l.leafOf(x.service)
+			return inside != nil && slices.Contains(l.dependents(inside), container)
+		})
+	})
 }
 
 // checkMonitorOrder demands that a recurring monitor follows the probe of its stale instance, whose answer would be a failure to it.
