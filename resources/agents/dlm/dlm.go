@@ -20,6 +20,7 @@ import (
 	"paceline/resources/agents/dlm/lockspace"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 	"paceline/resources/native"
 )
@@ -104,7 +105,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	case ctx.Err() != nil:
 		return resources.Errorf(resources.GenericError, "the coordinator has not admitted this node to the DLM; upgrade it if it runs an older release")
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	case st.Fault != "":
 		return resources.Errorf(resources.GenericError, "%s", st.Fault)
 	case !st.Fencing && !resources.NewValues(&meta, req.Params).Bool(allowUnfenced):
@@ -216,7 +217,7 @@ func (r *Runner) exit(ctx context.Context) (exited, leaving bool, err error) {
 
 func failure(err error) resources.Result {
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }

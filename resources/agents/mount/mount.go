@@ -15,6 +15,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -88,7 +89,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	f, err := r.find(req.Resource, s)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if len(f.ours) == 0 {
 		return f.inactive(s)
@@ -106,7 +107,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	switch {
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	case why != "":
 		return resources.Errorf(resources.GenericError, "%s", why)
 	}
@@ -134,7 +135,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	f, err := r.find(req.Resource, s)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if len(f.ours) > 0 {
 		e := f.ours[len(f.ours)-1]
@@ -157,7 +158,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	now, err := r.table.now()
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	here := now.at[real(s.directory)]
 	if len(here) == 0 {
@@ -263,7 +264,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 	for range oursMax {
 		f, err := r.find(req.Resource, s)
 		if err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		if len(f.ours) == 0 {
 			break
@@ -314,7 +315,7 @@ func (r *Runner) remove(ctx context.Context, req resources.Request, s settings, 
 	}
 	now, err := r.table.now()
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	for _, x := range append(now.below(e), e) {
 		if res := r.unmount(ctx, req, s, x); res.Code != resources.OK {
@@ -442,7 +443,7 @@ func (r *Runner) released(ctx context.Context, path string, e entry, before []mo
 		}
 		now, err := r.table.now()
 		if err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		others := 0
 		var made *entry // of ours

@@ -22,6 +22,7 @@ import (
 	"paceline/resources/host/clock"
 	"paceline/resources/host/output"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -119,7 +120,7 @@ func (r *Runner) monitor(_ context.Context, req resources.Request) resources.Res
 	s, known, alive, err := r.running(req)
 	switch {
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	case alive:
 		return resources.Result{}
 	case req.Interval == 0 && r.adopt(req, s):
@@ -147,7 +148,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	old, known, alive, err := r.running(req)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if alive {
 		return r.ready(ctx, s, old.ID, nil)
@@ -159,14 +160,14 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		// Children of a crashed command may hold its port or its files.
 		native.Doing(ctx, "terminating the remaining children of process %d", old.PID)
 		if _, err := old.tree().Kill(ctx); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		old.release()
 		r.forgetExit(old.ID)
 	}
 	if s.readyFile != "" {
 		if err := forget(s.readyFile); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 	}
 	var told *notifications
@@ -175,7 +176,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		h := fnv.New64a()
 		h.Write([]byte(r.file(req)))
 		if told, err = listenNotify(filepath.Join(r.dir, fmt.Sprintf("%x.notify", h.Sum64()))); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		defer told.close()
 		s.env = append(s.env, "NOTIFY_SOCKET="+told.path)
@@ -280,7 +281,7 @@ func (r *Runner) endedSoon(id procfs.ID) string {
 func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Result {
 	s, known, _, err := r.running(req)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if known { // also if its main process was never written down, or has ended: others may be left
 		if res := r.end(ctx, req, s.tree()); res.Code != resources.OK {
@@ -297,7 +298,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		err = errors.Join(err, forget(r.file(req)))
 	}
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	r.forgetExit(s.ID)
 	return resources.Result{}
@@ -323,7 +324,7 @@ func (r *Runner) end(ctx context.Context, req resources.Request, tree procfs.Tre
 	case errors.Is(err, os.ErrPermission):
 		return resources.Errorf(resources.InsufficientPriv, "%v", err)
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	case !kill:
 		return resources.Result{}
 	}
@@ -331,7 +332,7 @@ func (r *Runner) end(ctx context.Context, req resources.Request, tree procfs.Tre
 	left, err := tree.Kill(ctx)
 	switch {
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	case len(left) > 0:
 		return resources.Errorf(resources.GenericError, "process %d (%s) cannot be killed: it is blocked in the kernel", left[0].PID, left[0].Name)
 	case !mixed || soft.Err() != nil:

@@ -21,6 +21,7 @@ import (
 	"paceline/resources/agents/remote/guest"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
 
@@ -129,7 +130,7 @@ func (r *Runner) validate(req resources.Request) (settings, host, resources.Resu
 	}
 	h, err := inspectHost(s)
 	if err != nil {
-		return s, h, resources.Errorf(resources.GenericError, "%v", err) // may be temporary, so do not ban the node
+		return s, h, supervisor.Result(err) // may be temporary, so do not ban the node
 	}
 	return s, h, resources.Result{}
 }
@@ -181,7 +182,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		}
 	}
 	if err := checkMemory(s); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if !h.kvm {
 		r.warnEmulated.Do(func() {
@@ -196,11 +197,11 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		}
 	}
 	if err := s.prepare(dir); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if s.node {
 		if err := r.prepareGuestNode(req, dir); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 	}
 	q, res := r.launch(ctx, req, s.lease, dir, qemuArguments(s, h, dir))
@@ -252,7 +253,7 @@ func (r *Runner) launch(ctx context.Context, req resources.Request, lease, dir s
 		arguments, err = withUser(ctx, qemu, arguments, req.Params["user"])
 	}
 	if err != nil {
-		return nil, resources.Errorf(resources.GenericError, "%v", err)
+		return nil, supervisor.Result(err)
 	}
 	if lease != "" {
 		qemu, arguments = withLease(lease, qemu, arguments)
@@ -310,7 +311,7 @@ func (r *Runner) runGuest(ctx context.Context, s settings, q *qmp.Client) error 
 // finishStart reports err, or else waits for the configured readiness check.
 func (r *Runner) finishStart(ctx context.Context, s settings, dir string, q *qmp.Client, err error) resources.Result {
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	var try func(context.Context) error
 	switch {
