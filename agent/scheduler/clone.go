@@ -331,11 +331,14 @@ func preferFitter(r, pri *rsc, c *colocation) {
 }
 
 // instanceNodes lists the nodes of a clone's instances in the role that a colocation names. Nothing that must be with an instance can rely on
-// one that is blocked by a failure, or on a group with a member that cannot run.
+// one that is blocked by a failure, or on a group with a member that cannot run. If that member is unmanaged, what already runs there stays.
 func instanceNodes(pri *rsc, c *colocation) []*node {
 	var at []*node
 	for _, k := range pri.turns {
-		blocked := k.anyLeaf(func(l *rsc) bool { return l.blocked || l.assigned == nil && l.managed && l.target != roleStopped })
+		beside := func(d *rsc) bool { return d.isRunningOn(nodeOf(k)) }
+		blocked := k.anyLeaf(func(l *rsc) bool {
+			return l.blocked || l.assigned == nil && (l.managed || !c.dep.anyLeaf(beside)) && l.target != roleStopped
+		})
 		if c.priRole == roleUnpromoted && c.score > 0 && unreadable(k) {
 			continue
 		}
