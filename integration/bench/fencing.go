@@ -32,8 +32,12 @@ var (
 )
 
 // totems has Corosync's settings for the rows of Pacemaker. Corosync declares a node failed after the token timeout and the consensus
-// timeout, which is 1.2 times that: 704 ms in all is the median detection time of the profile lan.
-var totems = map[*detection]string{stock: "", matched: "token: 320\ntoken_coefficient: 0\n"}
+// timeout, which is 1.2 times that: 704 ms in all is the median detection time of the profile lan. With the ping timeout that Corosync derives
+// from so short a token, the links of an idle cluster go down every nine seconds.
+var totems = map[*detection]string{
+	stock:   "",
+	matched: "token: 320\ntoken_coefficient: 0\ninterface {\nlinknumber: 0\nknet_ping_interval: 200\nknet_ping_timeout: 1000\n}\n",
+}
 
 // fault is what happens to the active node.
 type fault string

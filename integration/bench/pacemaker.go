@@ -28,6 +28,9 @@ const pacemakerDevice = `<primitive id="fence-%[1]s" class="stonith" type="fence
 <nvpair id="%[1]s-lanplus" name="lanplus" value="1"/><nvpair id="%[1]s-cipher" name="cipher" value="3"/></instance_attributes>
 <operations><op id="%[1]s-monitor" name="monitor" interval="60s"/></operations></primitive>`
 
+// slowBoot keeps a rebooted node out of the cluster until the fence agent has reported its success, as any real boot does.
+var slowBoot = map[string]string{"/etc/systemd/system/corosync.service.d/boot.conf": "[Service]\nExecStartPre=/bin/sleep 8\n"}
+
 // pacemakerNodes are three nodes with Pacemaker and Corosync, each with a simulated BMC.
 type pacemakerNodes struct {
 	testbed
@@ -74,7 +77,7 @@ func (b *bench) pacemaker(ctx context.Context, totem string) (*pacemakerNodes, e
 	if err = errors.Join(err, cluster.BMCsUsable()); err != nil {
 		return nil, fmt.Errorf("needs Debian's pacemaker, corosync and resource-agents: %w", err)
 	}
-	booted, err := cluster.BootPacemaker(ctx, cluster.Options{Bin: b.bin, Lab: b.labOptions()}, fencedNames, totem, nil)
+	booted, err := cluster.BootPacemaker(ctx, cluster.Options{Bin: b.bin, Lab: b.labOptions()}, fencedNames, totem, slowBoot)
 	if err != nil {
 		return nil, err
 	}
