@@ -219,7 +219,7 @@ func (r *Runner) monitor(_ context.Context, req resources.Request) resources.Res
 	}
 	id, held, err := l.holder()
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if !held {
 		return resources.Result{Code: resources.NotRunning}

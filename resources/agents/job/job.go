@@ -14,6 +14,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/job/schedule"
 	"paceline/resources/agents/process"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
 
@@ -125,7 +126,7 @@ func (r *Runner) start(_ context.Context, req resources.Request) resources.Resul
 	r.notes.Load(req.Resource, &n)
 	n.Started = true
 	if err := r.notes.Save(req.Resource, n); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
@@ -151,7 +152,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		}
 	}
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
