@@ -16,7 +16,7 @@ type outlook int
 
 const (
 	allManaged outlook = iota // maintenance has ended, and nothing else has changed
-	halfway                   // the plan has stopped all but the primitives that change voluntarily
+	halfway                   // the plan has run its stops, and none of its starts
 	finished                  // the plan has run
 )
 
