@@ -84,8 +84,13 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		return nil
 	}
 	add := func(needed *rsc) (here bool) {
-		if needed.kind == cib.KindGroup && needed.anyLeaf(func(l *rsc) bool { return l.assigned != nil && !l.isRunningOn(n) }) {
-			return false // it has begun to move
+		if needed.anyLeaf(func(l *rsc) bool {
+			if l.isRunningOn(n) {
+				return l.parent != nil && l.parent.kind == cib.KindGroup && l.role < instanceRole(l.parent)
+			}
+			return l.assigned != nil && needed.kind == cib.KindGroup
+		}) {
+			return false // a group has begun to move, or to be demoted
 		}
 		needed.leaves(func(l *rsc) {
 			if l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
