@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/ctl/crm"
 	"paceline/ctl/crm/draft"
 )
@@ -94,7 +95,20 @@ func (w *world) edit(text string) error {
 	if err != nil {
 		return err
 	}
+	if definesServiceTwice(next) {
+		return errNotNow // the step was drawn for a name that an undo has taken back
+	}
 	return w.configure(next)
+}
+
+func definesServiceTwice(c *cib.Configuration) (twice bool) {
+	s, seen := settings.Of(c), map[string]bool{}
+	s.Primitives(func(r *cib.Resource, _ []*cib.Resource) {
+		name := s.Params(r)["svc"]
+		twice = twice || name != "" && seen[name]
+		seen[name] = true
+	})
+	return twice
 }
 
 // reapply loads the printed configuration again.

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler"
 	"paceline/agent/server"
 )
 
@@ -117,6 +118,18 @@ func (w *world) commitNow(change cib.Change, why string) (err error) {
 	return err
 }
 
+// hasHeldRemovedCopy reports whether the records have a deleted clone active both on m and on a node in maintenance. The cluster
+// does not stop it on either, so it cannot know that the service has ended under a new name: docs/reference/operations.md.
+func (m *machine) hasHeldRemovedCopy() bool {
+	c := m.w.state()
+	copies := scheduler.Plan(c, time.Now()).Unstopped()
+	return slices.ContainsFunc(copies, func(here scheduler.RemovedCopy) bool {
+		return here.Node == m.name && slices.ContainsFunc(copies, func(there scheduler.RemovedCopy) bool {
+			return there.Resource == here.Resource && m.w.inMaintenance(c, m.w.findMachine(there.Node))
+		})
+	})
+}
+
 // leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot.
 func (m *machine) leave(s Step) error {
 	w, daemon := m.w, m.daemons
@@ -137,7 +150,7 @@ func (m *machine) leave(s Step) error {
 		default:
 			w.logf("%s was released", m.name)
 			w.noteCause()
-			m.fenceable = m.fenceable || len(m.instances) > 0 // once they are managed again: docs/how-to/maintenance.md
+			m.fenceable = m.fenceable || len(m.instances) > 0 || m.hasHeldRemovedCopy() // once they are managed again: docs/how-to/maintenance.md
 			for _, x := range present {
 				x.leftBehind = true
 			}
