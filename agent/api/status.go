@@ -111,6 +111,9 @@ const (
 	RoleRemote  = "remote"
 )
 
+// IsFullMember reports whether the node is neither a witness nor a remote node.
+func (n Node) IsFullMember() bool { return n.Role != RoleWitness && n.Role != RoleRemote }
+
 // RoleUnknown is the role of a resource of which this node cannot know where it runs: it has heard nobody since it started.
 const RoleUnknown = "Unknown"
 

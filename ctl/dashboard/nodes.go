@@ -99,7 +99,7 @@ func roleOf(n api.Node) string {
 	if n.Coordinator {
 		roles = append(roles, "coordinator")
 	}
-	if n.Role == api.RoleWitness || n.Role == api.RoleRemote {
+	if !n.IsFullMember() {
 		roles = append(roles, n.Role)
 	}
 	return strings.Join(roles, ", ")

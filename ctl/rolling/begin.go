@@ -76,7 +76,7 @@ func (r *Run) plan(ctx context.Context, v view, accepted map[string]string) (nod
 func (r *Run) chosen(v view) ([]string, error) {
 	var members []string
 	for _, n := range v.Nodes {
-		if n.Role != api.RoleWitness && n.Role != api.RoleRemote {
+		if n.IsFullMember() {
 			members = append(members, n.Name)
 		}
 	}

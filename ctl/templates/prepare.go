@@ -81,7 +81,7 @@ func (t *Template) Prepare(ctx context.Context, cluster Cluster, v Values) (*Res
 	next := *state.CIB
 	next.Configuration = *r.needs.next
 	for _, n := range st.Nodes {
-		if n.Role == api.RoleWitness || n.Role == api.RoleRemote {
+		if !n.IsFullMember() {
 			continue
 		}
 		i := slices.IndexFunc(found.Nodes, func(x api.Inspection) bool { return x.Node == n.Name })

@@ -111,7 +111,7 @@ func (p DoctorInput) fencing() api.Check {
 	c.Findings = append(c.Findings, failedPowerOns(p.CIB, p.Now)...)
 	gaps := unfenceables(p.CIB, p.Live, p.Status)
 	for _, n := range p.Status.Nodes {
-		if n.Role == api.RoleWitness || n.Role == api.RoleRemote {
+		if !n.IsFullMember() {
 			continue
 		}
 		if at := slices.IndexFunc(gaps, func(u unfenceable) bool { return u.node == n.Name }); at >= 0 {
@@ -153,7 +153,7 @@ func (p DoctorInput) nodes() api.Check {
 	for _, n := range p.Status.Nodes {
 		switch n.State {
 		case api.NodeOnline:
-			if n.Role != api.RoleWitness && n.Role != api.RoleRemote && !n.Session && !p.Status.Stale && p.Now.Sub(n.Since) > sessionGrace {
+			if n.IsFullMember() && !n.Session && !p.Status.Stale && p.Now.Sub(n.Since) > sessionGrace {
 				add(&c, api.SeverityError, "no-session", n.Name, "check that its peer port is open, and check its log",
 					"the coordinator has no connection to %s", n.Name)
 			}
@@ -419,7 +419,7 @@ func (p DoctorInput) stackNeeds(c *api.Check) {
 		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
 		need, ok := cib.StackNeedOf(agent)
 		if ok && need.AppliesTo(settings.Of(&p.CIB.Configuration).Params(r)) && slices.ContainsFunc(p.Status.Nodes, func(n api.Node) bool {
-			return n.Online && n.Role != api.RoleWitness && n.Role != api.RoleRemote && !need.Met(reported[n.Name])
+			return n.Online && n.IsFullMember() && !need.Met(reported[n.Name])
 		}) {
 			add(c, api.SeverityError, "needs-old-stack", r.ID, need.Instead, "%s: agent %s needs %s", r.ID, agent, need.Needs)
 		}

@@ -28,7 +28,7 @@ func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
 	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
 	for _, n := range st.Nodes {
-		if n.Role == api.RoleWitness || n.Role == api.RoleRemote || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
+		if !n.IsFullMember() || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
 		}
 		u := fencingGap(c, st, e, n.Name)
@@ -112,7 +112,7 @@ func deviceFault(st *api.Status, e deviceState, id, node string) *unfenceable {
 			"older releases do not report this: upgrade that node")
 	}
 	if !slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
-		return n.Role != api.RoleWitness && n.Role != api.RoleRemote && n.Name != node && !slices.Contains(d.Banned, n.Name)
+		return n.IsFullMember() && n.Name != node && !slices.Contains(d.Banned, n.Name)
 	}) {
 		return fault("no other node is allowed to run "+id, "remove the location constraints that ban it; `paceline configure show related:"+id+"` lists them")
 	}

@@ -28,7 +28,7 @@ func pillsOf(c *cib.CIB, devices []string, nodes []api.Node) *api.PillFencing {
 	out := &api.PillFencing{Reached: []string{}, Unreached: []string{}, Only: others == 0}
 	for _, n := range nodes {
 		st := settings.StateOf(c, n.Name)
-		if n.Role == api.RoleWitness || n.Role == api.RoleRemote || st == nil || !n.Online {
+		if !n.IsFullMember() || st == nil || !n.Online {
 			continue
 		}
 		wait := facts.Pill.Of(st).Wait

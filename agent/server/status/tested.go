@@ -42,7 +42,7 @@ func failedDevicesDeleted(c *cib.CIB, detail string) bool {
 func tests(c *cib.CIB, nodes []api.Node) []api.FenceTest {
 	out := []api.FenceTest{}
 	for _, n := range nodes {
-		if n.Role == api.RoleWitness || n.Role == api.RoleRemote {
+		if !n.IsFullMember() {
 			continue
 		}
 		if t := testedOn(c, n.Name); t != nil {

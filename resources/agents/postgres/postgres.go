@@ -149,15 +149,15 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		}
 	}
 	if err := s.checkNoServer(); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	record, err := r.readRecord(ctx, s)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	l, major, err := s.inspect(ctx, record)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	what, why := DecideStart(record, req.Node, l, major)
 	c := r.newController(req, s)
@@ -167,7 +167,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		return resources.Errorf(resources.InvalidArgument, "%s", why)
 	}
 	if err := r.notes.Save(s.resource, instanceState{}); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	c.record = record
 	if what != StartReplica || s.restoring() {
@@ -217,7 +217,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) re
 		return res
 	}
 	if err := r.notes.Forget(s.resource); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if r.c.Host != nil {
 		r.clearAttributes(ctx, req.Node, s)
