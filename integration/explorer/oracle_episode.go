@@ -76,7 +76,8 @@ func (w *world) checkEpisode(step Step) {
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
 			return k.service.disturbed && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
 		})
-		if _, isContainer := l.Meta(x.Resource, nil, "remote-node"); isContainer && w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) {
+		fences := w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) || l.ticketFences && w.ticketLost
+		if _, isContainer := l.Meta(x.Resource, nil, "remote-node"); isContainer && fences {
 			continue // its restart is the fencing of its guest
 		}
 		// Without stickiness, or if services compete, one may follow each phase of a step that takes something away and brings it back.

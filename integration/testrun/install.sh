@@ -4,7 +4,7 @@ set -euo pipefail
 
 tools=/opt/paceline-tests # suite.Tools
 packages=(gcc libc6-dev tzdata curl python3 iproute2 nftables iptables mount procps kmod systemd dbus libxml2-utils) # the race detector, and common tools
-packages+=(resource-agents pacemaker-resource-agents pacemaker-cli-utils)                                           # OCF agents, and crm_simulate
+packages+=(resource-agents pacemaker-resource-agents pacemaker-cli-utils iputils-ping)                              # OCF agents, and crm_simulate
 packages+=(fence-agents openipmi ipmitool redfishtool)                                                              # fence agents, and simulated BMCs
 packages+=(e2fsprogs xfsprogs btrfs-progs btrbk drbd-utils rsync restic)                                            # storage and backups
 packages+=(redis-server postgresql pgbackrest pgbouncer mariadb-server mariadb-backup galera-4 patroni python3-etcd etcd-server)

@@ -87,6 +87,7 @@ type oldCluster struct {
 
 func startPacemaker(t *testing.T) oldCluster {
 	suite.Need(t, "adoption")
+	labtest.NeedPrograms(t, "ping") // for ocf:pacemaker:ping
 	c := oldCluster{labtest.BootPacemaker(t, []string{"node1", "node2", "node3"}, map[string]string{
 		"/etc/systemd/system/web.service":                    "[Service]\nExecStart=/bin/bash -c 'exec -a service-web sleep 1000000'\n",
 		"/etc/systemd/system/pacemaker.service.d/site.conf":  "[Service]\nEnvironment=SITE=north\n",
