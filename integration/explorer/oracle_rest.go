@@ -33,7 +33,9 @@ func (w *world) checkRest() {
 	for _, x := range l.list {
 		w.checkInstances(c, l, x)
 	}
-	if !l.freezes { // what is frozen stays where it is
+	// What is frozen stays where it is. So does what was unmanaged on a remote node when stop-all-resources ended its connection.
+	far := w.findMachine(remoteNode)
+	if stranded := far != nil && len(far.instances) > 0 && stopsAll(&c.Configuration); !l.freezes && !stranded {
 		w.checkConstraints(c, l)
 	}
 	if w.violation == nil && !l.pathDependent && (!l.freezes || !w.ticketLost) { // a new cluster has nothing frozen that could block others
