@@ -157,6 +157,12 @@ func cutOnce(ctx context.Context, c *cluster.Cluster, ping *lab.Pinger, coordina
 	if err := calm(ctx); err != nil {
 		return f, err
 	}
+	if s, err = c.Await(ctx, "the group to run", isOpen); err != nil {
+		return f, err
+	}
+	if (victim == s.Coordinator) != coordinator {
+		return f, fmt.Errorf("%s was elected without a fault, so the cut would measure another case", s.Coordinator)
+	}
 	time.Sleep((cycle + phase - time.Duration(time.Now().UnixNano())%cycle) % cycle)
 	events := len(c.Switch().Events())
 	if err := c.Node(victim).Kill(); err != nil {

@@ -38,8 +38,11 @@ func both(current build, earlier *build) []build {
 	return []build{current, *earlier}
 }
 
+var labs int // how many were named
+
 func labOf(size int) lab.Options {
-	return lab.Options{Name: fmt.Sprintf("g%d", os.Getpid()%1_000_000), Nodes: size}
+	labs++
+	return lab.Options{Name: fmt.Sprintf("g%d-%d", os.Getpid()%1_000_000, labs), Nodes: size, Keep: os.Getenv("PACELINE_KEEP") != ""}
 }
 
 // crowd is a new cluster in which all services run, with the profile lan and their output collected.
