@@ -2,9 +2,7 @@ package daemon
 
 import (
 	"context"
-	"slices"
 
-	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/services/software"
 	"paceline/resources"
@@ -21,14 +19,12 @@ func (n *node) newSoftware() *software.Watcher {
 	return software.New(c, n.asked)
 }
 
-// needsSBD says whether fence_sbd is configured, by this node's copy of the state. A member without a vote has no current copy, and
-// assumes that it is.
+// needsSBD says whether fence_sbd is configured. A member without a vote has no current state, and goes by its last policy, which
+// outlasts a failover of the coordinator.
 func (n *node) needsSBD() bool {
-	if !n.Voter() {
-		return n.Epoch() != 0
+	if c := n.State(); c != nil && n.Voter() {
+		return settings.NeedsSBD(c)
 	}
-	c := n.State()
-	return c != nil && slices.ContainsFunc(c.Primitives(), func(r *cib.Resource) bool {
-		return settings.Of(&c.Configuration).Agent(r).Type == cib.SBDAgent
-	})
+	p := n.exec.Policy()
+	return p.NoQuorum != "" && !p.NoSBD
 }

@@ -100,6 +100,12 @@ func usedFor(c *cib.CIB, d fencing.Device, levels map[string][][]string) []strin
 	return out
 }
 
+// NeedsSBD reports whether a fence device relies on the sbd daemon.
+func NeedsSBD(c *cib.CIB) bool {
+	s := Of(&c.Configuration)
+	return slices.ContainsFunc(c.Primitives(), func(r *cib.Resource) bool { return s.Agent(r).Type == cib.SBDAgent })
+}
+
 // markWithoutWatcher keeps fence_sbd from the nodes that report that they have no sbd watcher. The agent only writes a message to a disk,
 // and confirms the fencing whether anything reads it or not. A node without a report, such as one of an older release, is fenced by it.
 func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {

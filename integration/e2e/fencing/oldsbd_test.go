@@ -2,10 +2,12 @@ package fencing
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
 	"paceline/integration/lab/cluster"
 	"paceline/integration/lab/labtest"
 )
@@ -40,4 +42,29 @@ func TestFenceTestAfterSBDStopped(t *testing.T) {
 		problems := fmt.Sprint(s.Problems)
 		return len(s.Fencing.Devices) == 1 && !strings.Contains(problems, "node-not-fenceable") && !strings.Contains(problems, "fencing-test-failed")
 	})
+}
+
+// A member without a vote reports that sbd is absent while fence_sbd is configured, and only then: each report makes the coordinator plan again.
+func TestNonVoterReportsSBDOnlyWhileItIsNeeded(t *testing.T) {
+	c := start(t, cluster.Options{Lab: storyLab(t, 4)})
+	var member string
+	await(t, c, "a member without a vote", func(s *api.Status) bool {
+		at := slices.IndexFunc(s.Nodes, func(n api.Node) bool { return n.Role == api.RoleMember })
+		member = s.Nodes[max(at, 0)].Name
+		return at >= 0 && s.Quorum.Total == 3
+	})
+	client, err := c.API("node1")
+	must(t, err)
+	awaitReport := func(want bool) {
+		t.Helper()
+		await(t, c, fmt.Sprintf("the report of %s to be present: %v", member, want), func(*api.Status) bool {
+			reply, err := client.Attributes(t.Context(), api.Attribute{Scope: api.ScopeTransient, Node: member, Name: cib.SoftwareAttribute})
+			return err == nil && strings.Contains(fmt.Sprint(reply.Attributes), "sbd=absent") == want
+		})
+	}
+	must(t, c.Load(t.Context(), "primitive old stonith:fence_sbd params pcmk_host_list=node1 meta target-role=Stopped"))
+	awaitReport(true)
+	_, err = c.Run(t.Context(), "node1", "configure", "delete", "old", "--yes")
+	must(t, err)
+	awaitReport(false)
 }
