@@ -10,13 +10,13 @@ import (
 // patience is an extended timeout, and the test for the leaders to which it applies.
 type patience struct {
 	limit time.Duration
-	lives func(id string) bool
+	lives func(id string, silent time.Duration) bool
 }
 
 // SetPatience lets a leader keep its role for limit without a majority. It also keeps this node from starting an election for that long
-// after its last contact with a leader, as long as lives returns true for it: a leader known to be dead is replaced at once. A limit of 0,
+// after its last contact with a leader, as long as lives returns true for it and its silence: a leader known to be dead is replaced at once. A limit of 0,
 // the default, means the Timings. lives must not block.
-func (s *Store) SetPatience(limit time.Duration, lives func(id string) bool) {
+func (s *Store) SetPatience(limit time.Duration, lives func(id string, silent time.Duration) bool) {
 	s.streams.patience.Store(&patience{limit, lives})
 }
 
@@ -32,7 +32,7 @@ func (t *transport) awaitsLeader() bool {
 	leader, heard := t.leader, t.leaderHeard
 	t.mu.Unlock()
 	p := t.layer.currentPatience()
-	return leader != "" && time.Since(heard) < p.limit && p.lives(string(leader))
+	return leader != "" && time.Since(heard) < p.limit && p.lives(string(leader), time.Since(heard))
 }
 
 // grace extends an RPC's deadline, because aborting it costs both ends a handshake. It is short enough to retry a lost RPC in time.

@@ -14,7 +14,7 @@ func TestPatience(t *testing.T) {
 			a := l.form("a", "b", "c")
 			var lost atomic.Bool
 			for _, n := range l.nodes {
-				n.SetPatience(limit, func(string) bool { return !lost.Load() })
+				n.SetPatience(limit, func(_ string, silent time.Duration) bool { return !lost.Load() || silent < limit/3 })
 			}
 			time.Sleep(time.Second)
 			term := a.Term()
@@ -30,7 +30,7 @@ func TestPatience(t *testing.T) {
 			lost.Store(dead)
 			began := time.Now()
 			l.awaitLeader("b", "c")
-			if took := time.Since(began); dead == (took > limit-2*LAN.Beat) {
+			if took := time.Since(began); dead == (took > limit-2*LAN.Beat) || took < limit/3-2*LAN.Beat {
 				t.Errorf("known to be dead: %v; replaced after %v", dead, took)
 			}
 			time.Sleep(time.Until(began.Add(limit + LAN.Lease)))

@@ -130,10 +130,7 @@ func (m *Monitor) Run() {
 
 // syncLeaderPatience keeps the store's election timeout in line with the cluster's size.
 func (m *Monitor) syncLeaderPatience() {
-	lives := func(id string) bool {
-		member, known := m.c.View().ByID(id)
-		return known && member.Status == membership.Alive
-	}
+	lives := func(id string, silent time.Duration) bool { return m.c.Timing.LeaderLives(m.c.View(), id, silent) }
 	states, groups := m.c.Store.Watch(m.ctx), m.c.Store.Groups(m.ctx)
 	for open := true; open; {
 		m.c.Store.SetPatience(m.c.Timing.LeaderPatience(m.snapshot().CIB, len(m.Voters())), lives)

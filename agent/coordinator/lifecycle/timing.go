@@ -1,10 +1,12 @@
 package lifecycle
 
 import (
+	"math"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/network/membership"
 )
 
 // ReloadMax bounds the wait for an announced restart. A daemon may need much longer than Timing.Restart, because it opens its store first.
@@ -81,6 +83,14 @@ func (t Timing) LeaderPatience(c *cib.CIB, voters int) time.Duration {
 		return t.Suspected * 5 / 4
 	}
 	return t.Patience
+}
+
+// LeaderLives reports whether a leader that has been silent for some time may only be late. Gossip reports busy nodes as failed, until they
+// refute it. Such a report is false if it comes sooner than gossip can notice a death, which takes longer with more members.
+func (t Timing) LeaderLives(view membership.View, id string, silent time.Duration) bool {
+	leader, _ := view.ByID(id)
+	premature := silent.Seconds() < t.Noticed.Seconds()*math.Log10(float64(len(view.Members)))
+	return leader.Status == membership.Alive || leader.Status == membership.Failed && premature
 }
 
 // Pace returns that only one in sparse lease renewals is sent, and by how much a session's timeout is extended. Up to 100 nodes, the

@@ -187,7 +187,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 			return resources.Result{}
 		}
 		_ = r.notes.Forget(s.resource)
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
@@ -371,7 +371,7 @@ func (r *Runner) checkInactive(ctx context.Context, req resources.Request, s set
 	case err == nil:
 		return resources.Result{Code: resources.NotRunning}
 	case r.hasRoguePrimary(ctx, s): // a failure makes the cluster stop it
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	default:
 		return resources.Errorf(resources.NotRunning, "%v", err)
 	}
