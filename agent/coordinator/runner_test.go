@@ -169,3 +169,20 @@ func TestAReplacedSessionIsReportedAsLost(t *testing.T) {
 		}
 	})
 }
+
+// A step of a large cluster gets several leases before the coordinator steps down: its successor would have to make the same plan.
+func TestStallLimitGrowsWithTheCluster(t *testing.T) {
+	for nodes, leases := range map[int]time.Duration{3: 1, 25: 1, 100: 4} {
+		w, _ := crowd(t, nodes)
+		synctest.Test(t, func(t *testing.T) {
+			r := NewRunner(w.core.cfg, nil, Supervision{Times: new(StepTimes)}, slog.New(slog.DiscardHandler), func() {})
+			r.core.snap = w.snap
+			began := time.Now()
+			defer r.watchStep()()
+			<-r.stalled
+			if took := time.Since(began); took != leases*r.lease {
+				t.Errorf("%d nodes: a step counts as stalled after %v, want %v", nodes, took, leases*r.lease)
+			}
+		})
+	}
+}

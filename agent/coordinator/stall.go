@@ -40,7 +40,9 @@ type Supervision struct {
 // watchStep calls the supervisor if the step that begins now is not finished in time.
 func (r *Runner) watchStep() (finished func()) {
 	began, resumed := time.Now(), make(chan struct{})
-	timer := time.AfterFunc(r.supervision.Times.limit(r.lease), func() {
+	// A large cluster's first plan may take longer than a lease on a busy machine, and would on the next coordinator too.
+	size, _ := r.core.cfg.Timing.Pace(r.core.snap.CIB)
+	timer := time.AfterFunc(max(r.supervision.Times.limit(r.lease), time.Duration(size)*r.lease), func() {
 		select {
 		case r.stalled <- resumed:
 		case <-resumed:

@@ -24,6 +24,7 @@ import (
 	"paceline/fencing/sbd"
 	"paceline/resources"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/supervisor"
 )
 
 // Fencer runs fencing devices on this node. It is also the resource agent of class stonith: a device that is "started"
@@ -172,7 +173,7 @@ func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Resul
 		return f.validate(ctx, req)
 	case resources.Stop:
 		if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		return resources.Result{}
 	case resources.Monitor:
@@ -189,10 +190,10 @@ func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Resul
 			return r
 		}
 		if err := os.MkdirAll(f.marks, 0o755); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		if err := os.WriteFile(mark, nil, 0o644); err != nil {
-			return resources.Errorf(resources.GenericError, "%v", err)
+			return supervisor.Result(err)
 		}
 		return r
 	}
@@ -210,7 +211,7 @@ func (f *Fencer) validate(ctx context.Context, req resources.Request) resources.
 		err = f.driver.Do(ctx, fencing.Device{ID: req.Resource, Agent: req.Agent.Type, Params: params}, req.Operation, "node")
 	}
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }

@@ -149,15 +149,15 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		}
 	}
 	if err := s.checkNoServer(); err != nil {
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	record, err := r.readRecord(ctx, s)
 	if err != nil {
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	l, major, err := s.inspect(ctx, record)
 	if err != nil {
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	what, why := DecideStart(record, req.Node, l, major)
 	c := r.newController(req, s)
@@ -167,7 +167,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		return resources.Errorf(resources.InvalidArgument, "%s", why)
 	}
 	if err := r.notes.Save(s.resource, instanceState{}); err != nil {
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	c.record = record
 	if what != StartReplica || s.restoring() {
@@ -187,7 +187,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 			return resources.Result{}
 		}
 		_ = r.notes.Forget(s.resource)
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	return resources.Result{}
 }
@@ -217,7 +217,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) re
 		return res
 	}
 	if err := r.notes.Forget(s.resource); err != nil {
-		return supervisor.Result(err)
+		return resultOf(err)
 	}
 	if r.c.Host != nil {
 		r.clearAttributes(ctx, req.Node, s)
@@ -371,7 +371,7 @@ func (r *Runner) checkInactive(ctx context.Context, req resources.Request, s set
 	case err == nil:
 		return resources.Result{Code: resources.NotRunning}
 	case r.hasRoguePrimary(ctx, s): // a failure makes the cluster stop it
-		return supervisor.Result(err)
+		return resultOf(err)
 	default:
 		return resources.Errorf(resources.NotRunning, "%v", err)
 	}

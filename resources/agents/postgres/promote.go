@@ -201,7 +201,7 @@ func (r *Runner) awaitReady(ctx context.Context, s settings) (held bool, err err
 // finishPromotion records that the instance is promoted, and starts the virtual IP.
 func (r *Runner) finishPromotion(ctx context.Context, req resources.Request, s settings) resources.Result {
 	if err := r.notes.Save(s.resource, instanceState{Serves: true, Promoted: true}); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return resultOf(err)
 	}
 	return r.runVIP(ctx, req, s, resources.Start)
 }

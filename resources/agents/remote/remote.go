@@ -16,6 +16,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
 
@@ -133,11 +134,11 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	case errors.Is(err, ErrNotRemoteNode):
 		return resources.Errorf(resources.NotInstalled, "%v", err)
 	case err != nil:
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if err := r.notes.Save(req.Resource, m); err != nil {
 		r.c.Connections.Disconnect(req.Resource)
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
@@ -176,7 +177,7 @@ func (r *Runner) stop(_ context.Context, req resources.Request) resources.Result
 		r.c.Connections.Disconnect(req.Resource)
 	}
 	if err := r.notes.Forget(req.Resource); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
@@ -201,7 +202,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 		return resources.Errorf(resources.Degraded, "%v", err)
 	case err != nil:
 		r.reported.Store(req.Resource, true)
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
