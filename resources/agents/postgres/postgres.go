@@ -149,15 +149,15 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		}
 	}
 	if err := s.checkNoServer(); err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	record, err := r.readRecord(ctx, s)
 	if err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	l, major, err := s.inspect(ctx, record)
 	if err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	what, why := DecideStart(record, req.Node, l, major)
 	c := r.newController(req, s)
@@ -167,7 +167,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 		return resources.Errorf(resources.InvalidArgument, "%s", why)
 	}
 	if err := r.notes.Save(s.resource, instanceState{}); err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	c.record = record
 	if what != StartReplica || s.restoring() {
@@ -177,7 +177,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 	if held, err := r.isResumable(ctx, s, record, req.Node, l); err != nil {
 		return resources.Result{} // the controller retries
 	} else if held {
-		res := resultOf(r.notes.Save(s.resource, instanceState{Held: true}))
+		res := supervisor.Result(r.notes.Save(s.resource, instanceState{Held: true}))
 		_ = c.reportHeld(ctx) // as above
 		return res
 	}
@@ -187,7 +187,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 			return resources.Result{}
 		}
 		_ = r.notes.Forget(s.resource)
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
@@ -217,7 +217,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request, s settings) re
 		return res
 	}
 	if err := r.notes.Forget(s.resource); err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	if r.c.Host != nil {
 		r.clearAttributes(ctx, req.Node, s)
@@ -371,7 +371,7 @@ func (r *Runner) checkInactive(ctx context.Context, req resources.Request, s set
 	case err == nil:
 		return resources.Result{Code: resources.NotRunning}
 	case r.hasRoguePrimary(ctx, s): // a failure makes the cluster stop it
-		return resultOf(err)
+		return supervisor.Result(err)
 	default:
 		return resources.Errorf(resources.NotRunning, "%v", err)
 	}

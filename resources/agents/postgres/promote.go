@@ -15,6 +15,7 @@ import (
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
+	"paceline/resources/host/supervisor"
 )
 
 const (
@@ -72,7 +73,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 		err := r.resume(ctx, req, s)
 		r.startController(req, s)
 		if !errors.Is(err, errNotResumable) {
-			return resultOf(err)
+			return supervisor.Result(err)
 		}
 		if err := r.notes.Save(s.resource, instanceState{}); err != nil {
 			return fail(err)
@@ -201,7 +202,7 @@ func (r *Runner) awaitReady(ctx context.Context, s settings) (held bool, err err
 // finishPromotion records that the instance is promoted, and starts the virtual IP.
 func (r *Runner) finishPromotion(ctx context.Context, req resources.Request, s settings) resources.Result {
 	if err := r.notes.Save(s.resource, instanceState{Serves: true, Promoted: true}); err != nil {
-		return resultOf(err)
+		return supervisor.Result(err)
 	}
 	return r.runVIP(ctx, req, s, resources.Start)
 }
@@ -381,7 +382,7 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 		}
 	}
 	// The controller restarts it as a replica, which may have to wait for the next primary.
-	return resultOf(r.notes.Save(s.resource, instanceState{Archiving: archiving}))
+	return supervisor.Result(r.notes.Save(s.resource, instanceState{Archiving: archiving}))
 }
 
 // clusterState returns the cluster's state; the zero value outside the daemon.
@@ -424,11 +425,4 @@ func (r *Runner) prepareStop(ctx context.Context, s settings, self string) (reco
 		_ = server.Signal(unix.SIGQUIT) // it may have ended by now
 	}
 	return record, true
-}
-
-func resultOf(err error) resources.Result {
-	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
 }

@@ -20,6 +20,7 @@ import (
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
+	"paceline/resources/host/supervisor"
 )
 
 const (
@@ -157,7 +158,7 @@ func (r *Runner) stopAllServers(ctx context.Context, s settings) resources.Resul
 	// The file is written before the last check: a server that starts later sees it, and one that has started is found.
 	for range 2 {
 		if err := s.stopForeignServer(ctx); err != nil {
-			return resultOf(err)
+			return supervisor.Result(err)
 		}
 		if signal := filepath.Join(s.datadir, "standby.signal"); !exists(signal) && s.markedSystem(s.datadir) != "" {
 			if err := s.write(signal, nil, 0o600); err != nil { // a full or failed disk must not fail a stop
