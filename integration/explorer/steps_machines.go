@@ -125,7 +125,8 @@ func (m *machine) hasHeldRemovedCopy() bool {
 	copies := scheduler.Plan(c, time.Now()).Unstopped()
 	return slices.ContainsFunc(copies, func(here scheduler.RemovedCopy) bool {
 		return here.Node == m.name && slices.ContainsFunc(copies, func(there scheduler.RemovedCopy) bool {
-			return there.Resource == here.Resource && m.w.inMaintenance(c, m.w.findMachine(there.Node))
+			other := m.w.findMachine(there.Node)
+			return there.Resource == here.Resource && other != nil && m.w.inMaintenance(c, other)
 		})
 	})
 }

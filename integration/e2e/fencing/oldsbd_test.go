@@ -62,7 +62,9 @@ func TestNonVoterReportsSBDOnlyWhileItIsNeeded(t *testing.T) {
 			return err == nil && strings.Contains(fmt.Sprint(reply.Attributes), "sbd=absent") == want
 		})
 	}
-	must(t, c.Load(t.Context(), "primitive old stonith:fence_sbd params pcmk_host_list=node1 meta target-role=Stopped"))
+	_, err = c.Run(t.Context(), "node1", "configure", "primitive", "old", "stonith:fence_sbd", "params", "pcmk_host_list=node1",
+		"meta", "target-role=Stopped", "--allow-unknown-agent")
+	must(t, err)
 	awaitReport(true)
 	_, err = c.Run(t.Context(), "node1", "configure", "delete", "old", "--yes")
 	must(t, err)
