@@ -12,10 +12,10 @@ import (
 	"paceline/resources"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
-	"paceline/resources/host/supervisor"
 )
 
 const (

@@ -17,10 +17,10 @@ import (
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
-	"paceline/resources/host/supervisor"
 )
 
 const (
