@@ -15,7 +15,7 @@ type StepTimes struct {
 	longest time.Duration
 }
 
-// limit returns how long a step may take before the loop counts as stalled. It is one lease, or more on a node that has been seen to
+// limit returns how long a step may take in a cluster of any size; see watchStep. It is one lease, or more on a node that has been seen to
 // finish such steps: if planning takes longer than a lease on every voter, stepping down each time would prevent all progress.
 func (s *StepTimes) limit(lease time.Duration) time.Duration {
 	s.mu.Lock()

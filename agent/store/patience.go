@@ -14,8 +14,8 @@ type patience struct {
 }
 
 // SetPatience lets a leader keep its role for limit without a majority. It also keeps this node from starting an election for that long
-// after its last contact with a leader, as long as lives returns true for it and its silence: a leader known to be dead is replaced at once. A limit of 0,
-// the default, means the Timings. lives must not block.
+// after its last contact with a leader, as long as lives returns true for it and its silence: a leader known to be dead is replaced at once.
+// A limit of 0, the default, means the Timings. lives must not block.
 func (s *Store) SetPatience(limit time.Duration, lives func(id string, silent time.Duration) bool) {
 	s.streams.patience.Store(&patience{limit, lives})
 }

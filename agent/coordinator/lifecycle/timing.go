@@ -95,6 +95,7 @@ func (t Timing) LeaderLives(view membership.View, id string, silent time.Duratio
 
 // Pace returns that only one in sparse lease renewals is sent, and by how much a session's timeout is extended. Up to 100 nodes, the
 // coordinator sends no more renewals than it does to 25. Gossip's suspicion time grows with the cluster, so this delays no recovery.
+// A step of the coordinator may take sparse leases.
 func (t Timing) Pace(c *cib.CIB) (sparse int, patience time.Duration) {
 	if !Large(c) {
 		return 1, 0
