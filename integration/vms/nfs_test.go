@@ -114,6 +114,7 @@ func (c *nfsCluster) expectStored(server *guests.Guest) {
 	c.t.Logf("%s has all %d acknowledged writes", server.Name, len(acknowledged))
 }
 
+// An NFS client of DRBD 8.4 and LVM keeps its lock and every acknowledged write through five power cuts and a lost replication link.
 func TestNFSServerLosesNoWrite(t *testing.T) {
 	c, active := newNFSCluster(t)
 	for cut := 1; cut <= nfsPowerCuts; cut++ {

@@ -121,6 +121,7 @@ func (p *scsiPair) reboot(victim, survivor *guests.Guest, keys []string) {
 	}
 }
 
+// A node that is fenced from an LIO disk cannot write, stops its resources, and gets the same key after a reboot.
 func TestFenceSCSI(t *testing.T) {
 	p := newSCSIPair(t, guests.Storage)
 	p.device = p.one.Run("udevadm info --root --query=symlink " + p.target.ISCSIPath(guests.Storage, 0) + " | grep -o '/dev/disk/by-id/wwn-[^ ]*'")
