@@ -117,6 +117,8 @@ type Request struct {
 	Meta      map[string]string // CRM_meta_* values, without the prefix
 	Node      string            // name of the node it runs on
 	Secret    []string          // parameters whose values must not be seen: not in results, logs or command lines
+	// Earlier has the secrets of the resource's earlier operations, which its service may still print. Only a Watcher gets them.
+	Earlier []string `json:"-"`
 	// Revision is that of the cluster state for which the coordinator ordered the operation; 0 if none did. Only built-in agents get it.
 	Revision uint64
 }

@@ -372,6 +372,7 @@ func (e *Executor) watch(ctx context.Context, r *resource, w resources.Watcher, 
 		began := time.Now()
 		full, err := e.cfg.Secrets.Resolve(req)
 		if err == nil {
+			full.Earlier = e.Given(req.Resource)
 			err = w.Watch(ctx, full, func(why string) { changed(full.Hide(why)) })
 		}
 		if ctx.Err() != nil {

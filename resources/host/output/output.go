@@ -56,8 +56,9 @@ type Reader interface {
 // escapeSequence matches the terminal's control sequences, such as colors.
 var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 
-// Secrets lists the values that a service must not reveal: the request's secrets and, if the parameter env is one, its variables.
-func Secrets(req resources.Request) (values []string) {
+// Secrets lists the values that a service must not reveal: the request's secrets, earlier ones and, if the parameter env is one, its variables.
+func Secrets(req resources.Request) []string {
+	values := slices.Clone(req.Earlier)
 	for _, name := range req.Secret {
 		values = append(values, req.Params[name])
 	}
