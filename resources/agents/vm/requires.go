@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 )
 
 // requires checks what only a boot needs of this node. A change does not reboot the VM, so a typo would otherwise show at the next failover.
@@ -31,10 +32,7 @@ func (r *Runner) requires(ctx context.Context, req resources.Request) resources.
 	if err == nil {
 		err = checkTotalMemory(s)
 	}
-	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
-	}
-	return resources.Result{}
+	return supervisor.Result(err)
 }
 
 // checkBootFiles checks the file that a boot reads, and the directories in which it creates files.
