@@ -397,7 +397,7 @@ func (c *Client) unreachable(err error) *Error {
 	}
 	switch {
 	case c.bearer != "":
-		e.Hint = "the token contains the addresses that the cluster had when it was created; to use another node, pass --host HOST or set PACELINE_HOST; after a key rotation, create a new token"
+		e.Hint = "the token contains the addresses that the cluster had when it was created; to use another node, pass --host HOST or set PACELINE_HOST; after a key rotation or a revocation, create a new token"
 		if u := (*url.Error)(nil); errors.As(err, &u) {
 			e.Why = u.Err.Error() // without the method and the URL
 		}

@@ -17,8 +17,8 @@ type Software struct {
 	Pacemaker  string   // its state; empty if it neither runs nor is enabled
 	Keepalived string   // the same
 	Addresses  []string // the virtual IPs in keepalived's configuration, without prefix lengths
-	// SBDWatcher says whether the sbd daemon reads a shared disk: running, absent or empty. Only a coordinator of 852a561 tells
-	// the last two apart, so absence is reported only while SBDAgent is configured.
+	// SBDWatcher says whether the sbd daemon reads a shared disk: running or absent. Empty is unknown: a voter of 852a561 reports
+	// absence only while SBDAgent is configured.
 	SBDWatcher string
 }
 

@@ -52,7 +52,7 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		return api.FenceReply{}, api.Errorf(api.CodeNoCoordinator, "fence "+req.Node, "%s", n.verdictText())
 	}
 	if req.Action == fencing.Test {
-		if n.needsSBD() { // sbd may have stopped since the last scan, as it does during a take-over
+		if c := n.State(); c != nil && settings.NeedsSBD(c) { // sbd may have stopped since the last scan, as it does during a take-over
 			n.software.Renew(ctx, req.Node)
 		}
 		n.leadership.Post(ctx, coordinator.FenceRehearsed{Target: req.Node, Origin: origin})

@@ -73,8 +73,6 @@ type Policy struct {
 	Revision  uint64 `json:"revision,omitempty"`
 	WebListen string `json:"web_listen,omitempty"`
 	Tokens    string `json:"tokens,omitempty"`
-	// NoSBD says that no fence device needs the sbd daemon, so that a non-voter need not report its absence. Earlier releases never say so.
-	NoSBD bool `json:"no_sbd,omitempty"`
 	// Tickets names what runs only while the site holds a ticket.
 	Tickets []TicketDependency `json:"tickets,omitempty"`
 	// Frozen names what needs a ticket to be started or promoted, but keeps running without it. It is separate from Tickets because

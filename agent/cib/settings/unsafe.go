@@ -106,23 +106,17 @@ func NeedsSBD(c *cib.CIB) bool {
 	return slices.ContainsFunc(c.Primitives(), func(r *cib.Resource) bool { return s.Agent(r).Type == cib.SBDAgent })
 }
 
-// markWithoutWatcher keeps fence_sbd from every node that has not reported a running sbd watcher. The agent only writes a message to a disk,
-// and confirms the fencing whether anything reads it or not.
+// markWithoutWatcher keeps fence_sbd from the nodes that report that they have no sbd watcher. The agent only writes a message to a disk,
+// and confirms the fencing whether anything reads it or not. A node without a report, such as one of an older release, is fenced by it.
 func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {
 	for i, d := range devices {
 		if d.Agent != cib.SBDAgent {
 			continue
 		}
-		mark := func(node string) {
-			if st := c.NodeState(node); st == nil || st.Software().SBDWatcher != cib.SoftwareRunning {
-				markUnsafe(&devices[i], node, d.ID+" ("+cib.SBDAgent+") needs the sbd daemon on the node to be fenced, and none is reported there")
+		for _, st := range c.Status.Nodes {
+			if st.Software().SBDWatcher == cib.SoftwareAbsent {
+				markUnsafe(&devices[i], st.Uname, d.ID+" ("+cib.SBDAgent+") needs the sbd daemon on the node to be fenced, and none is reported there")
 			}
-		}
-		for _, n := range c.Configuration.Nodes {
-			mark(n.Uname)
-		}
-		for _, st := range c.Status.Nodes { // a remote node may have only a state
-			mark(st.Uname)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (u unfenceable) text(nodes ...string) string { return u.before + List(nodes
 // last fence test failed. Witnesses, remote nodes and nodes that self-fence by watchdog are skipped.
 func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
-	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked}
+	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
 	for _, n := range st.Nodes {
 		if !n.IsFullMember() || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
@@ -47,6 +47,7 @@ type deviceState struct {
 	devices   []fencing.Device
 	checks    []settings.Check
 	unchecked map[string][]string // Live.Unchecked
+	software  map[string]cib.Software
 }
 
 func fenceTestHint(node string) string {
@@ -105,6 +106,10 @@ func deviceFault(st *api.Status, e deviceState, id, node string) *unfenceable {
 	}
 	if why := d.Unsafe[node]; why != "" {
 		return fault(why, "`paceline doctor configuration` shows how to fix "+id)
+	}
+	if s, online := e.software[node]; online && d.Agent == cib.SBDAgent && s.SBDWatcher == "" {
+		return fault(id+" needs the sbd daemon on the node to be fenced, and the node has not reported whether it runs",
+			"older releases do not report this: upgrade that node")
 	}
 	if !slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
 		return n.IsFullMember() && n.Name != node && !slices.Contains(d.Banned, n.Name)

@@ -53,7 +53,7 @@ func TestProtectedNeedsSafeDevicesAndNoOtherManager(t *testing.T) {
 		{name: "a password file only on the target", resources: good, failure: "no such file", reason: "f2 fails on n1"},
 		{name: "sbd running", resources: sbd, software: "sbd=running"},
 		{name: "sbd absent", resources: sbd, software: "sbd=absent", reason: "needs the sbd daemon", unusable: true},
-		{name: "sbd not reported, as by a node that was lost before the device was added", resources: sbd, reason: "needs the sbd daemon", unusable: true},
+		{name: "sbd on a node of an older release", resources: sbd, reason: "has not reported"},
 		{name: "Pacemaker running", resources: good, software: "pacemaker=running", reason: "Pacemaker is running on n2", problem: api.ProblemOtherManager},
 		{name: "Pacemaker enabled", resources: good, software: "pacemaker=enabled", reason: "Pacemaker is enabled on n2", problem: api.ProblemOtherManager},
 		{name: "keepalived with the address", resources: good, software: "keepalived=running address=10.0.0.100", reason: "also manages 10.0.0.100", problem: api.ProblemOtherManager},

@@ -72,19 +72,6 @@ func TestScan(t *testing.T) {
 	}
 }
 
-func TestAbsenceOfSBDIsReportedOnlyWhereItIsNeeded(t *testing.T) {
-	for _, x := range []struct {
-		found  string
-		needed bool
-		want   string
-	}{{"", false, ""}, {"", true, "sbd=absent"}, {"sbd=running", true, "sbd=running"}} {
-		w := Watcher{c: Config{Scan: func(context.Context) cib.Software { return cib.ParseSoftware(x.found) }}}
-		if got := w.find(t.Context(), x.needed); got != x.want {
-			t.Errorf("%+v: reported %q", x, got)
-		}
-	}
-}
-
 // Whatever the file holds, the result is a list of addresses that survives the node's report.
 func FuzzKeepalivedParser(f *testing.F) {
 	f.Add(keepalivedConf)

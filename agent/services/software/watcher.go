@@ -5,6 +5,7 @@
 package software
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -15,14 +16,13 @@ import (
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
-	"paceline/agent/sys/beat"
 	"paceline/resources/host/watch"
 )
 
 const (
 	// scanInterval is the time between scans; each reads the name of every process.
 	scanInterval = 10 * time.Second
-	// retryEvery is the pause after a report that was not committed, and how often NeedsSBD is asked.
+	// retryEvery is the pause after a report that was not committed, and after the first that was: a rebooted node's join can still clear it.
 	retryEvery = 2 * time.Second
 )
 
@@ -31,8 +31,6 @@ type Config struct {
 	Cluster nodeapi.Cluster
 	// Scan finds the software on this machine; nil if this node runs no resources and reports nothing.
 	Scan func(context.Context) cib.Software
-	// NeedsSBD says whether the configuration relies on the sbd daemon. Its absence is reported only then, so most nodes report nothing.
-	NeedsSBD func() bool
 	// Get and Set read and change attributes of this node.
 	Get    func(context.Context, api.Attribute) ([]api.Attribute, error)
 	Set    func(context.Context, api.AttributesRequest) error
@@ -71,21 +69,21 @@ func (w *Watcher) Run(ctx context.Context) {
 	if w.c.Scan == nil {
 		return
 	}
-	var due time.Time
 	var renewed chan struct{}
-	cleared, needed := false, false // cleared: the status is known to hold no report
+	reported := false
 	for {
-		if needs := w.c.NeedsSBD(); needs != needed || !time.Now().Before(due) {
-			needed, due = needs, time.Now().Add(scanInterval)
-			// A report is compared each time: the cluster drops the transient attributes of a node that it has fenced.
-			if found := w.find(ctx, needs); found != "" || !cleared {
-				err := w.report(ctx, found)
-				if cleared = err == nil && found == ""; err != nil {
-					w.c.Logger.Debug("other cluster software could not be reported", "err", err)
-					due = time.Time{}
-				}
-			}
+		// The report is compared each time: the cluster drops the transient attributes of a node that it has fenced.
+		// A missing sbd is reported even without fence_sbd, because that device can be added when the node is already lost.
+		found := w.c.Scan(ctx)
+		found.SBDWatcher = cmp.Or(found.SBDWatcher, cib.SoftwareAbsent)
+		err := w.report(ctx, found.String())
+		pause := retryEvery
+		if err != nil {
+			w.c.Logger.Debug("other cluster software could not be reported", "err", err)
+		} else if reported {
+			pause = scanInterval
 		}
+		reported = err == nil
 		if renewed != nil {
 			close(renewed)
 			renewed = nil
@@ -94,20 +92,10 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case renewed = <-w.renew:
-			due = time.Time{}
 		case <-w.kick:
-			due = time.Time{}
-		case <-beat.Tick(retryEvery):
+		case <-time.After(pause):
 		}
 	}
-}
-
-func (w *Watcher) find(ctx context.Context, needsSBD bool) string {
-	s := w.c.Scan(ctx)
-	if needsSBD && s.SBDWatcher == "" {
-		s.SBDWatcher = cib.SoftwareAbsent
-	}
-	return s.String()
 }
 
 func (w *Watcher) report(ctx context.Context, found string) error {
@@ -117,13 +105,10 @@ func (w *Watcher) report(ctx context.Context, found string) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeapi.Timeout)
 	defer cancel()
 	have, err := w.c.Get(ctx, api.Attribute{Scope: api.ScopeTransient, Name: cib.SoftwareAttribute})
-	if err != nil || len(have) == 0 && found == "" || len(have) > 0 && have[0].Value == found {
+	if err != nil || len(have) > 0 && have[0].Value == found {
 		return err
 	}
-	change := api.AttributeChange{Scope: api.ScopeTransient, Name: cib.SoftwareAttribute}
-	if found != "" {
-		change.Value = &found
-	}
+	change := api.AttributeChange{Scope: api.ScopeTransient, Name: cib.SoftwareAttribute, Value: &found}
 	return w.c.Set(ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}, Origin: "the daemon"})
 }
 

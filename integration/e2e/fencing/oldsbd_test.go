@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -44,29 +43,15 @@ func TestFenceTestAfterSBDStopped(t *testing.T) {
 	})
 }
 
-// A member without a vote reports that sbd is absent while fence_sbd is configured, and only then: each report makes the coordinator plan again.
-func TestNonVoterReportsSBDOnlyWhileItIsNeeded(t *testing.T) {
+// A node that is lost cannot report that it has no sbd, so every node must have done so before fence_sbd is added. The fourth has no vote.
+func TestNodesReportAMissingSBDInAdvance(t *testing.T) {
 	c := start(t, cluster.Options{Lab: storyLab(t, 4)})
-	var member string
-	await(t, c, "a member without a vote", func(s *api.Status) bool {
-		at := slices.IndexFunc(s.Nodes, func(n api.Node) bool { return n.Role == api.RoleMember })
-		member = s.Nodes[max(at, 0)].Name
-		return at >= 0 && s.Quorum.Total == 3
-	})
 	client, err := c.API("node1")
 	must(t, err)
-	awaitReport := func(want bool) {
-		t.Helper()
-		await(t, c, fmt.Sprintf("the report of %s to be present: %v", member, want), func(*api.Status) bool {
-			reply, err := client.Attributes(t.Context(), api.Attribute{Scope: api.ScopeTransient, Node: member, Name: cib.SoftwareAttribute})
-			return err == nil && strings.Contains(fmt.Sprint(reply.Attributes), "sbd=absent") == want
+	for _, n := range c.Nodes() {
+		await(t, c, "the report of "+n.Name, func(*api.Status) bool {
+			reply, err := client.Attributes(t.Context(), api.Attribute{Scope: api.ScopeTransient, Node: n.Name, Name: cib.SoftwareAttribute})
+			return err == nil && strings.Contains(fmt.Sprint(reply.Attributes), "sbd=absent")
 		})
 	}
-	_, err = c.Run(t.Context(), "node1", "configure", "primitive", "old", "stonith:fence_sbd", "params", "pcmk_host_list=node1",
-		"meta", "target-role=Stopped", "--allow-unknown-agent")
-	must(t, err)
-	awaitReport(true)
-	_, err = c.Run(t.Context(), "node1", "configure", "delete", "old", "--yes")
-	must(t, err)
-	awaitReport(false)
 }
