@@ -370,11 +370,14 @@ func (e *Executor) watch(ctx context.Context, r *resource, w resources.Watcher, 
 	pause := watchRetryMin
 	for {
 		began := time.Now()
-		full, err := e.cfg.Secrets.Resolve(req)
-		if err == nil {
-			full.Earlier = e.Given(req.Resource)
-			err = w.Watch(ctx, full, func(why string) { changed(full.Hide(why)) })
+		full, missing := e.cfg.Secrets.Resolve(req)
+		full.Earlier = e.Given(req.Resource)
+		watching, cancel := context.WithCancel(ctx)
+		if missing != nil { // like a monitor, the watcher gets the references, but only until the next attempt: it may look after the service
+			time.AfterFunc(pause, cancel)
 		}
+		err := cmp.Or(missing, w.Watch(watching, full, func(why string) { changed(full.Hide(why)) }))
+		cancel()
 		if ctx.Err() != nil {
 			return
 		}

@@ -110,7 +110,7 @@ func changedBehavior(c *cib.CIB, running *api.Status) (out []api.Problem) {
 	}
 	add(having(func(r *cib.Resource) bool { return strings.HasPrefix(s.Params(r)["env"], "secret:") }),
 		"the secret in env is now read like systemd's EnvironmentFile: a backslash at the end of a line continues it, and A=x -Db=c is one variable",
-		"put each variable on its own line, and quote values that contain quotes, backslashes or spaces")
+		"put each variable on its own line, and quote values that contain quotes, backslashes or spaces; restart a process whose secret has changed since its start")
 	if pair := settings.PairOf(c); pair.Active() && len(c.Configuration.Nodes) > 2 {
 		add(pair.IDs(), "safe-to-duplicate was ignored with more than two nodes, and now lets a node without quorum run the resource",
 			"remove safe-to-duplicate if the resource must never run on both sides of a network partition")
