@@ -236,6 +236,13 @@ func (h *healthInput) byProblems(r *api.Resource) verdict {
 	if h.hasProblem("balancer-without-members", r.ID) {
 		return outage("no backend of " + r.ID + " accepts connections")
 	}
+	if r.Agent == "ocf:paceline:dlm" || r.Agent == "ocf:pacemaker:controld" {
+		for _, p := range h.status.Problems { // no monitor fails while a lockspace blocks its file system
+			if p.Name == "lockspace-waits" && p.Severity == api.SeverityError {
+				return verdict{state: api.HealthDegraded, cause: p.What}
+			}
+		}
+	}
 	return verdict{state: api.HealthHealthy}
 }
 

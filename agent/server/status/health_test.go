@@ -57,6 +57,24 @@ func TestHealth(t *testing.T) {
 	}
 }
 
+func TestBlockedLockspaceDegradesTheDLM(t *testing.T) {
+	dlm := `<primitive id="web" class="ocf" provider="paceline" type="dlm"/>`
+	snap, p, st := explained{options: noFencing, resources: dlm, n1: ran("web", "start", 0, 1)}.seen(t)
+	for _, c := range []struct {
+		problem api.Problem
+		want    api.HealthState
+	}{
+		{api.Problem{Name: "lockspace-waits", Severity: api.SeverityError, What: "lockspace files waits"}, api.HealthDegraded},
+		{api.Problem{Name: "lockspace-waits", Severity: api.SeverityWarning, What: "a daemon is stopped"}, api.HealthHealthy},
+		{api.Problem{Name: "other", Severity: api.SeverityError, What: "unrelated"}, api.HealthHealthy},
+	} {
+		st.Problems = []api.Problem{c.problem}
+		if got := health(snap.CIB, Live{}, p, st); got.State != c.want {
+			t.Errorf("%s: got %+v, want %s", c.problem.What, got, c.want)
+		}
+	}
+}
+
 func TestRemovedResourceKeepsItsAgent(t *testing.T) {
 	_, _, st := explained{options: noFencing, n1: ran("old", "start", 0, 1)}.seen(t)
 	if r := st.Resources[len(st.Resources)-1]; !r.Orphan || r.Agent != "ocf:test:Dummy" || r.Health != "" {

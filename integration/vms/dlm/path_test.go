@@ -11,10 +11,10 @@ import (
 	"paceline/integration/vms/guests"
 )
 
-// awaitProblem waits until the status has an error of a lockspace with a text.
+// awaitProblem waits until the status has an error of a lockspace with a text, and is not healthy.
 func awaitProblem(g *guests.Guest, text string) {
 	g.AwaitStatus("an error with "+text, guests.Patience, func(s *api.Status) bool {
-		return slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
+		return s.Health.State != api.HealthHealthy && slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
 			return p.Name == "lockspace-waits" && p.Severity == api.SeverityError && strings.Contains(p.What, text)
 		})
 	})
