@@ -26,6 +26,8 @@ const (
 	// busyAllocation is the rate, in bytes per second, above which a daemon of that size is busy however little CPU time it gets. A release in the
 	// middle of a transition would keep its memory, and prevent the release at its end.
 	busyAllocation = 4 << 20
+	// starvedFrom is the number of runnable goroutines from which a daemon lacks CPU time. An idle one has a few at each tick.
+	starvedFrom = 16
 )
 
 // tune adapts GOMAXPROCS to the load until ctx ends, unless the environment sets it. An idle daemon uses one CPU: with more, every wake-up
@@ -52,7 +54,7 @@ func tune(ctx context.Context, stirred <-chan int) {
 				busy = looked
 			}
 		}
-		if rests := time.Since(busy) > restAfter; rests != resting {
+		if rests := time.Since(busy) > restAfter && (resting || !starved()); rests != resting {
 			if resting = rests; resting {
 				// With a large heap, non-preemptible copies of large buffers would block a single CPU for too long.
 				if released = releaseMemory(released); released.kept == 0 {
@@ -63,6 +65,14 @@ func tune(ctx context.Context, stirred <-chan int) {
 			}
 		}
 	}
+}
+
+// starved reports whether work is waiting for a CPU. Such a daemon uses as little CPU time as an idle one, but a release of its memory
+// would delay its heartbeats for seconds.
+func starved() bool {
+	s := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(s)
+	return s[0].Value.Uint64() >= starvedFrom
 }
 
 // heapState is the daemon's memory use, in bytes.

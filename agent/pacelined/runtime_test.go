@@ -2,6 +2,8 @@ package main
 
 import (
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +54,30 @@ func TestMemoryIsReleasedAfterASlowTransition(t *testing.T) {
 		time.Sleep(time.Minute)
 		if kept := readHeap().kept; kept >= releaseFrom {
 			t.Errorf("%d MiB are kept", kept>>20)
+		}
+	})
+}
+
+// A daemon whose goroutines wait for a CPU uses little CPU time, and is not idle.
+func TestStarvedDaemonDoesNotRest(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "")
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	var stop atomic.Bool
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer stop.Store(true)
+	for range 8 * starvedFrom {
+		waiting.Go(func() {
+			for !stop.Load() {
+				runtime.Gosched()
+			}
+		})
+	}
+	synctest.Test(t, func(t *testing.T) { // in virtual time, they use next to no CPU time
+		go tune(t.Context(), nil)
+		time.Sleep(10 * restAfter)
+		if got := runtime.GOMAXPROCS(0); got == 1 {
+			t.Error("the daemon has gone to rest")
 		}
 	})
 }
