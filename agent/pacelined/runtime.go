@@ -54,7 +54,7 @@ func tune(ctx context.Context, stirred <-chan int) {
 				busy = looked
 			}
 		}
-		if rests := time.Since(busy) > restAfter && (resting || !starved()); rests != resting {
+		if rests := time.Since(busy) > restAfter && (resting || heap.kept < releaseFrom || !starved()); rests != resting {
 			if resting = rests; resting {
 				// With a large heap, non-preemptible copies of large buffers would block a single CPU for too long.
 				if released = releaseMemory(released); released.kept == 0 {

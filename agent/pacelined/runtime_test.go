@@ -59,7 +59,7 @@ func TestMemoryIsReleasedAfterASlowTransition(t *testing.T) {
 }
 
 // A daemon whose goroutines wait for a CPU uses little CPU time, and is not idle.
-func TestStarvedDaemonDoesNotRest(t *testing.T) {
+func TestStarvedDaemonReleasesNoMemory(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	var stop atomic.Bool
@@ -74,10 +74,14 @@ func TestStarvedDaemonDoesNotRest(t *testing.T) {
 		})
 	}
 	synctest.Test(t, func(t *testing.T) { // in virtual time, they use next to no CPU time
+		graph := make([]byte, releaseFrom)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
 		go tune(t.Context(), nil)
 		time.Sleep(10 * restAfter)
-		if got := runtime.GOMAXPROCS(0); got == 1 {
-			t.Error("the daemon has gone to rest")
+		runtime.KeepAlive(graph)
+		if runtime.ReadMemStats(&after); after.NumForcedGC != before.NumForcedGC {
+			t.Error("a garbage collection was forced")
 		}
 	})
 }
