@@ -2,6 +2,7 @@ package main
 
 import (
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -62,6 +63,7 @@ func TestMemoryIsReleasedAfterASlowTransition(t *testing.T) {
 func TestStarvedDaemonReleasesNoMemory(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	defer debug.FreeOSMemory() // the other tests expect a small heap
 	var stop atomic.Bool
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
