@@ -27,7 +27,7 @@ func TestTransitionsArePlannedAgainByteForByte(t *testing.T) {
 		t.Fatal("the first coordinator kept nothing")
 	}
 	s.cut(first)
-	s.await(eye, "another coordinator to have fenced the first", func(st *api.Status) bool {
+	st = s.await(eye, "another coordinator to have fenced the first", func(st *api.Status) bool {
 		return st.Coordinator != first && state(st, first) == api.NodeOffline && where(st, "web") != "" && st.Transition.Idle
 	})
 	line := s.timeline(eye)
@@ -47,8 +47,8 @@ func TestTransitionsArePlannedAgainByteForByte(t *testing.T) {
 		t.Errorf("an input on a node that is not there: %v", err)
 	}
 	s.start(first)
-	st = s.await(eye, "the first to be back", settled(3))
-	second := st.Coordinator
+	second := st.Coordinator // a later one may have nothing to do
+	s.await(eye, "the first to be back", settled(3))
 	s.replayed(eye, first)
 	if len(s.replayed(eye, second)) == 0 {
 		t.Error("the second coordinator kept nothing")
