@@ -26,7 +26,7 @@ const (
 	// busyAllocation is the rate, in bytes per second, above which a daemon of that size is busy however little CPU time it gets. A release in the
 	// middle of a transition would keep its memory, and prevent the release at its end.
 	busyAllocation = 4 << 20
-	// starvedFrom is the number of runnable goroutines from which a daemon lacks CPU time. An idle one has a few at each tick.
+	// starvedFrom is the number of runnable goroutines from which a daemon lacks CPU time. An idle one has fewer at most ticks.
 	starvedFrom = 16
 )
 
