@@ -120,23 +120,23 @@ func (r *Runner) spawn(ctx context.Context) resources.Result {
 	r.life.Lock()
 	defer r.life.Unlock()
 	if _, err := r.socket.Status(ctx); !errors.Is(err, controller.ErrNotRunning) {
-		return failure(err)
+		return supervisor.Result(err)
 	}
 	if r.system.rival() {
 		return resources.Errorf(resources.NotInstalled, "dlm_controld is running, and a kernel can have only one control program; stop and disable dlm.service")
 	}
 	if err := r.uncontrolled(); err != nil {
-		return failure(err)
+		return supervisor.Result(err)
 	}
 	native.Doing(ctx, "loading the kernel module dlm")
 	if err := r.system.loadModule(ctx); err != nil {
 		return resources.Errorf(resources.NotInstalled, "cannot load the kernel module dlm (%v); install a kernel or a package of extra modules that has it", err)
 	}
 	if err := r.notes.Save(noteName, true); err != nil {
-		return failure(err)
+		return supervisor.Result(err)
 	}
 	defer watch.Wake(r.started)
-	return failure(r.system.spawn(r.socket, rand.Text(), r.host.ClusterName()))
+	return supervisor.Result(r.system.spawn(r.socket, rand.Text(), r.host.ClusterName()))
 }
 
 // uncontrolled describes the kernel's lockspaces, if it has any. No controller runs.
@@ -156,20 +156,20 @@ func (r *Runner) monitor(ctx context.Context, _ resources.Request) resources.Res
 	switch {
 	case errors.Is(err, controller.ErrNotRunning):
 		if err := r.uncontrolled(); err != nil {
-			return failure(err)
+			return supervisor.Result(err)
 		}
 		return resources.Result{Code: resources.NotRunning}
 	case st.Fault != "":
 		return resources.Errorf(resources.GenericError, "%s", st.Fault)
 	}
-	return failure(err)
+	return supervisor.Result(err)
 }
 
 func (r *Runner) stop(ctx context.Context, _ resources.Request) resources.Result {
 	for {
 		exited, leaving, err := r.exit(ctx)
 		if err != nil {
-			return failure(err)
+			return supervisor.Result(err)
 		}
 		if exited && len(r.system.lockspaces()) == 0 {
 			break
@@ -178,7 +178,7 @@ func (r *Runner) stop(ctx context.Context, _ resources.Request) resources.Result
 			continue
 		}
 		if exited {
-			return failure(r.uncontrolled())
+			return supervisor.Result(r.uncontrolled())
 		}
 		names := strings.Join(r.system.lockspaces(), ", ")
 		if leaving {
@@ -213,13 +213,6 @@ func (r *Runner) exit(ctx context.Context) (exited, leaving bool, err error) {
 		return s.State != lockspace.Leaving && s.State != lockspace.Refused
 	}
 	return false, st.Fault == "" && !slices.ContainsFunc(st.Spaces, inUse), err
-}
-
-func failure(err error) resources.Result {
-	if err != nil {
-		return supervisor.Result(err)
-	}
-	return resources.Result{}
 }
 
 // Watch implements resources.Watcher.
