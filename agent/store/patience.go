@@ -1,11 +1,16 @@
 package store
 
 import (
+	"errors"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // An election costs a large cluster a new session to every node and a full plan, which overloads the next leader like the last one. So a
 // large cluster waits for a voter that is only late. None of raft's guarantees depend on these timeouts.
+
+var errLeaderAwaited = errors.New("this node is still waiting for its leader")
 
 // patience is an extended timeout, and the test for the leaders to which it applies.
 type patience struct {
@@ -13,9 +18,9 @@ type patience struct {
 	lives func(id string, silent time.Duration) bool
 }
 
-// SetPatience lets a leader keep its role for limit without a majority. It also keeps this node from starting an election for that long
-// after its last contact with a leader, as long as lives returns true for it and its silence: a leader known to be dead is replaced at once.
-// A limit of 0, the default, means the Timings. lives must not block.
+// SetPatience lets a leader keep its role for limit without a majority. It also keeps this node from starting or supporting an election
+// for that long after its last contact with a leader, as long as lives returns true for it and its silence: a leader that a majority knows
+// to be dead is replaced at once. A limit of 0, the default, means the Timings. lives must not block.
 func (s *Store) SetPatience(limit time.Duration, lives func(id string, silent time.Duration) bool) {
 	s.streams.patience.Store(&patience{limit, lives})
 }
@@ -27,12 +32,13 @@ func (s *streams) currentPatience() patience {
 	return patience{}
 }
 
-func (t *transport) awaitsLeader() bool {
+// awaitsLeader reports whether the last leader may only be late. That is ruled out if it is the candidate, which is empty for this node.
+func (t *transport) awaitsLeader(candidate raft.ServerID) bool {
 	t.mu.Lock()
 	leader, heard := t.leader, t.leaderHeard
 	t.mu.Unlock()
 	p := t.layer.currentPatience()
-	return leader != "" && time.Since(heard) < p.limit && p.lives(string(leader), time.Since(heard))
+	return leader != candidate && time.Since(heard) < p.limit && p.lives(string(leader), time.Since(heard))
 }
 
 // grace extends an RPC's deadline, because aborting it costs both ends a handshake. It is short enough to retry a lost RPC in time.

@@ -41,6 +41,26 @@ func TestPatience(t *testing.T) {
 	}
 }
 
+// One voter that has lost patience with a late leader cannot replace it.
+func TestPatienceOfTheMajorityDecides(t *testing.T) {
+	const limit = 3 * time.Second
+	bubble(t, func(t *testing.T, l *lab) {
+		a := l.form("a", "b", "c")
+		for id, n := range l.nodes {
+			n.SetPatience(limit, func(string, time.Duration) bool { return id != "b" })
+		}
+		time.Sleep(time.Second)
+		term := a.Term()
+		l.isolate("a")
+		time.Sleep(limit / 2)
+		l.join("a")
+		time.Sleep(limit)
+		if now := a.leadership(); !now.Leader || now.Term != term {
+			t.Fatalf("after %v of silence in term %d: %+v", limit/2, term, now)
+		}
+	})
+}
+
 func TestFollowersAreHeard(t *testing.T) {
 	bubble(t, func(t *testing.T, l *lab) {
 		a := l.form("a", "b", "c")

@@ -242,7 +242,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 	if err := t.rules.mayStand(); err != nil {
 		return err
 	}
-	if t.awaitsLeader() {
+	if t.awaitsLeader("") {
 		*resp = raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term}
 		return nil
 	}
@@ -359,6 +359,9 @@ func (t *transport) admit(rpc raft.RPC) error {
 		t.vouch(&m.RPCHeader)
 		return t.rules.mayVote(position{m.LastLogTerm, m.LastLogIndex})
 	case *raft.RequestPreVoteRequest:
+		if t.awaitsLeader(from) { // one voter's stall, or a false report that only it has heard, starts no election
+			return errLeaderAwaited
+		}
 		t.vouch(&m.RPCHeader)
 		return t.rules.mayVote(position{m.LastLogTerm, m.LastLogIndex})
 	case *raft.TimeoutNowRequest:
