@@ -24,6 +24,11 @@ const (
 	scanInterval = 10 * time.Second
 	// retryEvery is the pause after a report that was not committed, and after the first that was: a rebooted node's join can still clear it.
 	retryEvery = 2 * time.Second
+	// settledAfter is the number of scans with one result after which a large cluster compares it less often.
+	settledAfter = 3
+	// comparisonsPerScan is about how many settled nodes compare their reports in one scanInterval. Each costs the coordinator a TLS
+	// handshake, and those of a hundred nodes would delay its heartbeats when it is short of CPU time.
+	comparisonsPerScan = 10
 )
 
 // Config configures a Watcher.
@@ -70,20 +75,26 @@ func (w *Watcher) Run(ctx context.Context) {
 		return
 	}
 	var renewed chan struct{}
-	reported := false
+	reported, same := "", 0 // same counts the scans since the report was first committed
 	for {
-		// The report is compared each time: the cluster drops the transient attributes of a node that it has fenced.
 		// A missing sbd is reported even without fence_sbd, because that device can be added when the node is already lost.
 		found := w.c.Scan(ctx)
 		found.SBDWatcher = cmp.Or(found.SBDWatcher, cib.SoftwareAbsent)
-		err := w.report(ctx, found.String())
+		if found.String() != reported || renewed != nil {
+			reported, same = found.String(), 0
+		}
+		// An unchanged report is compared too: the cluster drops the transient attributes of a node that it has fenced.
+		var err error
+		if same < settledAfter || same%(1+len(w.c.Cluster.View().Members)/comparisonsPerScan) == 0 {
+			err = w.report(ctx, reported)
+		}
 		pause := retryEvery
 		if err != nil {
 			w.c.Logger.Debug("other cluster software could not be reported", "err", err)
-		} else if reported {
+			same = 0
+		} else if same++; same > 1 {
 			pause = scanInterval
 		}
-		reported = err == nil
 		if renewed != nil {
 			close(renewed)
 			renewed = nil
