@@ -59,14 +59,13 @@ func (r *Runner) runHook(ctx context.Context, s settings, name string, req resou
 }
 
 func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settings) resources.Result {
-	fail := func(err error) resources.Result { return resources.Errorf(resources.GenericError, "%v", err) }
 	c := r.newController(req, s)
 	held, err := r.awaitReady(ctx, s)
 	if a, _ := r.loadState(s); err == nil && !held && !a.Promoted {
 		err = c.sealQuorum(ctx)
 	}
 	if err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	r.stopController(s)
 	if held {
@@ -76,67 +75,67 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 			return supervisor.Result(err)
 		}
 		if err := r.notes.Save(s.resource, instanceState{}); err != nil {
-			return fail(err)
+			return supervisor.Result(err)
 		}
 		return r.tryPromote(ctx, req, s)
 	}
 	defer r.startController(req, s)
 	d, err := s.connectLocal(ctx, forSQL)
 	if err != nil {
-		return fail(fmt.Errorf("the server is not ready to be promoted: %w", err))
+		return supervisor.Result(fmt.Errorf("the server is not ready to be promoted: %w", err))
 	}
 	defer d.close()
 	row, err := d.row(ctx, 1, "select pg_is_in_recovery()")
 	if err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	record, err := r.readRecord(ctx, s)
 	if err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	if row[0] == "f" {
 		if record.Primary != req.Node {
-			return fail(errors.New("the server was promoted manually and may lack acknowledged writes"))
+			return supervisor.Result(errors.New("the server was promoted manually and may lack acknowledged writes"))
 		}
 		return r.finishPromotion(ctx, req, s)
 	}
 	if len(s.otherSites) > 0 && record.Has(req.Node) {
 		if err := r.fetchFromOtherSites(ctx, s, d, record, req.Node); err != nil {
-			return fail(fmt.Errorf("not promoted: %w", err))
+			return supervisor.Result(fmt.Errorf("not promoted: %w", err))
 		}
 		if record, err = r.readRecord(ctx, s); err != nil { // that may have taken long
-			return fail(err)
+			return supervisor.Result(err)
 		}
 	}
 	committed := record.String()
 	if record.Quorum != noQuorum && record.Has(req.Node) {
 		if record, err = c.catchUp(ctx, d, record); err != nil {
-			return fail(fmt.Errorf("not promoted: %w", err))
+			return supervisor.Result(fmt.Errorf("not promoted: %w", err))
 		}
 	}
 	state, _ := r.c.Host.Now()
 	own, err := s.serverTrail(ctx)
 	if err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	timeline, err := r.reserveTimeline(ctx, s, record, req.Node, own)
 	if err != nil {
-		return fail(fmt.Errorf("not promoted: %w", err))
+		return supervisor.Result(fmt.Errorf("not promoted: %w", err))
 	}
 	rest := others(record.Copies, req.Node)
 	if err := d.set(ctx, "synchronous_standby_names", formatSyncNames(rest, false)); err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	c.db = d
 	_ = c.ensureSlots(ctx, state, rest) // a replica that finds none retries later; the controller reports a failure
 	// This voids the old primary's pending commits, and shows the other replicas whom to follow.
 	next := record.with(func(n *Record) { n.Primary = req.Node })
 	if err := r.c.Host.CompareAndSwap(ctx, s.resource, committed, next.String()); err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	r.fetchLatestWAL(ctx, s, d, state, without(rest, []string{record.Primary}))
 	if err := errors.Join(s.skipTimelines(own.timeline, timeline), r.notes.Save(s.resource, instanceState{Serves: true, Promoted: true})); err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	var taken resources.Result
 	var wg sync.WaitGroup
@@ -153,7 +152,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 		err = errors.New(taken.Reason)
 	}
 	if err != nil {
-		return fail(err)
+		return supervisor.Result(err)
 	}
 	return resources.Result{}
 }
