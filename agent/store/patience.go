@@ -42,7 +42,7 @@ func (t *transport) awaitsLeader(candidate raft.ServerID) bool {
 }
 
 // grace extends an RPC's deadline, because aborting it costs both ends a handshake. It is short enough to retry a lost RPC in time.
-func (p patience) grace() time.Duration { return p.limit / 4 }
+func (p patience) grace() time.Duration { return p.limit / 2 }
 
 func (c *tracked) SetDeadline(t time.Time) error {
 	if !t.IsZero() {
