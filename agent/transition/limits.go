@@ -7,6 +7,10 @@ const (
 	// BatchDefault bounds orders in flight in the cluster: enough to keep 32 nodes busy, few enough that their results
 	// fit into a handful of commits.
 	BatchDefault = 128
+	// rampNodes is how many idle nodes get orders at once. The next does when one of them is done, or after rampWindow. Where nodes share
+	// CPUs, as virtual machines do, starts on all of them at once would starve the coordinator.
+	rampNodes  = 16
+	rampWindow = 2 * time.Second
 	// PerNodeDefault bounds orders in flight per node, so that a mass start does not starve the node's own monitors.
 	PerNodeDefault = 32
 	// probesInARow is how many probes a node gets before the next node has its turn, when there are many. It is also the greatest width of a batch.

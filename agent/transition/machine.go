@@ -3,6 +3,7 @@ package transition
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"time"
@@ -48,6 +49,7 @@ type Machine struct {
 	queue    queue
 	flying   map[int]*Action // those in flight
 	deadline map[int]time.Time
+	began    map[string]time.Time // the nodes that count towards rampNodes, and when they became busy
 	aborted  string
 	finished int // confirmed or failed
 
@@ -85,6 +87,7 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 		queue:    queue{nodes: map[string]*positionHeap{}},
 		flying:   map[int]*Action{},
 		deadline: map[int]time.Time{},
+		began:    map[string]time.Time{},
 		gates:    slices.Clone(gates),
 	}
 	for _, a := range g.Actions {
@@ -182,7 +185,10 @@ func (m *Machine) Ready(now time.Time) []Order {
 		}
 	}
 	migrations := m.migrations()
-	room := func(node string) bool { return busy < m.limits.Batch && perNode[node] < m.limits.PerNode }
+	maps.DeleteFunc(m.began, func(node string, at time.Time) bool { return perNode[node] == 0 || now.Sub(at) >= rampWindow })
+	room := func(node string) bool {
+		return busy < m.limits.Batch && perNode[node] < m.limits.PerNode && (perNode[node] > 0 || len(m.began) < rampNodes)
+	}
 	var out []Order
 	var held []*Action // until fewer migrations are under way
 	for {
@@ -213,7 +219,9 @@ func (m *Machine) Ready(now time.Time) []Order {
 				continue
 			}
 			busy++
-			perNode[a.Node]++
+			if perNode[a.Node]++; perNode[a.Node] == 1 {
+				m.began[a.Node] = now
+			}
 			m.deadline[a.ID] = now.Add(a.Budget() + m.limits.Grace)
 		}
 		m.state[a.ID] = inFlight
