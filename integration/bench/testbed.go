@@ -17,6 +17,8 @@ type testbed struct {
 	ping *lab.Pinger
 	// disturbed is when the last stall ended, or a node was last found to be back.
 	disturbed time.Time
+	// fenceLag is how long the fence agent may take to cut power. A stall is judged only after that.
+	fenceLag time.Duration
 }
 
 func (b *bench) labOptions() lab.Options {
@@ -92,7 +94,7 @@ func (t *testbed) stall(ctx context.Context, victim string, length, phase time.D
 		return false, err
 	}
 	t.disturbed = time.Now()
-	after, cancel := context.WithTimeout(ctx, calmTime)
+	after, cancel := context.WithTimeout(ctx, calmTime+t.fenceLag)
 	defer cancel()
 	_, stayed := t.ping.Await(after, began, func(r lab.Reply) bool { return r.From != "" && r.From != victim })
 	return stayed != nil && t.cuts(events) == 0, context.Cause(ctx)
