@@ -9,7 +9,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"time"
 )
@@ -48,11 +47,8 @@ func (b *Browsers) Issue(host string, now time.Time, life time.Duration) (*tls.C
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate for %s: %w", host, err)
 	}
-	serial := make([]byte, 16)
-	rand.Read(serial)
-	serial[0] &= 0x7f // positive, at most 20 octets (RFC 5280, 4.1.2.2)
 	template := &x509.Certificate{
-		SerialNumber: new(big.Int).SetBytes(serial), Subject: pkix.Name{Organization: []string{"paceline"}},
+		Subject:   pkix.Name{Organization: []string{"paceline"}},
 		NotBefore: now.Add(-24 * time.Hour), NotAfter: now.Add(life),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}

@@ -94,17 +94,13 @@ func (a *authority) issue(id Identity, now time.Time) (*tls.Certificate, error) 
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate for %s: %w", id.Node, err)
 	}
-	serial := make([]byte, 16)
-	rand.Read(serial)
-	serial[0] &= 0x7f // positive, at most 20 octets (RFC 5280, 4.1.2.2)
 	template := &x509.Certificate{
-		SerialNumber: new(big.Int).SetBytes(serial),
-		Subject:      pkix.Name{CommonName: id.Node},
-		NotBefore:    authorityFrom,
-		NotAfter:     now.Add(certificateLife),
-		KeyUsage:     x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		URIs:         []*url.URL{id.uri()},
+		Subject:     pkix.Name{CommonName: id.Node},
+		NotBefore:   authorityFrom,
+		NotAfter:    now.Add(certificateLife),
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		URIs:        []*url.URL{id.uri()},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, public, a.private)
 	if err != nil {

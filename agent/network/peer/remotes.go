@@ -86,11 +86,8 @@ func (p *Peer) IssueRemote(node string, public ed25519.PublicKey) ([]RemoteCerti
 	q := url.Values{"cluster": {p.config.Identity.Cluster}, "id": {node}}
 	var out []RemoteCertificate
 	for i, a := range by {
-		serial := make([]byte, 16)
-		rand.Read(serial)
-		serial[0] &= 0x7f // positive, at most 20 octets (RFC 5280, 4.1.2.2)
 		template := &x509.Certificate{
-			SerialNumber: new(big.Int).SetBytes(serial), Subject: pkix.Name{CommonName: node}, NotBefore: authorityFrom,
+			Subject: pkix.Name{CommonName: node}, NotBefore: authorityFrom,
 			NotAfter: time.Now().Add(remoteLife),
 			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 			URIs: []*url.URL{{Scheme: uriScheme, Opaque: remoteKind, RawQuery: q.Encode()}},
