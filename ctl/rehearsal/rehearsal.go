@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/bounded"
 )
 
 // Options configure a restore test.
@@ -238,14 +240,14 @@ func (r *run) serve() (newest time.Time, err error) {
 		return newest, err
 	}
 	for known := newest; ; {
-		output := &tailBuffer{}
-		if newest, err = r.serveOnce(known, output); err == nil || !r.server.retry(r, string(output.text)) {
+		output := &bounded.Tail{Max: tailMax}
+		if newest, err = r.serveOnce(known, output); err == nil || !r.server.retry(r, string(output.Data)) {
 			return newest, err
 		}
 	}
 }
 
-func (r *run) serveOnce(newest time.Time, output *tailBuffer) (_ time.Time, err error) {
+func (r *run) serveOnce(newest time.Time, output *bounded.Tail) (_ time.Time, err error) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
 	cmd := r.newCommand(ctx, r.server.env(r), r.server.command(r)...)
@@ -264,9 +266,9 @@ func (r *run) serveOnce(newest time.Time, output *tailBuffer) (_ time.Time, err 
 	for r.runStep("", nil, r.server.pingCommand(r)...) != nil {
 		select {
 		case <-ended:
-			return newest, fmt.Errorf("the server failed to start from the backup: %s", output.errorLine())
+			return newest, fmt.Errorf("the server failed to start from the backup: %s", errorLine(output.Data))
 		case <-r.ctx.Done():
-			return newest, fmt.Errorf("timed out waiting for the server: %s", output.errorLine())
+			return newest, fmt.Errorf("timed out waiting for the server: %s", errorLine(output.Data))
 		case <-time.After(startPause):
 		}
 	}
@@ -274,7 +276,7 @@ func (r *run) serveOnce(newest time.Time, output *tailBuffer) (_ time.Time, err 
 		return newest, err
 	}
 	if err := r.runStep("read all data", io.Discard, r.server.dumpCommand(r)...); err != nil {
-		if line := output.errorLine(); line != "" { // more detailed than the client's error
+		if line := errorLine(output.Data); line != "" { // more detailed than the client's error
 			err = fmt.Errorf("read all data: %s", line)
 		}
 		return newest, err
@@ -328,7 +330,7 @@ func (r *run) command(args ...string) *exec.Cmd {
 }
 
 func (r *run) runCommand(what string, out io.Writer, cmd *exec.Cmd) error {
-	output := &tailBuffer{}
+	output := &bounded.Tail{Max: tailMax}
 	cmd.Stdout, cmd.Stderr = output, output
 	if what != "" && r.Output != nil {
 		cmd.Stderr = io.MultiWriter(r.Output, output)
@@ -341,7 +343,7 @@ func (r *run) runCommand(what string, out io.Writer, cmd *exec.Cmd) error {
 		if r.ctx.Err() != nil {
 			err = context.Cause(r.ctx)
 		}
-		if line := output.errorLine(); line != "" {
+		if line := errorLine(output.Data); line != "" {
 			return fmt.Errorf("%s: %w: %s", what, err, line)
 		}
 		return fmt.Errorf("%s: %w", what, err)
@@ -349,20 +351,9 @@ func (r *run) runCommand(what string, out io.Writer, cmd *exec.Cmd) error {
 	return nil
 }
 
-// tailBuffer keeps the end of what is written to it.
-type tailBuffer struct{ text []byte }
-
-func (l *tailBuffer) Write(p []byte) (int, error) {
-	l.text = append(l.text, p...)
-	if len(l.text) > 2*tailMax {
-		l.text = append([]byte{}, l.text[len(l.text)-tailMax:]...)
-	}
-	return len(p), nil
-}
-
 // errorLine returns the last line that looks like an error, or else the last line.
-func (l *tailBuffer) errorLine() string {
-	lines := strings.Split(strings.TrimSpace(string(l.text)), "\n")
+func errorLine(output []byte) string {
+	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
 	for i := len(lines) - 1; i >= 0; i-- {
 		if strings.Contains(lines[i], "connection to client lost") { // PostgreSQL's client exits because of an earlier error
 			continue

@@ -212,8 +212,8 @@ func TestInvalidOptions(t *testing.T) {
 
 func TestLostClientDoesNotHideTheCause(t *testing.T) {
 	const cause = "ERROR:  invalid page in block 20"
-	log := tailBuffer{[]byte("07:16:41 " + cause + "\n07:16:41 LOG:  could not send data to client: Broken pipe\n07:16:41 FATAL:  connection to client lost\n")}
-	if got := log.errorLine(); got != cause {
+	log := []byte("07:16:41 " + cause + "\n07:16:41 LOG:  could not send data to client: Broken pipe\n07:16:41 FATAL:  connection to client lost\n")
+	if got := errorLine(log); got != cause {
 		t.Errorf("got %q, want %q", got, cause)
 	}
 }

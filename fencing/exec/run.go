@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/fencing"
+	"paceline/resources/host/bounded"
 )
 
 // outcome is how an agent ended.
@@ -32,7 +33,7 @@ const marker = "PACELINE_FENCE_RUN"
 // run runs a program to its end, or until ctx ends. Nothing that it began is left when run returns.
 func (d *Driver) run(ctx context.Context, file string, args []string, input []byte, keep int) outcome {
 	mark := marker + "=" + rand.Text()
-	stdout, stderr := &tail{keep: keep}, &tail{keep: outputMax}
+	stdout, stderr := &bounded.Tail{Max: keep}, &bounded.Tail{Max: outputMax}
 	cmd := osexec.CommandContext(ctx, file, args...)
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stdout, cmd.Stderr = stdout, stderr
@@ -46,7 +47,7 @@ func (d *Driver) run(ctx context.Context, file string, args []string, input []by
 	}
 	err := cmd.Wait()
 	reap(cmd.Process.Pid, mark)
-	out := outcome{code: cmd.ProcessState.ExitCode(), stdout: stdout.bytes(), stderr: stderr.bytes(), cut: stdout.dropped}
+	out := outcome{code: cmd.ProcessState.ExitCode(), stdout: stdout.Data, stderr: stderr.Data, cut: stdout.Cut}
 	switch exit, ended := errors.AsType[*osexec.ExitError](err); {
 	case ctx.Err() != nil:
 		out.err = fmt.Errorf("timed out: %w", ctx.Err())
@@ -128,30 +129,6 @@ func kill(mark string) int {
 func marked(pid, mark string) bool {
 	env, err := os.ReadFile("/proc/" + pid + "/environ")
 	return err == nil && bytes.Contains(env, []byte(mark))
-}
-
-// tail keeps the end of what is written to it.
-type tail struct {
-	keep    int
-	buf     []byte
-	dropped bool
-}
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.buf = append(t.buf, p...)
-	if len(t.buf) > 2*t.keep {
-		t.buf = append(t.buf[:0], t.buf[len(t.buf)-t.keep:]...)
-		t.dropped = true
-	}
-	return len(p), nil
-}
-
-func (t *tail) bytes() []byte {
-	if len(t.buf) > t.keep {
-		t.dropped = true
-		return t.buf[len(t.buf)-t.keep:]
-	}
-	return t.buf
 }
 
 // reason returns the last lines of what the agent said on stderr, or else on stdout, without secrets.

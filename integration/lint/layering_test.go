@@ -68,7 +68,8 @@ var importRules = []importRule{
 		reason: "the command line links the extensions, but not the agents with their kernel and database code",
 	},
 	{
-		from: "resources/native resources/plugin resources/host/statefile", only: "resources resources/native resources/host/statefile",
+		from:   "resources/native resources/plugin resources/host/bounded resources/host/statefile",
+		only:   "resources resources/native resources/host/bounded resources/host/statefile",
 		reason: "`ra new` copies only the packages in resources.Source",
 	},
 	{from: "resources", never: "resources/...", reason: "the contract depends on no implementation"},

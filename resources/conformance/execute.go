@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/bounded"
 )
 
 // Config is what to check.
@@ -88,11 +88,11 @@ func (t *tester) run(ctx context.Context, c call) answer {
 	}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = closeGrace
-	var out, err bounded
+	out, err := bounded.Head{Max: outputMax}, bounded.Head{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = &out, &err
 	began := time.Now()
 	fault := cmd.Run()
-	a := answer{took: time.Since(began), out: out.String(), err: err.String(), timedOut: ctx.Err() != nil}
+	a := answer{took: time.Since(began), out: string(out.Data), err: string(err.Data), timedOut: ctx.Err() != nil}
 	a.held = errors.Is(fault, exec.ErrWaitDelay)
 	if cmd.ProcessState == nil {
 		a.code, a.fault = resources.Unknown, fault
@@ -129,12 +129,4 @@ func (t *tester) environment(c call) []string {
 		env = append(env, "OCF_RESKEY_"+k+"="+v)
 	}
 	return env
-}
-
-// bounded keeps the beginning of what is written to it.
-type bounded struct{ bytes.Buffer }
-
-func (b *bounded) Write(p []byte) (int, error) {
-	b.Buffer.Write(p[:max(0, min(len(p), outputMax-b.Len()))])
-	return len(p), nil
 }

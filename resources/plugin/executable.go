@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/bounded"
 )
 
 // Main is the main function of an agent's program: it carries out the operation that the program was called with, and exits.
@@ -119,10 +119,10 @@ func Run(ctx context.Context, name string, args ...string) (string, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = closeGrace
-	var out bounded
+	out := bounded.Head{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()
-	text := strings.TrimSpace(out.String())
+	text := strings.TrimSpace(string(out.Data))
 	switch {
 	case err == nil:
 		return text, nil
@@ -136,14 +136,6 @@ func Run(ctx context.Context, name string, args ...string) (string, error) {
 		return text, fmt.Errorf("run %s: %w", name, err)
 	}
 	return text, fmt.Errorf("run %s: %w: %s", name, err, last)
-}
-
-// bounded keeps the beginning of what is written to it.
-type bounded struct{ bytes.Buffer }
-
-func (b *bounded) Write(p []byte) (int, error) {
-	b.Buffer.Write(p[:max(0, min(len(p), outputMax-b.Len()))])
-	return len(p), nil
 }
 
 // Until looks again and again until done says yes or fails, or ctx ends. what is for the reason of a time-out.

@@ -258,3 +258,9 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRunBoundsTheOutput(t *testing.T) {
+	if out, err := Run(t.Context(), "head", "-c", "1000000", "/dev/zero"); err != nil || len(out) != outputMax {
+		t.Errorf("%d bytes of output: %v", len(out), err)
+	}
+}

@@ -18,6 +18,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/resources"
+	"paceline/resources/host/bounded"
 )
 
 // agentUser runs the alert agents, as documented by Pacemaker.
@@ -97,7 +98,7 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 	}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second
-	output := &tail{}
+	output := &bounded.Tail{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = output, output
 	err = cmd.Run()
 	if errors.Is(err, exec.ErrWaitDelay) {
@@ -108,8 +109,8 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s did not exit within %v and was killed", to.Path, to.Timeout)
-	case output.String() != "":
-		return fmt.Errorf("%s: %w: %s", to.Path, err, output)
+	case plain(string(output.Data)) != "":
+		return fmt.Errorf("%s: %w: %s", to.Path, err, plain(string(output.Data)))
 	}
 	return fmt.Errorf("%s: %w", to.Path, err)
 }
@@ -130,14 +131,3 @@ func credential() (*syscall.Credential, error) {
 	}
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 }
-
-// tail keeps the end of a program's output.
-type tail struct{ text []byte }
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.text = append(t.text, p...)
-	t.text = t.text[max(0, len(t.text)-outputMax):]
-	return len(p), nil
-}
-
-func (t *tail) String() string { return plain(string(t.text)) }

@@ -25,6 +25,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/host/bounded"
 )
 
 const (
@@ -135,34 +136,15 @@ func machineLog(ctx context.Context, span api.ReportSpan) ([]byte, bool, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportLogWait)
 	defer cancel()
-	var out, said bytes.Buffer
+	var said bytes.Buffer
+	out := bounded.Tail{Max: reportFileMax}
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Stdout, cmd.Stderr = &lastOf{b: &out, most: reportFileMax}, &said
+	cmd.Stdout, cmd.Stderr = &out, &said
 	cmd.WaitDelay = time.Second
 	if err := cmd.Run(); err != nil {
 		return nil, false, fmt.Errorf("read the log: %w: %s", err, strings.TrimSpace(said.String()))
 	}
-	cut := out.Len() > reportFileMax
-	if cut {
-		return fromLine(out.Bytes()[out.Len()-reportFileMax:], true), true, nil
-	}
-	return out.Bytes(), false, nil
-}
-
-// lastOf keeps at least the last bytes that are written to it, and at most twice as many.
-type lastOf struct {
-	b    *bytes.Buffer
-	most int
-}
-
-func (l *lastOf) Write(p []byte) (int, error) {
-	l.b.Write(p)
-	if l.b.Len() > 2*l.most {
-		kept := bytes.Clone(l.b.Bytes()[l.b.Len()-l.most:])
-		l.b.Reset()
-		l.b.Write(kept)
-	}
-	return len(p), nil
+	return fromLine(out.Data, out.Cut), out.Cut, nil
 }
 
 // newest lists the newest saved inputs in a folder, oldest first.

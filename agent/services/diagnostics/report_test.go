@@ -73,11 +73,4 @@ func TestReportKeepsTheEnd(t *testing.T) {
 	if err != nil || cut || !strings.HasPrefix(string(data), "first") {
 		t.Errorf("got %q, %v, %v", data, cut, err)
 	}
-	l := lastOf{b: &bytes.Buffer{}, most: 10}
-	for range 100 {
-		l.Write([]byte("0123456789"))
-	}
-	if n := l.b.Len(); n < 10 || n > 30 {
-		t.Errorf("%d bytes are kept", n)
-	}
 }
