@@ -75,6 +75,15 @@ func TestRedfishCertificateWithANegativeSerialNumber(t *testing.T) {
 	must(t, do(t, dev, fencing.Off))
 }
 
+// The cause may follow a general message.
+func TestRedfishErrorWithSeveralMessages(t *testing.T) {
+	t.Parallel()
+	body := `{"error": {"@Message.ExtendedInfo": [{"Message": "It failed."}, {"Message": "The system is locked."}]}}`
+	if got := errorMessage([]byte(body)); got != `: "It failed. The system is locked."` {
+		t.Errorf("got %s", got)
+	}
+}
+
 // A Redfish message needs only its ID.
 func TestRedfishErrorWithoutAText(t *testing.T) {
 	t.Parallel()

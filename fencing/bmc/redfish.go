@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 )
 
 // redfish is a controller that speaks Redfish (DMTF DSP0266). By default it uses basic authentication, which leaves no session behind.
@@ -239,10 +240,11 @@ func errorMessage(body []byte) string {
 	if json.Unmarshal(body, &reply) != nil {
 		return ""
 	}
-	text := reply.Error.Message
-	if len(reply.Error.Extended) > 0 {
-		text = cmp.Or(reply.Error.Extended[0].Message, reply.Error.Extended[0].MessageID, text) // iLO sends only the ID
+	var details string
+	for _, e := range reply.Error.Extended {
+		details += " " + cmp.Or(e.Message, e.MessageID) // iLO sends only the ID
 	}
+	text := cmp.Or(strings.TrimSpace(details), reply.Error.Message)
 	if text == "" {
 		return ""
 	}
