@@ -6,6 +6,7 @@
 package parameters
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -68,7 +69,9 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 		p.meta = map[string]string{"allow_migrate": strconv.FormatBool(s.MetaTrue(x, ancestors, "allow-migrate", false)), "remote_node": node}
 		p.cloned = slices.ContainsFunc(ancestors, func(a *cib.Resource) bool {
 			most, _ := s.Meta(a, nil, "clone-max")
-			return a.Kind == cib.KindClone && most != "1"
+			return a.Kind == cib.KindClone && slices.ContainsFunc(s.ParamVariants(&cib.Resource{Params: a.Meta}), func(meta map[string]string) bool {
+				return cmp.Or(meta["clone-max"], most) != "1" // under any rule
+			})
 		})
 		p.meta["cloned"] = strconv.FormatBool(p.cloned)
 		out = append(out, p)
@@ -117,6 +120,7 @@ func hidePasswords(text string, params map[string]string) string {
 }
 
 // faults returns what the agent refuses. Several rules can hold at once, so a variant is accepted if it works with what the others add.
+// In a clone they add only required parameters: an optional one that makes it safe on one node proves nothing for the others.
 func (p primitive) faults() []string {
 	var out []string
 	for _, params := range p.variants {
@@ -126,6 +130,10 @@ func (p primitive) faults() []string {
 			for _, other := range p.variants {
 				maps.Copy(completed, other)
 			}
+			maps.DeleteFunc(completed, func(name, _ string) bool {
+				known, _ := p.checker.Parameters().Parameter(name)
+				return p.cloned && !known.Required
+			})
 			maps.Copy(completed, params)
 			params = completed
 			err = p.checker.CheckParameters(p.request(params))

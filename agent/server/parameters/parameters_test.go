@@ -217,3 +217,24 @@ func TestClonedLocalFileSystem(t *testing.T) {
 		expect(t, params, text(r.NewProblems(cloned, cloned)), "")
 	}
 }
+
+// Each way to make a clone safe is also tried behind a rule, where it does not hold on every node or at all times.
+func TestACloneMustBeSafeUnderEveryRule(t *testing.T) {
+	r := newReview(t)
+	const refused, mount = "a clone corrupts a local file system", "primitive x ocf:paceline:mount "
+	cases := map[string]string{
+		mount + "params device=/dev/a directory=/a\nclone c x meta clone-max=1":                                                    "",
+		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 clone-max=2 meta 1: clone-max=1":     refused,
+		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 interleave=true meta 1: clone-max=1": "",
+		mount + "params device=secret:cluster:d directory=/a\nclone c x":                                                           refused,
+		mount + "params device=secret:file:/d directory=/a\nclone c x":                                                             refused,
+		mount + "params device=secret:file:/d directory=/a fstype=nfs\nclone c x":                                                  "",
+	}
+	for _, safe := range []string{"fstype=gfs2", "options=ro", "separate_disks=true"} {
+		cases[mount+"params 2: rule #uname eq n "+safe+" params 1: device=/dev/a directory=/a\nclone c x"] = refused
+		cases[mount+"params 2: rule #uname eq n device=/dev/a params 1: directory=/a "+safe+"\nclone c x"] = ""
+	}
+	for config, want := range cases {
+		expect(t, config, text(r.Problems(parse(t, config))), want)
+	}
+}

@@ -81,7 +81,11 @@ func read(req resources.Request) (settings, resources.Result) {
 		s.fstype = "none"
 	}
 	// Only the review of a configuration sets cloned, so existing clones still start.
-	if req.Meta["cloned"] == "true" && s.exclusive() && !v.Bool("separate_disks") {
+	cloned := req.Meta["cloned"] == "true"
+	if cloned && req.IsSecret("device") {
+		s.device = "a secret device" // an error about the reference itself would be ignored
+	}
+	if cloned && s.exclusive() && !v.Bool("separate_disks") {
 		v.Failf("device", "a clone corrupts a local file system on %s if the nodes share that disk; set fstype if it has gfs2 or ocfs2, "+
 			"or separate_disks=true if each node has its own", s.device)
 	}
