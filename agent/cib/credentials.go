@@ -76,6 +76,14 @@ func pairCredentials(name, value string) []span {
 	return embeddedCredentials(value)
 }
 
+// Credentials lists what MaskValue hides in the value of a pair.
+func Credentials(name, value string) (list []string) {
+	for _, s := range pairCredentials(name, value) {
+		list = append(list, value[s.from:s.to])
+	}
+	return list
+}
+
 // recipientCredentials finds the credentials in the address of an alert's recipient: of a URL, everything but scheme and host.
 func recipientCredentials(address string) []span {
 	m := urlParts.FindStringSubmatchIndex(address)

@@ -89,7 +89,7 @@ func (c *CIB) Secrets() []string {
 	}
 	add := func(s NVSet) {
 		for _, p := range s.Pairs {
-			note(p.Value, pairCredentials(p.Name, p.Value))
+			out = append(out, Credentials(p.Name, p.Value)...)
 		}
 	}
 	for _, a := range c.Configuration.Alerts {
@@ -102,7 +102,7 @@ func (c *CIB) Secrets() []string {
 	for r := range c.Configuration.Walk() {
 		if r.Bundle != nil {
 			for _, o := range r.Bundle.Options {
-				note(o.Value, pairCredentials(o.Name, o.Value))
+				out = append(out, Credentials(o.Name, o.Value)...)
 			}
 		}
 	}

@@ -48,18 +48,19 @@ func (e *Executor) loadGiven() {
 	}
 }
 
-// noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords in the configuration.
+// noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords within any parameter.
 func (e *Executor) noteSecrets(req resources.Request) {
 	values := output.Secrets(req)
-	plain, _ := secret.Variables(req.Params["env"])
 	for name, value := range req.Params {
-		plain = append(plain, secret.Variable{Name: name, Value: value})
-	}
-	for _, v := range plain {
-		if cib.SecretName(v.Name) && !secret.Is(v.Value) && v.Value != cib.Mask {
-			values = append(values, v.Value)
+		var variables []secret.Variable
+		if name == "env" || req.IsSecret(name) {
+			variables, _ = secret.Variables(value)
+		}
+		for _, v := range append(variables, secret.Variable{Name: name, Value: value}) {
+			values = append(values, cib.Credentials(v.Name, v.Value)...)
 		}
 	}
+	values = slices.DeleteFunc(values, func(v string) bool { return secret.Is(v) || v == cib.Mask })
 	g, id, added := &e.given, cib.BaseID(req.Resource), false
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -91,11 +92,17 @@ func (e *Executor) Given(resource string) (values []string) {
 	return values
 }
 
-// mask removes secrets from an agent's result, and bounds it. The reason is checked only for the resource's own, because the variables
-// of another may be ordinary words.
+// mask removes secrets from an agent's result, and bounds it. The variables of another resource may be ordinary words, so the reason
+// is checked for those only if the output, which it may quote, has one.
 func (e *Executor) mask(req resources.Request, out resources.Result) resources.Result {
 	if out.Reason != "" || out.Output != "" {
-		out.Reason, out.Output = output.Hider(e.Given(req.Resource))(out.Reason), output.Hider(e.Given(""))(out.Output)
+		hide := output.Hider(e.Given(""))
+		if hidden := hide(out.Output); hidden != out.Output {
+			out.Output = hidden
+		} else {
+			hide = output.Hider(e.Given(req.Resource))
+		}
+		out.Reason = hide(out.Reason)
 	}
 	return out.Trim()
 }

@@ -46,3 +46,25 @@ func TestEveryGivenSecretIsMasked(t *testing.T) {
 		stopExecutor(t, e)
 	}
 }
+
+// A service that fails prints a password that another resource was given, such as the one that writes its configuration file.
+func TestSecretsOfOtherResourcesAreMasked(t *testing.T) {
+	const planted = "planted-value"
+	for _, given := range []resources.Request{
+		{Params: map[string]string{"content": planted}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "[client]\nuser=backup\npassword = \"" + planted + "\"\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"env": "A=1 DB_PASSWORD=" + planted}},
+		{Params: map[string]string{"command": "env DB_PASSWORD=" + planted + " /bin/backup"}},
+		{Params: map[string]string{"args": "--password " + planted}},
+		{Params: map[string]string{"url": "https://backup:" + planted + "@store/"}},
+	} {
+		e := &Executor{}
+		e.loadGiven()
+		given.Resource = "other"
+		e.noteSecrets(given)
+		got := e.mask(resources.Request{Resource: "job"}, resources.Result{Reason: "last output: backup/" + planted, Output: "backup/" + planted + "\n"})
+		if got.Reason != "last output: backup/***" || strings.Contains(got.Output, planted) {
+			t.Errorf("%v: reason %q, output %q", given.Params, got.Reason, got.Output)
+		}
+	}
+}
