@@ -55,3 +55,20 @@ func TestVMDoesNotWaitForStorageThatMustStopFirst(t *testing.T) {
 		w.fail("n1 was not drained")
 	}
 }
+
+func TestARejectedVMWaitsForALostTarget(t *testing.T) {
+	w := newVMWorld(t, "rsc_defaults failure-backoff=1h\n"+defineVM("x", vmAgents[0], true)+"location not-x x -inf: n3\n")
+	w.configure("100: n1", "")
+	w.settle()
+	booted := len(w.log)
+	w.configure("100: n1", "n1")
+	w.step(mishap{vm: "x", half: taskMigrateTo, stays: true})
+	w.cutOff("n2")
+	w.settle()
+	w.now = w.now.Add(24 * time.Hour)
+	w.settle()
+	w.rejoin()
+	if w.settle(); strings.Contains(strings.Join(w.log[booted:], "\n"), "x start") || w.guests["x"] != "n2" {
+		w.fail("x has not migrated live")
+	}
+}

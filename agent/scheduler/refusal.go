@@ -62,12 +62,15 @@ func (w *world) refusalEnds(r *rsc, x cib.Refusal) time.Time {
 	return unixTime(x.At).Add(backoffAfter(x.Count+1, base, max(base, r.backoffMax)))
 }
 
-// awaitedRetry says why a resource cannot migrate to a usable node at the moment; empty if no such node has rejected it.
+// awaitedRetry says why a resource cannot migrate to a usable node at the moment; empty if no such node has rejected it. A virtual machine
+// also waits for such a node that has been lost since.
 func (w *world) awaitedRetry(r *rsc) string {
 	if r.refused != nil {
 		for _, x := range r.refused.op.Refusals() {
-			if to := w.byName[x.Node]; to != nil && to.usable() && w.now.Before(w.refusalEnds(r, x)) {
+			if to := w.byName[x.Node]; to.usable() && w.now.Before(w.refusalEnds(r, x)) {
 				return r.bannedWhy(to)
+			} else if to != nil && r.isVM() && (!to.online || to.unclean || to.pending) && !to.standby {
+				return r.id + " migrates when " + to.name + " is back"
 			}
 		}
 	}
