@@ -161,6 +161,25 @@ func TestEndingStandbyCancelsAMigration(t *testing.T) {
 	})
 }
 
+func TestDrainingTheTargetCancelsAMigration(t *testing.T) {
+	standby := func(from, _ string) (string, api.ResourceRequest) {
+		return "/v1/nodes/" + from + "/standby", api.ResourceRequest{Yes: true}
+	}
+	duringMigration(t, standby, func(w *whole, m *migration, _, to *wholeNode) {
+		third := w.leaderAndOthers()[0].name
+		var reply api.ChangeReply
+		err := w.callAPI(http.MethodPost, "/v1/nodes/"+to.name+"/standby", api.ResourceRequest{Yes: true}, &reply)
+		if err != nil || !slices.Contains(reply.Notes, "canceling the live migration of vm") {
+			w.violate("%v, %q", err, reply.Notes)
+		}
+		time.Sleep(5 * time.Second)
+		if now := m.target.Load(); now == nil || *now != third {
+			w.violate("vm does not migrate to %s", third)
+		}
+		w.must(5*time.Minute, "complete the migration", w.runsOn("vm", third))
+	})
+}
+
 func TestAMigrationThatCannotBeCanceledIsReversed(t *testing.T) {
 	duringMigration(t, moveThere, func(w *whole, m *migration, from, _ *wholeNode) {
 		m.ignores.Store(true)

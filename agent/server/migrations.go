@@ -16,14 +16,16 @@ type Migrations interface {
 	CancelMigration(ctx context.Context, source, resource string) bool
 }
 
-// isLeaving reports whether a resource is migrating away from a node.
-func isLeaving(c *cib.CIB, node, resource string) bool {
-	op := instance.On(c.NodeState(node), resource).Pending
-	return op != nil && op.Operation == resources.MigrateTo
+// migrationTarget returns the node to which a resource is migrating from another, or "".
+func migrationTarget(source *cib.NodeState, resource string) string {
+	if op := instance.On(source, resource).Pending; op != nil && op.Operation == resources.MigrateTo {
+		return op.MigrateTarget
+	}
+	return ""
 }
 
-// cancelMigrations cancels the migrations in progress that a committed change reverses, and returns a note on each. That only saves
-// time: a migration that continues is followed by one back.
+// cancelMigrations cancels the migrations in progress that a committed change reverses or whose target it drains, and returns a note on
+// each. A migration that continues is followed by another, or by a restart if the target stops its storage first.
 func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved []string) (notes []string) {
 	affected := slices.Clone(moved)
 	for _, a := range c.Before.Actions {
@@ -32,12 +34,17 @@ func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved [
 		}
 	}
 	for _, p := range c.After.Wanted {
-		switch {
-		case !slices.Contains(affected, p.Resource) || !isLeaving(c.Old, p.Node, p.Resource):
-		case s.Migrations.CancelMigration(ctx, p.Node, p.Resource):
-			notes = append(notes, "canceling the live migration of "+p.Resource)
-		default:
-			notes = append(notes, "the live migration of "+p.Resource+" cannot be canceled, and completes first")
+		if !slices.Contains(affected, p.Resource) {
+			continue
+		}
+		for _, st := range c.Old.Status.Nodes {
+			switch target := migrationTarget(st, p.Resource); {
+			case target == "" || st.Uname != p.Node && target != c.Drained:
+			case s.Migrations.CancelMigration(ctx, st.Uname, p.Resource):
+				notes = append(notes, "canceling the live migration of "+p.Resource)
+			default:
+				notes = append(notes, "the live migration of "+p.Resource+" cannot be canceled, and completes first")
+			}
 		}
 	}
 	return notes

@@ -42,7 +42,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 		if _, err := s.findNode(ctx, snap.CIB, r.Node); err != nil {
 			return nil, err
 		}
-		leaves := cmp.Or(m.where(plan.Wanted), m.from) != m.from || slices.ContainsFunc(m.members, func(id string) bool { return isLeaving(snap.CIB, r.Node, id) })
+		leaves := cmp.Or(m.where(plan.Wanted), m.from) != m.from || slices.ContainsFunc(m.members, func(id string) bool { return migrationTarget(snap.CIB.NodeState(r.Node), id) != "" })
 		if m.from == r.Node && !leaves && r.Until == 0 && !r.Stay {
 			reply := emptyReply(snap, m.resource.ID+" is already running on "+r.Node)
 			reply.Settled = true
