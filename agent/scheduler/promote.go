@@ -98,7 +98,7 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 	if scores == nil {
 		scores = r.scores
 	}
-	w.rateTogether(r, scores)
+	w.rateTogether(r, scores, own)
 	order := slices.Clone(r.turns)
 	sort.SliceStable(order, func(i, j int) bool {
 		a, b := order[i], order[j]
@@ -298,7 +298,7 @@ func (w *world) nodesInRole(r *rsc, ro role) []*node {
 
 // rateTogether adds to the promotion scores what the clone as a whole prefers, and what resources that want to be with a promoted
 // instance do. An instance that is not fit to be promoted does not become so by that.
-func (w *world) rateTogether(r *rsc, scores []int) {
+func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
 	table, best := copyScores(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
 	for _, k := range r.kids {
 		if n := nodeOf(k); n != nil {
@@ -320,6 +320,8 @@ func (w *world) rateTogether(r *rsc, scores []int) {
 	for _, k := range r.kids {
 		if n := nodeOf(k); n != nil && k.promoScore >= 0 && k.promoScore < infinity {
 			k.promoScore = table[n.idx]
+		} else if n != nil && k.promoScore >= infinity && table[n.idx] < infinity {
+			own[k]-- // of several with an infinite score, one that its dependents can join comes first
 		}
 	}
 }

@@ -463,7 +463,7 @@ func (w *world) activate(r *rsc, n *node, as role) {
 	if r.role = max(r.role, as); as == rolePromoted {
 		r.promotedOn.add(n)
 	}
-	if n.remote() && !n.online && !n.maintenance && r.managed && w.opts.fencing {
+	if n.remote() && !n.online && !n.maintenance && r.managed && (w.opts.fencing || w.rebooted[n.name]) {
 		w.lostWith(n, r)
 	}
 	if r.managed && w.leftAlone(r, n) {
