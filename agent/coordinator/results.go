@@ -47,10 +47,15 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 func recordingKey(r transition.Result) string { return r.Node + "/" + r.Resource }
 
 // later puts off what a result of a resource means while another one is being committed. Judged by the state before that one,
-// two failures would count as one, and a repeated one as two.
+// two failures would count as one, and a repeated one as two. The source of a migration also waits for its target, where the resource
+// would otherwise be assumed active over the record of its stop.
 func (c *Core) later(r transition.Result, then func(now time.Time)) bool {
 	key := recordingKey(r)
 	waiting, busy := c.recording[key]
+	if left := outcome.Departure(c.stateOf(r.Node), r.Resource); left != nil && !busy {
+		key = left.MigrateTarget + "/" + r.Resource
+		waiting, busy = c.recording[key]
+	}
 	if busy {
 		c.recording[key] = append(waiting, then)
 	}

@@ -23,7 +23,7 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 		last = instance.On(c.NodeState(rec.MigrateSource), resource).Latest()
 	}
 	for i := 0; rec.Operation == resources.Stop && (last == nil || isStopped(last)) && i < len(c.Status.Nodes); i++ { // before its migrate_from
-		if left := departure(c.Status.Nodes[i], resource); left != nil && left.MigrateTarget == st.Uname {
+		if left := Departure(c.Status.Nodes[i], resource); left != nil && left.MigrateTarget == st.Uname {
 			last = left
 		}
 	}

@@ -84,7 +84,7 @@ func (l *ledger) play(a *transition.Action, now time.Time, v Verdict) (Done, err
 	own, source := narrow.NodeState(a.Node), narrow.NodeState(a.Meta["migrate_source"])
 	h := l.of(own)
 	var target *cib.NodeState
-	if left := departure(&cib.NodeState{Uname: own.Uname, Resources: h.only(name)}, name); left != nil {
+	if left := Departure(&cib.NodeState{Uname: own.Uname, Resources: h.only(name)}, name); left != nil {
 		target = narrow.NodeState(left.MigrateTarget)
 	}
 	narrow.Status.Nodes = slices.Clone(narrow.Status.Nodes)

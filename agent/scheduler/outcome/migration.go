@@ -12,8 +12,8 @@ import (
 // Until migrate_from begins, the source's record of migrate_to is the only sign that a resource may be on the target. Whatever removes that record
 // must have the target probed, or the resource could be started a second time.
 
-// departure returns the last operation of a resource on a node if that is a migration which may have reached its target; else nil.
-func departure(source *cib.NodeState, resource string) *cib.OpRecord {
+// Departure returns the last operation of a resource on a node if that is a migration which may have reached its target; else nil.
+func Departure(source *cib.NodeState, resource string) *cib.OpRecord {
 	op := instance.On(source, resource).Latest()
 	if op == nil || op.Operation != resources.MigrateTo || op.MigrateTarget == source.Uname || len(op.Refusals()) > 0 {
 		return nil
@@ -24,7 +24,7 @@ func departure(source *cib.NodeState, resource string) *cib.OpRecord {
 // reprobeTarget returns the changes that must accompany the removal of a resource's last operation on a node. If a migration's target still
 // shows the resource as stopped, it counts as active there until a probe or a stop has answered.
 func reprobeTarget(c *cib.CIB, source *cib.NodeState, resource string) []cib.Change {
-	left := departure(source, resource)
+	left := Departure(source, resource)
 	if left == nil {
 		return nil
 	}
