@@ -200,8 +200,11 @@ func (s *Server) setCookie(w http.ResponseWriter, secret string) {
 	http.SetCookie(w, c)
 }
 
+// sessionHandler serves a request of a user who is logged in.
+type sessionHandler func(http.ResponseWriter, *http.Request, *session)
+
 // requireSession redirects page loads without a session to the login page, and rejects other requests.
-func (s *Server) requireSession(f func(http.ResponseWriter, *http.Request, *session)) http.HandlerFunc {
+func (s *Server) requireSession(f sessionHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		p := s.sessions.of(r, s.cookie(), time.Now())
 		if p == nil {

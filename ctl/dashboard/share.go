@@ -31,7 +31,7 @@ func (a *cachedPage) WriteHeader(status int) { a.status = status }
 func (a *cachedPage) Write(b []byte) (int, error) { return a.body.Write(b) }
 
 // cached renders a page once per cluster state: after a change, all windows request it.
-func (s *Server) cached(f func(http.ResponseWriter, *http.Request, *session)) func(http.ResponseWriter, *http.Request, *session) {
+func (s *Server) cached(f sessionHandler) sessionHandler {
 	return func(w http.ResponseWriter, r *http.Request, p *session) {
 		version := p.feed.version()
 		if version == 0 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 )
 
@@ -88,7 +89,7 @@ func (r *Runner) launch(ctx context.Context, req resources.Request, w resources.
 		Key: w.Key, Command: s.command, Directory: s.directory, Env: env, Cred: s.identity.Cred, Log: log, Result: r.resultFile(req.Resource),
 	})
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	return r.processes.Run(ctx, r.processRequest(req, resources.Start))
 }

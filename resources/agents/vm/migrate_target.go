@@ -14,6 +14,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
 
@@ -140,7 +141,7 @@ func (r *Runner) announce(ctx context.Context, q *qmp.Client, resource string) {
 func (r *Runner) migrateFrom(ctx context.Context, req resources.Request) resources.Result {
 	native.Doing(ctx, "resuming the migrated VM")
 	if err := r.handleEvent(ctx, req, eventMigrateFrom); err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	if res := r.health(ctx, req); res.Code != resources.Degraded {
 		return res

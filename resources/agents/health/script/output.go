@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/bounded"
 )
 
 // outputMax bounds the output that is kept, in bytes.
@@ -18,12 +20,12 @@ const outputMax = 1 << 20
 type output struct {
 	pipe    *os.File
 	standBy *os.File // closing it makes another process read the pipe; may be nil
-	kept    []byte
-	done    chan struct{}
+	bounded.Head
+	done chan struct{}
 }
 
 func collect(pipe *os.File, durable bool) *output {
-	o := &output{pipe: pipe, done: make(chan struct{})}
+	o := &output{Head: bounded.Head{Max: outputMax}, pipe: pipe, done: make(chan struct{})}
 	if durable {
 		o.standBy = standBy(pipe)
 	}
@@ -32,11 +34,6 @@ func collect(pipe *os.File, durable bool) *output {
 		_, _ = io.Copy(o, pipe) // close interrupts it
 	}()
 	return o
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.kept = append(o.kept, p[:min(len(p), outputMax-len(o.kept))]...)
-	return len(p), nil
 }
 
 // close returns what was written so far, without waiting for background processes that still hold the pipe.
@@ -58,7 +55,7 @@ func (o *output) close() string {
 	if o.standBy != nil {
 		_ = o.standBy.Close()
 	}
-	return strings.TrimSpace(string(o.kept))
+	return strings.TrimSpace(string(o.Data))
 }
 
 // drain reads what is in the pipe, and reports whether all writers have closed it.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/ocf"
 )
 
@@ -45,7 +46,7 @@ func (c Containers) Run(ctx context.Context, req resources.Request) resources.Re
 	}
 	token, err := c.Provisioner.Issue(req)
 	if err != nil {
-		return resources.Errorf(resources.GenericError, "%v", err)
+		return supervisor.Result(err)
 	}
 	file := filepath.Join(c.RunDir, "guests", url.PathEscape(Node(req))+".token")
 	// A running container keeps its old file.
