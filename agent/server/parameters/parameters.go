@@ -58,6 +58,7 @@ func (p primitive) sameParams(o primitive) bool {
 func (r *Review) primitives(c *cib.Configuration) []primitive {
 	var out []primitive
 	s := settings.Of(c)
+	ruledDefaults := s.ParamVariants(&cib.Resource{Params: c.RscDefaults})[1:]
 	s.Primitives(func(x *cib.Resource, ancestors []*cib.Resource) {
 		a := s.Agent(x)
 		p := primitive{id: x.ID, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
@@ -69,7 +70,8 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 		p.meta = map[string]string{"allow_migrate": strconv.FormatBool(s.MetaTrue(x, ancestors, "allow-migrate", false)), "remote_node": node}
 		p.cloned = slices.ContainsFunc(ancestors, func(a *cib.Resource) bool {
 			most, _ := s.Meta(a, nil, "clone-max")
-			return a.Kind == cib.KindClone && slices.ContainsFunc(s.ParamVariants(&cib.Resource{Params: a.Meta}), func(meta map[string]string) bool {
+			variants := append(s.ParamVariants(&cib.Resource{Params: a.Meta}), ruledDefaults...)
+			return a.Kind == cib.KindClone && slices.ContainsFunc(variants, func(meta map[string]string) bool {
 				return cmp.Or(meta["clone-max"], most) != "1" // under any rule
 			})
 		})

@@ -80,14 +80,16 @@ func read(req resources.Request) (settings, resources.Result) {
 	if s.bind() {
 		s.fstype = "none"
 	}
-	// Only the review of a configuration sets cloned, so existing clones still start.
-	cloned := req.Meta["cloned"] == "true"
-	if cloned && req.IsSecret("device") {
-		s.device = "a secret device" // an error about the reference itself would be ignored
-	}
-	if cloned && s.exclusive() && !v.Bool("separate_disks") {
-		v.Failf("device", "a clone corrupts a local file system on %s if the nodes share that disk; set fstype if it has gfs2 or ocfs2, "+
-			"or separate_disks=true if each node has its own", s.device)
+	// Only the review of a configuration sets cloned, so existing clones still start. It ignores an error that concerns a secret's
+	// reference, so this one comes first, and names none.
+	if req.Meta["cloned"] == "true" && (v.Err() == nil || req.Secret != nil) {
+		if req.IsSecret("device") {
+			s.device = "a secret device"
+		}
+		if s.exclusive() && !v.Bool("separate_disks") {
+			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone corrupts a local file system on %s if the nodes share "+
+				"that disk; set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
+		}
 	}
 	if v.Err() != nil {
 		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
