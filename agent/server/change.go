@@ -162,7 +162,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if ids := preview.Demoted(); e.drainedNode != "" && len(ids) > 0 {
 		reply.Notes = append(reply.Notes, "no other instance of "+status.List(ids)+" can be promoted yet")
 	}
-	commit := status.Commit{Old: snap.CIB, Next: next, Before: preview.Before, After: preview.After, Drained: e.drainedNode}
+	commit := status.Commit{Old: snap.CIB, Next: next, Before: preview.Before, After: preview.After}
 	if ids := commit.NotOptedIn(); len(ids) > 0 {
 		reply.Notes = append(reply.Notes, status.List(ids)+" will not start without a location constraint, because symmetric-cluster is false")
 	}

@@ -24,7 +24,7 @@ func migrationTarget(source *cib.NodeState, resource string) string {
 	return ""
 }
 
-// cancelMigrations cancels the migrations in progress that a committed change reverses or whose target it drains, and returns a note on
+// cancelMigrations cancels the migrations in progress that a committed change reverses or redirects, and returns a note on
 // each. A migration that continues is followed by another, or by a restart if the target stops its storage first.
 func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved []string) (notes []string) {
 	affected := slices.Clone(moved)
@@ -39,7 +39,7 @@ func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved [
 		}
 		for _, st := range c.Old.Status.Nodes {
 			switch target := migrationTarget(st, p.Resource); {
-			case target == "" || st.Uname != p.Node && target != c.Drained:
+			case target == "" || st.Uname != p.Node && (p.Node == target || !slices.Contains(c.Before.Wanted, status.Placement{Resource: p.Resource, Node: target, Role: p.Role})):
 			case s.Migrations.CancelMigration(ctx, st.Uname, p.Resource):
 				notes = append(notes, "canceling the live migration of "+p.Resource)
 			default:

@@ -22,7 +22,7 @@ func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 		reply.Settled = true
 		return reply, nil
 	}
-	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: true, statusOnly: true, wait: time.Duration(r.Wait)}
+	e := statusEdit(q, r, batch)
 	e.derive = func(c *cib.CIB) []cib.Change { batch, _ := status.ForgetAll(c, r.Node, wanted); return batch }
 	reply, err := s.commit(ctx, q, e)
 	if err != nil {
@@ -65,4 +65,9 @@ func (s *handler) failcount(ctx context.Context, q *request) (any, error) {
 	}
 	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: r.Yes, wait: time.Duration(r.Wait)}
 	return s.commitStatus(ctx, q, e, func(*string) string { return text }, nil)
+}
+
+// statusEdit is the edit of a cleanup or a refresh.
+func statusEdit(q *request, r api.CleanupRequest, batch []cib.Change) edit {
+	return edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: true, statusOnly: true, wait: time.Duration(r.Wait)}
 }

@@ -143,7 +143,7 @@ func (s *handler) cleanup(ctx context.Context, q *request) (any, error) {
 		}
 		return s.awaitUnchanged(ctx, q, snap, reply, edit{wait: time.Duration(r.Wait)})
 	}
-	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: true, statusOnly: true, wait: time.Duration(r.Wait)}
+	e := statusEdit(q, r, batch)
 	e.derive = func(c *cib.CIB) []cib.Change { batch, _, _ := status.ForgetFailures(c, r.Node, wanted); return batch }
 	reply, err = s.commit(ctx, q, e)
 	if err != nil {
