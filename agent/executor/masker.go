@@ -51,14 +51,12 @@ func (e *Executor) loadGiven() {
 // noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords within any parameter.
 func (e *Executor) noteSecrets(req resources.Request) {
 	values := output.Secrets(req)
+	plain, _ := secret.Variables(req.Params["env"])
 	for name, value := range req.Params {
-		var variables []secret.Variable
-		if name == "env" || req.IsSecret(name) {
-			variables, _ = secret.Variables(value)
-		}
-		for _, v := range append(variables, secret.Variable{Name: name, Value: value}) {
-			values = append(values, cib.Credentials(v.Name, v.Value)...)
-		}
+		plain = append(plain, secret.Variable{Name: name, Value: value})
+	}
+	for _, v := range plain {
+		values = append(values, cib.Credentials(v.Name, v.Value)...)
 	}
 	values = slices.DeleteFunc(values, func(v string) bool { return secret.Is(v) || v == cib.Mask })
 	g, id, added := &e.given, cib.BaseID(req.Resource), false

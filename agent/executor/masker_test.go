@@ -8,6 +8,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/agents/process"
+	"paceline/resources/host/output"
 )
 
 // A service prints every password that it has ever had, and fails. The password is given in another way, and to another daemon, each time.
@@ -52,7 +53,11 @@ func TestSecretsOfOtherResourcesAreMasked(t *testing.T) {
 	const planted = "planted-value"
 	for _, given := range []resources.Request{
 		{Params: map[string]string{"content": planted}, Secret: []string{"content"}},
-		{Params: map[string]string{"content": "[client]\nuser=backup\npassword = \"" + planted + "\"\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "[client]\nuser=app\npassword = \"" + planted + "\"\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "A=1\nSTRIPE_KEY=" + planted + "\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "db:5432:*:app:" + planted + "\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "db:\n  pw: '" + planted + "'\n"}, Secret: []string{"content"}},
+		{Params: map[string]string{"content": "{\n  \"pw\": \"" + planted + "\",\n}"}, Secret: []string{"content"}},
 		{Params: map[string]string{"env": "A=1 DB_PASSWORD=" + planted}},
 		{Params: map[string]string{"command": "env DB_PASSWORD=" + planted + " /bin/backup"}},
 		{Params: map[string]string{"args": "--password " + planted}},
@@ -66,5 +71,16 @@ func TestSecretsOfOtherResourcesAreMasked(t *testing.T) {
 		if got.Reason != "last output: backup/***" || strings.Contains(got.Output, planted) {
 			t.Errorf("%v: reason %q, output %q", given.Params, got.Reason, got.Output)
 		}
+	}
+}
+
+// An agent masks its output before the node does. It must not break up another resource's secret that contains one of its own.
+func TestOverlappingSecretsAreMaskedInOnePass(t *testing.T) {
+	e := &Executor{cfg: Config{Secrets: func(name string) (string, error) { return "DB=" + name, nil }}}
+	e.loadGiven()
+	e.noteSecrets(resources.Request{Resource: "file", Params: map[string]string{"content": "shop-planted"}, Secret: []string{"content"}})
+	full, _, _ := e.reveal(&job{}, nil, resources.Request{Resource: "app", Params: map[string]string{"env": "secret:cluster:shop"}}, nil)
+	if got := output.Hider(output.Secrets(full))("shop: shop-planted"); got != "***: ***" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -56,16 +56,20 @@ type Reader interface {
 // escapeSequence matches the terminal's control sequences, such as colors.
 var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 
-// Secrets lists the values that a service must not reveal: the request's secrets, earlier ones and, if the parameter env is one, its variables.
+// Secrets lists the values that a service must not reveal: the request's secrets and earlier ones. A secret may be a file, so its variables
+// count too, and what follows the last colon of a line, as in YAML or .pgpass.
 func Secrets(req resources.Request) []string {
 	values := slices.Clone(req.Earlier)
 	for _, name := range req.Secret {
 		values = append(values, req.Params[name])
-	}
-	if req.IsSecret("env") {
-		variables, _ := secret.Variables(req.Params["env"])
+		variables, _ := secret.Variables(req.Params[name])
 		for _, v := range variables {
 			values = append(values, v.Value)
+		}
+		for line := range strings.Lines(req.Params[name]) {
+			if i := strings.LastIndexByte(line, ':'); i >= 0 {
+				values = append(values, strings.Trim(line[i+1:], " \t\r\n\"',}"))
+			}
 		}
 	}
 	return values
