@@ -151,7 +151,7 @@ func (in *invocation) commit(s *draft.Session, message string, notes []string) e
 	return in.confirmed(func(yes bool) error {
 		r, err := in.api.Change(in.ctx, api.ChangeRequest{
 			Configuration: s.Configuration(), BaseRevision: revision, Message: message, DryRun: in.c.Bool("dry-run"), Yes: yes,
-			Wait: api.Duration(in.c.Duration("wait")),
+			Wait: in.waitLimit(),
 		})
 		if err != nil {
 			return err

@@ -71,7 +71,7 @@ func runFence(in *invocation) error {
 }
 
 func (in *invocation) fence(req api.FenceRequest) error {
-	req.DryRun, req.Wait = in.c.Bool("dry-run"), api.Duration(in.c.Duration("wait"))
+	req.DryRun, req.Wait = in.c.Bool("dry-run"), in.waitLimit()
 	r, err := in.requestFence(req)
 	if err != nil {
 		return err

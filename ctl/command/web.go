@@ -52,7 +52,7 @@ func runWeb(in *invocation) error {
 	return in.change(done, func(yes bool) (*api.ChangeReply, error) {
 		return in.api.Change(in.ctx, api.ChangeRequest{
 			Change: &cib.Change{SetOption: set}, Message: cmp.Or(in.c.String("message"), done), DryRun: in.c.Bool("dry-run"), Yes: yes,
-			Wait: api.Duration(in.c.Duration("wait")),
+			Wait: in.waitLimit(),
 		})
 	})
 }

@@ -59,10 +59,7 @@ type Runner struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{vip: vip.New(vip.Config{RunDir: c.RunDir, Logger: c.Logger, OneShot: c.Host == nil}), host: c.Host, log: c.Logger,
+	r := &Runner{vip: vip.New(vip.Config{RunDir: c.RunDir, Logger: c.Logger, OneShot: c.Host == nil}), host: c.Host, log: supervisor.Logger(c.Logger),
 		notes: native.NewNotes(c.RunDir, pool.BalancerType)}
 	r.Agent = &native.Agent{
 		Meta: meta,

@@ -52,10 +52,7 @@ type Runner struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, Agent.Type), log: c.Logger}
+	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger)}
 	r.Agent = &native.Agent{
 		Meta:       meta,
 		Operations: map[string]native.Operation{resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor},

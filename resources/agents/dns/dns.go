@@ -132,10 +132,7 @@ type zoneInputs struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, "dns"), log: c.Logger}
+	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, "dns"), log: supervisor.Logger(c.Logger)}
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{

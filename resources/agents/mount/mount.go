@@ -40,10 +40,7 @@ type Runner struct {
 
 // New makes the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{notes: native.NewNotes(c.RunDir, "mount"), log: c.Logger, tools: toolDirs, sysfs: os.DirFS("/sys")}
+	r := &Runner{notes: native.NewNotes(c.RunDir, "mount"), log: supervisor.Logger(c.Logger), tools: toolDirs, sysfs: os.DirFS("/sys")}
 	r.table.keep = tableKept
 	r.events.table = &r.table
 	r.Agent = &native.Agent{

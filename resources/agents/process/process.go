@@ -59,12 +59,9 @@ func New(c Config) *Runner {
 	if c.RunDir == "" {
 		c.RunDir = "/run/paceline"
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
 	procfs.Seal()
 	r := &Runner{
-		dir: filepath.Join(c.RunDir, "process"), log: c.Logger, output: c.Output,
+		dir: filepath.Join(c.RunDir, "process"), log: supervisor.Logger(c.Logger), output: c.Output,
 		exits: map[procfs.ID]string{}, started: map[string]chan struct{}{},
 	}
 	if c.Output != "" {

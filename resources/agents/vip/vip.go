@@ -82,10 +82,7 @@ type Runner struct {
 
 // New makes the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), node: protectedNotes(c.RunDir), log: c.Logger, oneShot: c.OneShot}
+	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), node: protectedNotes(c.RunDir), log: supervisor.Logger(c.Logger), oneShot: c.OneShot}
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"os"
 	"time"
 
@@ -44,4 +45,12 @@ func PrivilegedResult(err error) resources.Result {
 		return resources.Errorf(resources.InsufficientPriv, "%v", err)
 	}
 	return Result(err)
+}
+
+// Logger returns an agent's logger, or one that discards everything if it has none.
+func Logger(configured *slog.Logger) *slog.Logger {
+	if configured == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return configured
 }

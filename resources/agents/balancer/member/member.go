@@ -106,10 +106,7 @@ type Runner struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, "member"), log: c.Logger, linger: linger}
+	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, "member"), log: supervisor.Logger(c.Logger), linger: linger}
 	r.Agent = plugin.NewWith(plugin.Info{
 		Name: Agent.Type, Version: "1.0", Short: "Makes the node a backend of a load balancer or DNS name, and drains it before a stop",
 		Long: "Put this resource after the service in a cloned group. The node receives new connections from the end of the start operation until the stop " +

@@ -93,10 +93,7 @@ type Runner struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, Agent.Type), log: c.Logger, last: map[string]*former{}}
+	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger), last: map[string]*former{}}
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{
