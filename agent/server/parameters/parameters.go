@@ -122,7 +122,7 @@ func hidePasswords(text string, params map[string]string) string {
 }
 
 // faults returns what the agent refuses. Several rules can hold at once, so a variant is accepted if it works with what the others add.
-// In a clone they add only required parameters: an optional one that makes it safe on one node proves nothing for the others.
+// A cloned mount must be safe under any combination of rules, so each of its devices is also checked without the options that rules change.
 func (p primitive) faults() []string {
 	var out []string
 	for _, params := range p.variants {
@@ -132,12 +132,15 @@ func (p primitive) faults() []string {
 			for _, other := range p.variants {
 				maps.Copy(completed, other)
 			}
-			maps.DeleteFunc(completed, func(name, _ string) bool {
-				known, _ := p.checker.Parameters().Parameter(name)
-				return p.cloned && !known.Required
-			})
 			maps.Copy(completed, params)
 			params = completed
+			err = p.checker.CheckParameters(p.request(params))
+		}
+		if err == nil && p.cloned && p.agent.Type == "mount" {
+			params = maps.Clone(params)
+			maps.DeleteFunc(params, func(name, value string) bool {
+				return name != "device" && name != "directory" && slices.ContainsFunc(p.variants, func(v map[string]string) bool { return v[name] != value })
+			})
 			err = p.checker.CheckParameters(p.request(params))
 		}
 		if err == nil {

@@ -223,14 +223,15 @@ func TestACloneMustBeSafeUnderEveryRule(t *testing.T) {
 	r := newReview(t)
 	const refused, mount = "a clone corrupts a local file system", "primitive x ocf:paceline:mount "
 	cases := map[string]string{
-		mount + "params device=/dev/a directory=/a\nclone c x meta clone-max=1":                                                                  "",
-		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 clone-max=2 meta 1: clone-max=1":                   refused,
-		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 interleave=true meta 1: clone-max=1":               "",
-		mount + "params device=secret:cluster:d directory=/a\nclone c x":                                                                         refused,
-		mount + "params device=secret:file:/d directory=/a\nclone c x":                                                                           refused,
-		mount + "params device=secret:file:/d directory=/a fstype=nfs\nclone c x":                                                                "",
-		mount + "params device=/dev/a directory=secret:cluster:d\nclone c x":                                                                     refused,
-		mount + "params device=/dev/a directory=/a\nclone c x\nrsc_defaults 2: rule date gt 2020-01-01 clone-max=3\nrsc_defaults 1: clone-max=1": refused,
+		mount + "params device=/dev/a directory=/a\nclone c x meta clone-max=1":                                                                           "",
+		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 clone-max=2 meta 1: clone-max=1":                            refused,
+		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 interleave=true meta 1: clone-max=1":                        "",
+		mount + "params device=secret:cluster:d directory=/a\nclone c x":                                                                                  refused,
+		mount + "params device=secret:file:/d directory=/a\nclone c x":                                                                                    refused,
+		mount + "params device=secret:file:/d directory=/a fstype=nfs\nclone c x":                                                                         "",
+		mount + "params device=/dev/a directory=secret:cluster:d\nclone c x":                                                                              refused,
+		mount + "params device=/dev/a directory=/a\nclone c x\nrsc_defaults 2: rule date gt 2020-01-01 clone-max=3\nrsc_defaults 1: clone-max=1":          refused,
+		mount + "params 3: rule #uname ne n options=rw params 2: rule #uname ne n device=/dev/a params 1: device=none directory=/a options=ro\nclone c x": refused,
 	}
 	for _, safe := range []string{"fstype=gfs2", "options=ro", "separate_disks=true"} {
 		cases[mount+"params 2: rule #uname eq n "+safe+" params 1: device=/dev/a directory=/a\nclone c x"] = refused
