@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/server/status"
@@ -24,8 +25,8 @@ func migrationTarget(source *cib.NodeState, resource string) string {
 	return ""
 }
 
-// cancelMigrations cancels the migrations in progress that a committed change reverses or redirects, and returns a note on
-// each. A migration that continues is followed by another, or by a restart if the target stops its storage first.
+// cancelMigrations cancels the migrations in progress that a committed change reverses, or redirects from a target that stops services,
+// and returns a note on each. A migration that continues is followed by another, or by a restart if the target stops its storage first.
 func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved []string) (notes []string) {
 	affected := slices.Clone(moved)
 	for _, a := range c.Before.Actions {
@@ -39,7 +40,8 @@ func (s *handler) cancelMigrations(ctx context.Context, c status.Commit, moved [
 		}
 		for _, st := range c.Old.Status.Nodes {
 			switch target := migrationTarget(st, p.Resource); {
-			case target == "" || st.Uname != p.Node && (p.Node == target || !slices.Contains(c.Before.Wanted, status.Placement{Resource: p.Resource, Node: target, Role: p.Role})):
+			case target == "" || p.Node == target:
+			case st.Uname != p.Node && !slices.ContainsFunc(c.After.Actions, func(a api.Action) bool { return a.Operation == resources.Stop && a.Node == target }):
 			case s.Migrations.CancelMigration(ctx, st.Uname, p.Resource):
 				notes = append(notes, "canceling the live migration of "+p.Resource)
 			default:
