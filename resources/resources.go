@@ -128,14 +128,19 @@ func (r *Request) IsSecret(parameter string) bool { return slices.Contains(r.Sec
 
 // Hide takes the values of secret parameters out of a text for people, also where the text begins or ends within one.
 func (r *Request) Hide(text string) string {
+	if text == "" {
+		return ""
+	}
+	all := strings.Join(r.Earlier, "\n")
 	for _, name := range r.Secret {
-		// Texts for people are one line; of a secret of several lines each is one.
-		for line := range strings.SplitSeq(r.Params[name], "\n") {
-			if line = strings.TrimSpace(line); len(line) >= SecretMin {
-				text = hide(text, line)
-				if quoted := strconv.Quote(line); quoted[1:len(quoted)-1] != line { // as messages have it
-					text = hide(text, quoted[1:len(quoted)-1])
-				}
+		all += "\n" + r.Params[name]
+	}
+	// Texts for people are one line; of a secret of several lines each is one. The longest comes first, since one may contain another.
+	for _, line := range slices.SortedFunc(strings.Lines(all), func(a, b string) int { return len(strings.TrimSpace(b)) - len(strings.TrimSpace(a)) }) {
+		if line = strings.TrimSpace(line); len(line) >= SecretMin {
+			text = hide(text, line)
+			if quoted := strconv.Quote(line); quoted[1:len(quoted)-1] != line { // as messages have it
+				text = hide(text, quoted[1:len(quoted)-1])
 			}
 		}
 	}

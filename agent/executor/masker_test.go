@@ -83,4 +83,8 @@ func TestOverlappingSecretsAreMaskedInOnePass(t *testing.T) {
 	if got := output.Hider(output.Secrets(full))("shop: shop-planted"); got != "***: ***" {
 		t.Errorf("got %q", got)
 	}
+	full.Params["user"], full.Secret = "shop", []string{"user"}
+	if got := full.HideIn(resources.Result{Reason: "shop: shop-planted"}); got.Reason != "***: ***" {
+		t.Errorf("an agent's reason is %q", got.Reason)
+	}
 }

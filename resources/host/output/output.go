@@ -77,9 +77,7 @@ func Secrets(req resources.Request) []string {
 
 // Hider returns a function that masks the secrets in a text.
 func Hider(secrets []string) func(text string) string {
-	// The longest comes first, since one may contain another.
-	secrets = slices.SortedFunc(slices.Values(secrets), func(a, b string) int { return len(b) - len(a) })
-	return (&resources.Request{Params: map[string]string{"all": strings.Join(secrets, "\n")}, Secret: []string{"all"}}).Hide
+	return (&resources.Request{Earlier: secrets}).Hide
 }
 
 // Cleaner returns a function that makes a line valid UTF-8 without control characters, masks the secrets and bounds its length.
