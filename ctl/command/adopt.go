@@ -51,7 +51,7 @@ func runAdopt(in *invocation) error {
 		node := &adopt.Node{API: in.api, Yes: yes, Say: func(text string) { _, _ = fmt.Fprintln(in.Err, text) }}
 		var r *adopt.Adoption
 		switch {
-		case in.c.Bool("dry-run"):
+		case in.isDryRun():
 			r, err = node.DryRun(in.ctx, goal)
 		case goal == "":
 			r, err = node.Join(in.ctx, token)

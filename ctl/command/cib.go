@@ -270,7 +270,7 @@ func runCIBCommit(in *invocation) error {
 		s = draft.New(latest.Revision, latest.Configuration)
 		s.Set(next)
 	}
-	if err := in.commitSession(s, "shadow copy "+name); err != nil || in.c.Bool("dry-run") {
+	if err := in.commitSession(s, "shadow copy "+name); err != nil || in.isDryRun() {
 		return err
 	}
 	if err := d.write(name, s, time.Now()); err != nil {

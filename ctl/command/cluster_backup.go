@@ -116,7 +116,7 @@ func (in *invocation) readBackup(file string) (*api.Backup, error) {
 
 // runClusterRestore commits the configuration last: its resources need the rest, and until then the command can simply be repeated.
 func runClusterRestore(in *invocation) error {
-	file, dryRun := in.arg(0), in.c.Bool("dry-run")
+	file, dryRun := in.arg(0), in.isDryRun()
 	if in.shadow() != "" {
 		return usagef("paceline cluster restore changes the cluster itself, and cannot be used with a shadow copy")
 	}

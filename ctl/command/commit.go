@@ -173,7 +173,7 @@ func runApply(in *invocation) error {
 		}
 		return next, notes, err
 	})
-	if err == nil && pending && in.c.Bool("dry-run") {
+	if err == nil && pending && in.isDryRun() {
 		return &exitStatus{exitUsage}
 	}
 	return err
@@ -202,7 +202,7 @@ func (in *invocation) applyOn(revision int, file string, text []byte, message st
 	in.printNotes(append(notes, s.Set(next)...))
 	pending := s.Changed()
 	err = in.commitSession(s, message)
-	if err == nil && pending && in.c.Bool("dry-run") {
+	if err == nil && pending && in.isDryRun() {
 		return &exitStatus{exitUsage}
 	}
 	return err

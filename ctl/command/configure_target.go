@@ -116,7 +116,7 @@ func (in *invocation) reconfigure(message string, make func(base *cib.Configurat
 		if err != nil {
 			return err
 		}
-		if !commit && !in.c.Bool("dry-run") {
+		if !commit && !in.isDryRun() {
 			in.printNotes(append(notes, s.Set(next)...))
 			return keep()
 		}
@@ -137,7 +137,7 @@ func (in *invocation) commit(s *draft.Session, message string, notes []string) e
 	revision, base := s.Base()
 	if err := in.knownAgents(s); err != nil {
 		e := (*api.Error)(nil)
-		if !in.c.Bool("dry-run") || !errors.As(err, &e) {
+		if !in.isDryRun() || !errors.As(err, &e) {
 			return err
 		}
 		notes = append(notes, e.Why+"; --"+flagUnknownAgent.name+" will be required")
@@ -150,7 +150,7 @@ func (in *invocation) commit(s *draft.Session, message string, notes []string) e
 	doubts := in.doubts(s)
 	return in.confirmed(func(yes bool) error {
 		r, err := in.api.Change(in.ctx, api.ChangeRequest{
-			Configuration: s.Configuration(), BaseRevision: revision, Message: message, DryRun: in.c.Bool("dry-run"), Yes: yes,
+			Configuration: s.Configuration(), BaseRevision: revision, Message: message, DryRun: in.isDryRun(), Yes: yes,
 			Wait: in.waitLimit(),
 		})
 		if err != nil {

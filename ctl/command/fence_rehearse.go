@@ -24,7 +24,7 @@ func runFenceTest(in *invocation) error {
 		return in.fence(api.FenceRequest{Node: in.arg(0), Action: "test"})
 	}
 	return in.confirmed(func(yes bool) error {
-		if !yes && !in.c.Bool("dry-run") {
+		if !yes && !in.isDryRun() {
 			return api.Errorf(api.CodeConfirm, "fence "+in.arg(0)+" for real", "this cuts its power immediately; its resources fail over to other nodes")
 		}
 		return in.fence(api.FenceRequest{Node: in.arg(0), Yes: yes})

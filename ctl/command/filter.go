@@ -56,7 +56,7 @@ func runFilter(in *invocation) error {
 		s.Set(next)
 		return in.commitSession(s, cmp.Or(in.c.String("message"), "filter through "+strings.Fields(in.arg(0) + " -")[0]))
 	}
-	if in.c.Bool("dry-run") {
+	if in.isDryRun() {
 		s.Set(next)
 		return in.commit(s, "", notes)
 	}

@@ -20,7 +20,7 @@ var nodeClearstateCommand = command{
 // word of confirmation of its own.
 func runClearState(in *invocation) error {
 	return in.confirmed(func(yes bool) error {
-		if !yes && !in.c.Bool("dry-run") {
+		if !yes && !in.isDryRun() {
 			return api.Errorf(api.CodeConfirm, "clear the state of "+in.arg(0),
 				"no fence device is used: if %s is still running, its services run twice and data is lost", in.arg(0)).
 				WithHint("verify that the node is powered off, then add --yes")
@@ -40,7 +40,7 @@ func runNodeDelete(in *invocation) error { return in.leaveCluster("is no longer 
 // leaveCluster takes the node that is named, or this one, out of the cluster.
 func (in *invocation) leaveCluster(done string) error {
 	return in.confirmed(func(yes bool) error {
-		r, err := in.api.Leave(in.ctx, api.LeaveRequest{Node: in.arg(0), Yes: yes, DryRun: in.c.Bool("dry-run")})
+		r, err := in.api.Leave(in.ctx, api.LeaveRequest{Node: in.arg(0), Yes: yes, DryRun: in.isDryRun()})
 		switch {
 		case err != nil:
 			return err
@@ -157,7 +157,7 @@ func (in *invocation) modeWords(mode string) (nodes []string, untilReboot bool, 
 // nodeMode sets the mode of one node.
 func (in *invocation) nodeMode(node, mode string, untilReboot, yes bool) (*api.ChangeReply, error) {
 	req := api.NodeRequest{
-		Message: in.c.String("message"), DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: in.waitLimit(), UntilReboot: untilReboot,
+		Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(), UntilReboot: untilReboot,
 		Ask: in.Terminal,
 	}
 	return in.api.Node(in.ctx, node, mode, req)

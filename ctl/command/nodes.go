@@ -71,7 +71,7 @@ func runFence(in *invocation) error {
 }
 
 func (in *invocation) fence(req api.FenceRequest) error {
-	req.DryRun, req.Wait = in.c.Bool("dry-run"), in.waitLimit()
+	req.DryRun, req.Wait = in.isDryRun(), in.waitLimit()
 	r, err := in.requestFence(req)
 	if err != nil {
 		return err

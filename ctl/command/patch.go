@@ -62,7 +62,7 @@ type patchReply struct {
 }
 
 func runPatch(in *invocation) error {
-	resume, abort, dryRun := in.c.Bool("resume"), in.c.Bool("abort"), in.c.Bool("dry-run")
+	resume, abort, dryRun := in.c.Bool("resume"), in.c.Bool("abort"), in.isDryRun()
 	switch {
 	case resume && abort, (resume || abort) && (dryRun || len(in.args) > 0):
 		return usagef("paceline cluster patch: --resume and --abort cannot be combined with each other, with --dry-run or with node names")

@@ -16,7 +16,7 @@ const progressEvery = 5 * time.Second
 
 // reportProgress makes a command with --wait print on standard error what it is waiting for.
 func (in *invocation) reportProgress(every time.Duration) {
-	if in.c.Duration("wait") > 0 && !in.json() && !in.c.Bool("dry-run") {
+	if in.c.Duration("wait") > 0 && !in.json() && !in.isDryRun() {
 		in.api.During = func(ctx context.Context) func() { return startProgress(ctx, in.Err, every, in.api.Status) }
 	}
 }

@@ -181,10 +181,10 @@ func runMaintenanceAll(word string) func(*invocation) error {
 		err := in.change("cluster: maintenance "+word, func(yes bool) (*api.ChangeReply, error) {
 			return in.api.Change(in.ctx, api.ChangeRequest{
 				Change: change, Message: cmp.Or(in.c.String("message"), "maintenance "+word),
-				DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: api.Duration(wait),
+				DryRun: in.isDryRun(), Yes: yes, Wait: api.Duration(wait),
 			})
 		})
-		if err != nil || !network || in.c.Bool("dry-run") {
+		if err != nil || !network || in.isDryRun() {
 			return err
 		}
 		return in.confirmNetworkSafe()

@@ -225,7 +225,7 @@ func runFailcount(in *invocation) error {
 	at := func(i int) string { return in.arg(2 + i) }
 	change := func(req api.FailcountRequest) error {
 		return in.change("", func(yes bool) (*api.ChangeReply, error) {
-			req.DryRun, req.Yes, req.Wait = in.c.Bool("dry-run"), yes, in.waitLimit()
+			req.DryRun, req.Yes, req.Wait = in.isDryRun(), yes, in.waitLimit()
 			return in.api.Failcount(in.ctx, id, req)
 		})
 	}

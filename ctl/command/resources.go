@@ -13,7 +13,7 @@ import (
 
 func (in *invocation) resourceRequest(yes bool) api.ResourceRequest {
 	return api.ResourceRequest{
-		Message: in.c.String("message"), DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: in.waitLimit(),
+		Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
 	}
 }
 
@@ -75,7 +75,7 @@ func (in *invocation) resourceVerb(id, verb string) error {
 		if err != nil {
 			return err
 		}
-		if err := in.changed(r, id+": "+verb); err != nil || in.c.Bool("dry-run") || !r.Settled {
+		if err := in.changed(r, id+": "+verb); err != nil || in.isDryRun() || !r.Settled {
 			return err
 		}
 		return in.arrived(id, verb)
@@ -215,7 +215,7 @@ func runCleanup(in *invocation) error { return in.reprobe(in.api.Cleanup) }
 func (in *invocation) reprobe(send func(context.Context, api.CleanupRequest) (*api.ChangeReply, error)) error {
 	in.dropForce()
 	req := api.CleanupRequest{
-		Resource: in.arg(0), Node: in.arg(1), DryRun: in.c.Bool("dry-run"), Wait: in.waitLimit(),
+		Resource: in.arg(0), Node: in.arg(1), DryRun: in.isDryRun(), Wait: in.waitLimit(),
 	}
 	return in.change("", func(yes bool) (*api.ChangeReply, error) {
 		if yes { // the request has no field for it
@@ -282,6 +282,3 @@ func runLocate(in *invocation) error {
 	}
 	return nil
 }
-
-// waitLimit returns the value of --wait.
-func (in *invocation) waitLimit() api.Duration { return api.Duration(in.c.Duration("wait")) }

@@ -108,7 +108,7 @@ const reportPause = 4 * time.Second
 func (in *invocation) restartRolling(id string) error {
 	what := "restart " + id
 	before, err := in.clone(what, id)
-	if err == nil && len(before.data.Nodes) > 0 && !in.c.Bool("dry-run") {
+	if err == nil && len(before.data.Nodes) > 0 && !in.isDryRun() {
 		time.Sleep(reportPause)
 		before, err = in.clone(what, id)
 	}

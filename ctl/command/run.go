@@ -310,3 +310,9 @@ func (in *invocation) colour() bool {
 	}
 	return in.Terminal && in.Getenv("NO_COLOR") == ""
 }
+
+// waitLimit returns the value of --wait.
+func (in *invocation) waitLimit() api.Duration { return api.Duration(in.c.Duration("wait")) }
+
+// isDryRun reports whether --dry-run is set.
+func (in *invocation) isDryRun() bool { return in.c.Bool("dry-run") }

@@ -57,7 +57,7 @@ func serviceCommand(verb, short, long string) command {
 func runService(verb string) func(*invocation) error {
 	return func(in *invocation) error {
 		down := verb == "stop" || verb == "restart"
-		reply := &serviceReply{Schema: api.Schema, Action: verb, DryRun: in.c.Bool("dry-run")}
+		reply := &serviceReply{Schema: api.Schema, Action: verb, DryRun: in.isDryRun()}
 		if h, err := in.api.Health(in.ctx); err == nil && h.Cluster != "" {
 			reply.Node = h.Node
 		}

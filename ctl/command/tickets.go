@@ -154,7 +154,7 @@ func runTicket(verb string) func(*invocation) error {
 			return usagef("paceline ticket %s: --confirmed-off requires --auto: a manual change does not consult other sites", verb)
 		case !in.c.Bool("auto"):
 			return in.ticket(verb, in.arg(0))
-		case in.c.Bool("dry-run"):
+		case in.isDryRun():
 			return usagef("paceline ticket %s: --dry-run cannot be combined with --auto: the outcome depends on the vote of the other sites", verb)
 		}
 		return in.siteTicket(in.arg(0), api.SiteTicketRequest{Revoke: verb == "revoke", Off: off})
@@ -189,7 +189,7 @@ func (in *invocation) siteTicket(id string, r api.SiteTicketRequest) error {
 func (in *invocation) ticket(verb, id string) error {
 	return in.change("", func(yes bool) (*api.ChangeReply, error) {
 		return in.api.Ticket(in.ctx, id, api.TicketRequest{
-			Action: verb, Message: in.c.String("message"), DryRun: in.c.Bool("dry-run"), Yes: yes, Wait: in.waitLimit(),
+			Action: verb, Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
 		})
 	})
 }

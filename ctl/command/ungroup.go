@@ -28,7 +28,7 @@ func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []
 				(!isColocated(next, r.ID+"-fs") || !isColocated(next, r.ID+"-service"))
 		}
 	}
-	if notes == nil || !ask || in.c.Bool("dry-run") {
+	if notes == nil || !ask || in.isDryRun() {
 		return notes, nil
 	}
 	return nil, in.confirmed(func(yes bool) error {

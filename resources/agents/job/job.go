@@ -69,9 +69,7 @@ func New(c Config) *Runner {
 	if c.Program == "" {
 		c.Program, _ = os.Executable() // a start reports if there is none
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = supervisor.Logger(c.Logger)
 	r := &Runner{
 		c: c, notes: native.NewNotes(c.RunDir, "job"), killAfter: killAfter,
 		processes: process.New(process.Config{RunDir: filepath.Join(c.RunDir, "job-runs"), Kind: "job", Cgroup: c.Cgroup, Logger: c.Logger}),

@@ -70,9 +70,7 @@ type instanceState struct {
 
 // New returns the agent.
 func New(c Config) *Runner {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = supervisor.Logger(c.Logger)
 	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
 	r := &Runner{
 		c: c, dir: filepath.Join(c.RunDir, "postgres"), notes: native.NewNotes(c.RunDir, "postgres"), log: c.Logger, watches: map[string]func(string){},

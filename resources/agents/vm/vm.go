@@ -76,9 +76,7 @@ type Runner struct {
 // New returns the agent.
 func New(c Config) *Runner {
 	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = supervisor.Logger(c.Logger)
 	if c.Cluster == nil {
 		c.Cluster = func() string { return "" }
 	}
