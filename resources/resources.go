@@ -117,7 +117,7 @@ type Request struct {
 	Meta      map[string]string // CRM_meta_* values, without the prefix
 	Node      string            // name of the node it runs on
 	Secret    []string          // parameters whose values must not be seen: not in results, logs or command lines
-	// Earlier has the secrets of earlier operations on this node, which a service may print too. It is set for a Watcher, and with Secret.
+	// Earlier has the secrets of earlier operations on this node, which a service may print too. It is set for a Watcher, and for a resource with secrets.
 	Earlier []string `json:"-"`
 	// Revision is that of the cluster state for which the coordinator ordered the operation; 0 if none did. Only built-in agents get it.
 	Revision uint64
@@ -127,42 +127,51 @@ type Request struct {
 func (r *Request) IsSecret(parameter string) bool { return slices.Contains(r.Secret, parameter) }
 
 // Hide takes the values of secret parameters out of a text for people, also where the text begins or ends within one.
+// All secrets are looked for in the original text, since they may overlap.
 func (r *Request) Hide(text string) string {
-	if text == "" {
-		return ""
-	}
 	all := strings.Join(r.Earlier, "\n")
 	for _, name := range r.Secret {
 		all += "\n" + r.Params[name]
 	}
-	// Texts for people are one line; of a secret of several lines each is one. The longest comes first, since one may contain another.
-	for _, line := range slices.SortedFunc(strings.Lines(all), func(a, b string) int { return len(strings.TrimSpace(b)) - len(strings.TrimSpace(a)) }) {
+	if all == "" || text == "" {
+		return text
+	}
+	hidden := make([]bool, len(text))
+	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
 		if line = strings.TrimSpace(line); len(line) >= SecretMin {
-			text = hide(text, line)
-			if quoted := strconv.Quote(line); quoted[1:len(quoted)-1] != line { // as messages have it
-				text = hide(text, quoted[1:len(quoted)-1])
+			quoted := strconv.Quote(line) // as messages have it
+			markSecret(hidden, text, line)
+			markSecret(hidden, text, quoted[1:len(quoted)-1])
+		}
+	}
+	var out []byte
+	for i, secret := range hidden {
+		if !secret {
+			out = append(out, text[i])
+		} else if i == 0 || !hidden[i-1] {
+			out = append(out, "***"...)
+		}
+	}
+	return string(out)
+}
+
+// markSecret marks the bytes of text that belong to value, also to a part of it that is cut off by the text's beginning or end.
+func markSecret(hidden []bool, text, value string) {
+	for at := SecretMin - len(value); at <= len(text)-SecretMin; at++ {
+		if last := len(text) - len(value); at >= 0 && at < last {
+			if i := strings.Index(text[at:], value); i >= 0 {
+				at += i
+			} else {
+				at = last
+			}
+		}
+		from, to := max(at, 0), min(at+len(value), len(text))
+		if text[from:to] == value[from-at:to-at] && (at >= 0 || to-at == len(value)) {
+			for i := from; i < to; i++ {
+				hidden[i] = true
 			}
 		}
 	}
-	return text
-}
-
-func hide(text, value string) string {
-	const stars = "***"
-	text = strings.ReplaceAll(text, value, stars)
-	for n := min(len(value)-1, len(text)); n >= SecretMin; n-- {
-		if rest, ok := strings.CutPrefix(text, value[len(value)-n:]); ok {
-			text = stars + rest
-			break
-		}
-	}
-	for n := min(len(value)-1, len(text)); n >= SecretMin; n-- {
-		if rest, ok := strings.CutSuffix(text, value[:n]); ok {
-			text = rest + stars
-			break
-		}
-	}
-	return text
 }
 
 // HideIn is Hide for the texts of a result.
