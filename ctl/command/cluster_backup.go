@@ -147,7 +147,7 @@ func runClusterRestore(in *invocation) error {
 	}
 	in.ctx = api.WithOccasion(in.ctx, api.Restoring)
 	in.pendingSecrets = slices.Collect(maps.Keys(b.Secrets))
-	return in.bringBack(cmp.Or(in.c.String("message"), "restore "+file), draft.ForRestore(b.Configuration), true)
+	return in.bringBack(cmp.Or(in.commitMessage(), "restore "+file), draft.ForRestore(b.Configuration), true)
 }
 
 func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {

@@ -56,7 +56,7 @@ func (in *invocation) commitSession(s *draft.Session, message string) error {
 		fmt.Fprintln(in.Err, "note: nothing to commit")
 		return nil
 	}
-	message = cmp.Or(in.c.String("message"), message)
+	message = cmp.Or(in.commitMessage(), message)
 	if message == "" {
 		message = summary(s.Objects())
 	}
@@ -161,7 +161,7 @@ func runApply(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	message := cmp.Or(in.c.String("message"), "apply "+file)
+	message := cmp.Or(in.commitMessage(), "apply "+file)
 	if base := in.c.Int("base"); base != 0 {
 		return in.applyOn(base, file, text, message)
 	}
@@ -238,7 +238,7 @@ func runUndo(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	message := cmp.Or(in.c.String("message"), "undo: back to "+strconv.FormatUint(to, 10))
+	message := cmp.Or(in.commitMessage(), "undo: back to "+strconv.FormatUint(to, 10))
 	next, notes, err := revert(s.Configuration(), old)
 	if err != nil {
 		return err

@@ -42,7 +42,7 @@ func runLoad(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	message := cmp.Or(in.c.String("message"), "load "+method+" "+file)
+	message := cmp.Or(in.commitMessage(), "load "+method+" "+file)
 	return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 		return applyFile(base, file, text, method == "replace")
 	})
@@ -65,7 +65,7 @@ func runRollback(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	message := cmp.Or(in.c.String("message"), fmt.Sprintf("rollback to %d", rev))
+	message := cmp.Or(in.commitMessage(), fmt.Sprintf("rollback to %d", rev))
 	return in.bringBack(message, old.Configuration, false)
 }
 

@@ -242,7 +242,7 @@ func runImport(in *invocation) error {
 		return api.Errorf(api.CodeInvalid, "import "+nameOf(file), "the input is not XML").
 			WithHint("export the XML with `cibadmin -Q` on the old cluster; for a file in the crm language, use `paceline configure load`")
 	}
-	message := in.c.String("message")
+	message := in.commitMessage()
 	if message == "" {
 		message = "import " + nameOf(file)
 	}

@@ -245,7 +245,7 @@ func runObject(word string, change func(*cib.Configuration, string) (*cib.Config
 		if commented && len(in.comment) > 0 {
 			line, above = strings.Join(in.comment, "\n")+"\n"+line, len(in.comment)
 		}
-		message := in.c.String("message")
+		message := in.commitMessage()
 		if message == "" {
 			message = "configure " + word + " " + in.arg(0) // not the whole line: a parameter may be a secret
 			switch word {

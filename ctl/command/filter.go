@@ -54,7 +54,7 @@ func runFilter(in *invocation) error {
 	}
 	if commit {
 		s.Set(next)
-		return in.commitSession(s, cmp.Or(in.c.String("message"), "filter through "+strings.Fields(in.arg(0) + " -")[0]))
+		return in.commitSession(s, cmp.Or(in.commitMessage(), "filter through "+strings.Fields(in.arg(0) + " -")[0]))
 	}
 	if in.isDryRun() {
 		s.Set(next)

@@ -63,7 +63,7 @@ func (in *invocation) valueAct() (valueAct, error) {
 
 func (in *invocation) valueRequest(v valueAct, section string, yes bool) api.ValueRequest {
 	return api.ValueRequest{
-		Section: section, Name: v.name, Value: v.value, Message: in.c.String("message"), DryRun: in.isDryRun(),
+		Section: section, Name: v.name, Value: v.value, Message: in.commitMessage(), DryRun: in.isDryRun(),
 		Yes: yes, Wait: in.waitLimit(),
 	}
 }

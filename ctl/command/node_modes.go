@@ -157,7 +157,7 @@ func (in *invocation) modeWords(mode string) (nodes []string, untilReboot bool, 
 // nodeMode sets the mode of one node.
 func (in *invocation) nodeMode(node, mode string, untilReboot, yes bool) (*api.ChangeReply, error) {
 	req := api.NodeRequest{
-		Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(), UntilReboot: untilReboot,
+		Message: in.commitMessage(), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(), UntilReboot: untilReboot,
 		Ask: in.Terminal,
 	}
 	return in.api.Node(in.ctx, node, mode, req)

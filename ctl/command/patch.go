@@ -77,7 +77,7 @@ func runPatch(in *invocation) error {
 	}
 	run := &rolling.Run{
 		Cluster: in.api, ID: rand.Text()[:12], Local: h.Node, Nodes: in.args, Reboot: in.c.Bool("reboot"), Resume: resume,
-		Degraded: in.c.Bool("degraded"), Message: in.c.String("message"), Timeout: cmp.Or(in.c.Duration("wait"), patchStepMax),
+		Degraded: in.c.Bool("degraded"), Message: in.commitMessage(), Timeout: cmp.Or(in.c.Duration("wait"), patchStepMax),
 		Say: func(event string) { fmt.Fprintln(in.Err, event) }, Waiting: in.newWaitReporter().say,
 	}
 	if in.c.IsSet("exec") {

@@ -180,7 +180,7 @@ func runMaintenanceAll(word string) func(*invocation) error {
 		}
 		err := in.change("cluster: maintenance "+word, func(yes bool) (*api.ChangeReply, error) {
 			return in.api.Change(in.ctx, api.ChangeRequest{
-				Change: change, Message: cmp.Or(in.c.String("message"), "maintenance "+word),
+				Change: change, Message: cmp.Or(in.commitMessage(), "maintenance "+word),
 				DryRun: in.isDryRun(), Yes: yes, Wait: api.Duration(wait),
 			})
 		})

@@ -13,7 +13,7 @@ import (
 
 func (in *invocation) resourceRequest(yes bool) api.ResourceRequest {
 	return api.ResourceRequest{
-		Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
+		Message: in.commitMessage(), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
 	}
 }
 

@@ -316,3 +316,6 @@ func (in *invocation) waitLimit() api.Duration { return api.Duration(in.c.Durati
 
 // isDryRun reports whether --dry-run is set.
 func (in *invocation) isDryRun() bool { return in.c.Bool("dry-run") }
+
+// commitMessage returns the value of --message.
+func (in *invocation) commitMessage() string { return in.c.String("message") }

@@ -189,7 +189,7 @@ func (in *invocation) siteTicket(id string, r api.SiteTicketRequest) error {
 func (in *invocation) ticket(verb, id string) error {
 	return in.change("", func(yes bool) (*api.ChangeReply, error) {
 		return in.api.Ticket(in.ctx, id, api.TicketRequest{
-			Action: verb, Message: in.c.String("message"), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
+			Action: verb, Message: in.commitMessage(), DryRun: in.isDryRun(), Yes: yes, Wait: in.waitLimit(),
 		})
 	})
 }

@@ -81,7 +81,7 @@ func (in *invocation) untraceAll(id string, values []api.ValueRequest, yes bool)
 func (in *invocation) trace(id, op, interval string, values []api.ValueRequest, yes bool) error {
 	for _, v := range values {
 		v.Section, v.Operation, v.Interval = api.SectionParam, op, interval
-		v.Message, v.DryRun, v.Yes, v.Wait = in.c.String("message"), in.isDryRun(), yes, in.waitLimit()
+		v.Message, v.DryRun, v.Yes, v.Wait = in.commitMessage(), in.isDryRun(), yes, in.waitLimit()
 		if !yes && !v.DryRun {
 			dry := v
 			dry.DryRun = true

@@ -51,7 +51,7 @@ func runWeb(in *invocation) error {
 	}
 	return in.change(done, func(yes bool) (*api.ChangeReply, error) {
 		return in.api.Change(in.ctx, api.ChangeRequest{
-			Change: &cib.Change{SetOption: set}, Message: cmp.Or(in.c.String("message"), done), DryRun: in.isDryRun(), Yes: yes,
+			Change: &cib.Change{SetOption: set}, Message: cmp.Or(in.commitMessage(), done), DryRun: in.isDryRun(), Yes: yes,
 			Wait: in.waitLimit(),
 		})
 	})

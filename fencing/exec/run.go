@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/fencing"
-	"paceline/resources/host/bounded"
 )
 
 // outcome is how an agent ended.
@@ -33,7 +32,7 @@ const marker = "PACELINE_FENCE_RUN"
 // run runs a program to its end, or until ctx ends. Nothing that it began is left when run returns.
 func (d *Driver) run(ctx context.Context, file string, args []string, input []byte, keep int) outcome {
 	mark := marker + "=" + rand.Text()
-	stdout, stderr := &bounded.Tail{Max: keep}, &bounded.Tail{Max: outputMax}
+	stdout, stderr := &tail{keep: keep}, &tail{keep: outputMax}
 	cmd := osexec.CommandContext(ctx, file, args...)
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stdout, cmd.Stderr = stdout, stderr
@@ -47,7 +46,7 @@ func (d *Driver) run(ctx context.Context, file string, args []string, input []by
 	}
 	err := cmd.Wait()
 	reap(cmd.Process.Pid, mark)
-	out := outcome{code: cmd.ProcessState.ExitCode(), stdout: stdout.Data, stderr: stderr.Data, cut: stdout.Cut}
+	out := outcome{code: cmd.ProcessState.ExitCode(), stdout: stdout.buf, stderr: stderr.buf, cut: stdout.dropped}
 	switch exit, ended := errors.AsType[*osexec.ExitError](err); {
 	case ctx.Err() != nil:
 		out.err = fmt.Errorf("timed out: %w", ctx.Err())
@@ -129,6 +128,20 @@ func kill(mark string) int {
 func marked(pid, mark string) bool {
 	env, err := os.ReadFile("/proc/" + pid + "/environ")
 	return err == nil && bytes.Contains(env, []byte(mark))
+}
+
+// tail keeps the end of what is written to it.
+type tail struct {
+	keep    int
+	buf     []byte
+	dropped bool
+}
+
+func (t *tail) Write(p []byte) (int, error) {
+	if t.buf = append(t.buf, p...); len(t.buf) > t.keep {
+		t.buf, t.dropped = t.buf[len(t.buf)-t.keep:], true
+	}
+	return len(p), nil
 }
 
 // reason returns the last lines of what the agent said on stderr, or else on stdout, without secrets.
