@@ -152,7 +152,7 @@ func New(c Config) *Runner {
 				_, err = ReadPlaces(req.Params, nil)
 			}
 			if err != nil {
-				return resources.Errorf(resources.NotInstalled, "%v", err)
+				return supervisor.Unavailable(err)
 			}
 			return resources.Result{}
 		},
@@ -175,7 +175,7 @@ func (r *Runner) validate(_ context.Context, req resources.Request) resources.Re
 	}
 	p, err := ReadPlaces(req.Params, nil)
 	if err != nil {
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
 	if s, _ := r.view.Now(); s.MayAnswer() == "" {
 		if site := p.unknownSite(s); site != "" {
@@ -207,7 +207,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	places, err := ReadPlaces(req.Params, nil)
 	if err != nil {
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
 	native.Doing(ctx, "waiting for the resource state from the coordinator")
 	for {
@@ -392,7 +392,7 @@ func (r *Runner) reload(_ context.Context, req resources.Request) resources.Resu
 		return native.Refuse(err)
 	}
 	if _, err := ReadPlaces(req.Params, nil); err != nil {
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
 	v := r.loops.Get(req.Resource)
 	if v == nil {

@@ -113,7 +113,7 @@ func (r *Runner) withSettings(f operation) native.Operation {
 			_, started := r.loadState(s)
 			switch {
 			case req.Operation != resources.Monitor && !stops:
-				return resources.Errorf(resources.NotInstalled, "%v", err)
+				return supervisor.Unavailable(err)
 			case started || s.checkNoServer() != nil: // the account was removed under the server, which must still be found and stopped
 				s.useOwnerOfData()
 			case req.Operation == resources.Monitor:

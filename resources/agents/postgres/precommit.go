@@ -6,6 +6,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/agents/vip"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
 
@@ -33,7 +34,7 @@ func (r *Runner) requires(ctx context.Context, req resources.Request) resources.
 		err = r.vip.CheckNode(ctx, resources.Request{Agent: vip.Agent, Resource: s.resource, Params: s.vip})
 	}
 	if err != nil {
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
 	return resources.Result{}
 }

@@ -132,7 +132,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	case errors.Is(err, ErrNotRemoteNode) && m.Guest: // no other host would succeed
 		return resources.Errorf(resources.NotConfigured, "%v", err)
 	case errors.Is(err, ErrNotRemoteNode):
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	case err != nil:
 		return supervisor.Result(err)
 	}

@@ -124,7 +124,7 @@ func (r *Runner) validate(req resources.Request) (settings, host, resources.Resu
 		return s, host{}, resources.Errorf(resources.NotConfigured, "%v", err)
 	}
 	if _, err := r.program(); err != nil {
-		return s, host{}, resources.Errorf(resources.NotInstalled, "%v", err)
+		return s, host{}, supervisor.Unavailable(err)
 	}
 	h, err := inspectHost(s)
 	if err != nil {
@@ -241,7 +241,7 @@ func (s settings) prepare(dir string) error {
 func (r *Runner) launch(ctx context.Context, req resources.Request, lease, dir string, arguments []string, more ...string) (*qmp.Client, resources.Result) {
 	qemu, err := r.program()
 	if err != nil {
-		return nil, resources.Errorf(resources.NotInstalled, "%v", err)
+		return nil, supervisor.Unavailable(err)
 	}
 	native.Doing(ctx, "waiting for QEMU to start")
 	if err := recordBoot(dir, arguments, req.Params); err != nil {

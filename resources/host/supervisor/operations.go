@@ -39,6 +39,11 @@ func Result(err error) resources.Result {
 	return resources.Errorf(resources.GenericError, "%v", err)
 }
 
+// Unavailable is the result of an operation that lacks something on this node, so that another node may run the resource.
+func Unavailable(err error) resources.Result {
+	return resources.Errorf(resources.NotInstalled, "%v", err)
+}
+
 // PrivilegedResult is Result for an operation that needs root, and tells a lack of privileges from other failures.
 func PrivilegedResult(err error) resources.Result {
 	if errors.Is(err, os.ErrPermission) {
