@@ -95,12 +95,11 @@ func (e *Executor) Given(resource string) (values []string) {
 func (e *Executor) mask(req resources.Request, out resources.Result) resources.Result {
 	if out.Reason != "" || out.Output != "" {
 		hide := output.Hider(e.Given(""))
-		if hidden := hide(out.Output); hidden != out.Output {
-			out.Output = hidden
-		} else {
+		hidden := hide(out.Output)
+		if hidden == out.Output {
 			hide = output.Hider(e.Given(req.Resource))
 		}
-		out.Reason = hide(out.Reason)
+		out.Reason, out.Output = hide(out.Reason), hidden
 	}
 	return out.Trim()
 }

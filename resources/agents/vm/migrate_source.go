@@ -62,11 +62,7 @@ func (r *Runner) migrateTo(ctx context.Context, req resources.Request) resources
 	defer m.close()
 	r.leaving.Store(req.Resource, m)
 	defer r.leaving.Delete(req.Resource)
-	end, ok := ctx.Deadline()
-	if !ok {
-		end = time.Now().Add(resources.DefaultTimeout)
-	}
-	soft, cancel := context.WithDeadline(ctx, end.Add(-time.Until(end)/cleanupShare))
+	soft, cancel := withCleanupReserve(ctx)
 	defer cancel()
 	s := sourcePreparing
 	for !s.isFinal() {

@@ -29,11 +29,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 	}
 	var forced error
 	if r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
-		end, ok := ctx.Deadline()
-		if !ok {
-			end = time.Now().Add(resources.DefaultTimeout)
-		}
-		soft, cancel := context.WithDeadline(ctx, end.Add(-time.Until(end)/cleanupShare))
+		soft, cancel := withCleanupReserve(ctx)
 		if forced = r.shutDownGuest(soft, req); forced != nil {
 			r.log.Warn("the guest did not shut down gracefully: terminating QEMU", "res", req.Resource, "err", forced)
 		}
@@ -112,4 +108,13 @@ func agentShutdown(ctx context.Context, socket string) bool {
 	err = a.Do(first, "guest-shutdown", map[string]string{"mode": "powerdown"}, nil) // there is no response on success
 	_, refused := errors.AsType[*qmp.Error](err)
 	return !refused
+}
+
+// withCleanupReserve returns a context that ends early enough to leave a share of the operation's time for cleaning up.
+func withCleanupReserve(ctx context.Context) (context.Context, context.CancelFunc) {
+	left := resources.DefaultTimeout
+	if end, ok := ctx.Deadline(); ok {
+		left = time.Until(end)
+	}
+	return context.WithTimeout(ctx, left-left/cleanupShare)
 }

@@ -61,12 +61,13 @@ var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 func Secrets(req resources.Request) []string {
 	values := slices.Clone(req.Earlier)
 	for _, name := range req.Secret {
-		values = append(values, req.Params[name])
-		variables, _ := secret.Variables(req.Params[name])
+		whole := req.Params[name]
+		values = append(values, whole)
+		variables, _ := secret.Variables(whole)
 		for _, v := range variables {
 			values = append(values, v.Value)
 		}
-		for line := range strings.Lines(req.Params[name]) {
+		for line := range strings.Lines(whole) {
 			if i := strings.LastIndexByte(line, ':'); i >= 0 {
 				values = append(values, strings.Trim(line[i+1:], " \t\r\n\"',}"))
 			}

@@ -54,8 +54,5 @@ func PrivilegedResult(err error) resources.Result {
 
 // Logger returns an agent's logger, or one that discards everything if it has none.
 func Logger(configured *slog.Logger) *slog.Logger {
-	if configured == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return configured
+	return cmp.Or(configured, slog.New(slog.DiscardHandler))
 }
