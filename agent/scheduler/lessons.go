@@ -70,14 +70,11 @@ func (w *world) learnFromBlocks() {
 }
 
 // movesInVain reports whether a primitive that fits on its node moves to one with no better score, and the target is fuller, the move restarts
-// others, or it only balances pinned resources, which the next plan may pin differently. Making room for another resource is not worth
-// restarting others either: their restart can change which of the two is placed first.
+// others, or it only balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
 	n := r.current()
-	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
+	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) || !fitsOn(n, r.util) {
 		return false
-	} else if !fitsOn(n, r.util) {
-		return len(forcedStops(r)) > 0
 	}
 	return len(r.dependentList()) == 0 && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(forcedStops(r)) > 0)
 }
