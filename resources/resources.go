@@ -16,7 +16,6 @@ import (
 	"maps"
 	"slices"
 	"sort"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -125,60 +124,6 @@ type Request struct {
 
 // IsSecret says whether a parameter's value must not be seen.
 func (r *Request) IsSecret(parameter string) bool { return slices.Contains(r.Secret, parameter) }
-
-// Hide takes the values of secret parameters out of a text for people, also where the text begins or ends within one.
-// All secrets are looked for in the original text, since they may overlap.
-func (r *Request) Hide(text string) string {
-	all := strings.Join(r.Earlier, "\n")
-	for _, name := range r.Secret {
-		all += "\n" + r.Params[name]
-	}
-	if all == "" || text == "" {
-		return text
-	}
-	hidden := make([]bool, len(text))
-	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
-		if line = strings.TrimSpace(line); len(line) >= SecretMin {
-			quoted := strconv.Quote(line) // as messages have it
-			markSecret(hidden, text, line)
-			markSecret(hidden, text, quoted[1:len(quoted)-1])
-		}
-	}
-	var out []byte
-	for i, secret := range hidden {
-		if !secret {
-			out = append(out, text[i])
-		} else if i == 0 || !hidden[i-1] {
-			out = append(out, "***"...)
-		}
-	}
-	return string(out)
-}
-
-// markSecret marks the bytes of text that belong to value, also to a part of it that is cut off by the text's beginning or end.
-func markSecret(hidden []bool, text, value string) {
-	for at := SecretMin - len(value); at <= len(text)-SecretMin; at++ {
-		if last := len(text) - len(value); at >= 0 && at < last {
-			if i := strings.Index(text[at:], value); i >= 0 {
-				at += i
-			} else {
-				at = last
-			}
-		}
-		from, to := max(at, 0), min(at+len(value), len(text))
-		if text[from:to] == value[from-at:to-at] && (at >= 0 || to-at == len(value)) {
-			for i := from; i < to; i++ {
-				hidden[i] = true
-			}
-		}
-	}
-}
-
-// HideIn is Hide for the texts of a result.
-func (r *Request) HideIn(res Result) Result {
-	res.Reason, res.Output = r.Hide(res.Reason), r.Hide(res.Output)
-	return res
-}
 
 // Result is how an operation ended.
 type Result struct {

@@ -13,6 +13,9 @@ func TestHide(t *testing.T) {
 		`r"ect at the begin`:         "*** at the begin",
 		"at the end corr":            "at the end ***",
 		"at the end abcd12":          "at the end ***",
+		`a corr*** b ***1234 c`:      "a *** b *** c",
+		"a ***d123*** b":             "a *** b",
+		"***** a banner *** b":       "***** a banner *** b",
 		"at the end cor":             "at the end cor",
 	} {
 		if got := req.Hide(in); got != want {

@@ -1,0 +1,71 @@
+package resources
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const mask = "***"
+
+// Hide masks the request's secrets in a text for people. They may overlap. It also masks what is left of one after the text was cut, or
+// after an agent or a collector has masked another secret within it.
+func (r *Request) Hide(text string) string {
+	all := strings.Join(r.Earlier, "\n")
+	for _, name := range r.Secret {
+		all += "\n" + r.Params[name]
+	}
+	if all == "" {
+		return text
+	}
+	hidden, pieces := make([]bool, len(text)), strings.Split(text, mask)
+	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
+		if line = strings.TrimSpace(line); len(line) < SecretMin {
+			continue
+		}
+		quoted := strconv.Quote(line) // as messages have it
+		for _, value := range slices.Compact([]string{line, quoted[1 : len(quoted)-1]}) {
+			markSecret(hidden, text, value, false)
+			for i, at := 0, 0; len(pieces) > 1 && i < len(pieces); i++ {
+				markSecret(hidden[at:], pieces[i], value, i > 0 && i < len(pieces)-1)
+				at = min(at+len(pieces[i])+len(mask), len(text))
+			}
+		}
+	}
+	var out []byte
+	for i := range hidden {
+		if hidden[i] = hidden[i] || i > 0 && hidden[i-1] && text[i] == '*'; !hidden[i] {
+			out = append(out, text[i])
+		} else if !bytes.HasSuffix(out, []byte(mask)) {
+			out = append(out, mask...)
+		}
+	}
+	return string(out)
+}
+
+// markSecret marks the bytes of text that belong to value, also to a part of at least SecretMin bytes that is cut off by the text's
+// beginning or end. With inner, it may be cut off by both.
+func markSecret(hidden []bool, text, value string, inner bool) {
+	for at := SecretMin - len(value); at <= len(text)-SecretMin; at++ {
+		if last := len(text) - len(value); at >= 0 && at < last {
+			if i := strings.Index(text[at:], value); i >= 0 {
+				at += i
+			} else {
+				at = last
+			}
+		}
+		from, to := max(at, 0), min(at+len(value), len(text))
+		if to-from >= SecretMin && text[from:to] == value[from-at:to-at] && (inner || at >= 0 || to-at == len(value)) {
+			for i := from; i < to; i++ {
+				hidden[i] = true
+			}
+		}
+	}
+}
+
+// HideIn is Hide for the texts of a result.
+func (r *Request) HideIn(res Result) Result {
+	res.Reason, res.Output = r.Hide(res.Reason), r.Hide(res.Output)
+	return res
+}
