@@ -16,6 +16,7 @@ type outlook int
 
 const (
 	allManaged outlook = iota // maintenance has ended, and nothing else has changed
+	begun                     // the plan has run its stops, but not those of the voluntary changes
 	halfway                   // the plan has run its stops, and none of its starts
 	finished                  // the plan has run
 )
@@ -80,7 +81,7 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 		}
 		for _, n := range r.running {
 			losesPrimary := func(c *colocation) bool { return c.score >= infinity && needsAny(c.pri, taskStop, n) }
-			if !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
+			if o == begun && w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false
