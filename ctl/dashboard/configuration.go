@@ -26,8 +26,7 @@ type commit struct {
 }
 
 func (s *Server) configuration(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	c := configuration{Base: s.Base}
 	if c.Text, c.Revision, c.Error = s.text(ctx, p); c.Error != nil {
@@ -74,8 +73,6 @@ type difference struct {
 }
 
 func (s *Server) difference(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
 	words := []string{"configure", "diff"}
 	for _, name := range []string{"from", "to"} {
 		n, err := strconv.ParseUint(r.PostFormValue(name), 10, 64)
@@ -85,6 +82,6 @@ func (s *Server) difference(w http.ResponseWriter, r *http.Request, p *session) 
 		}
 		words = append(words, "--"+name, strconv.FormatUint(n, 10))
 	}
-	t := s.Shell(ctx, p.api, words, "")
+	t := s.Shell(r.Context(), p.api, words, "")
 	s.fragment(w, r, p, "Changes", "difference", difference{commandLine(words), strings.Split(strings.TrimSpace(t.Out), "\n"), t.Err})
 }

@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"slices"
 
@@ -25,8 +24,7 @@ type check struct {
 }
 
 func (s *Server) doctor(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	reply, err := p.api.Checkup(ctx)
 	page := checkup{Error: err}

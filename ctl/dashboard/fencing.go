@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -22,8 +21,7 @@ type fencingPage struct {
 }
 
 func (s *Server) fencing(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	var nodes []subject
 	for _, n := range v.Nodes {

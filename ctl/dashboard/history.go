@@ -84,8 +84,7 @@ var eventClass = map[string]string{
 }
 
 func (s *Server) history(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	s.show(w, "history", "History", "history", v, s.past(ctx, p, pageEvents, "", ""))
 }

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 	"strings"
@@ -83,8 +82,7 @@ func (v *live) runs(reply *api.JobReply) table {
 
 // runLog shows the output of one run.
 func (s *Server) runLog(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v, name, run := s.liveView(ctx, p), r.PathValue("name"), r.PathValue("run")
 	words := []string{"job", "log", name, "--run=" + run}
 	l := logPage{Title: "Run " + run + " of " + name, Resource: v.linkTo("resource", name), Command: commandLine(words)}

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,8 +20,7 @@ type logPage struct {
 }
 
 func (s *Server) logs(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v, name := s.liveView(ctx, p), r.PathValue("name")
 	l := logPage{Title: "Log of " + name, Resource: v.linkTo("resource", name), Node: r.URL.Query().Get("node")}
 	reply, err := p.api.Logs(ctx, name, api.LogQuery{Node: l.Node, Lines: logLines})

@@ -48,8 +48,7 @@ func (s *Server) resource(w http.ResponseWriter, r *http.Request, p *session) {
 }
 
 func (s *Server) object(w http.ResponseWriter, r *http.Request, p *session, kind, name string) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	o := object{Base: s.Base, Kind: kind, Name: name}
 	if kind == "node" && !o.findNode(v) || kind == "resource" && !o.findResource(v) {

@@ -56,30 +56,41 @@ func New(ctx context.Context, c Config) *Server {
 	for _, f := range []struct{ name, kind string }{{"style.css", "text/css"}, {"app.js", "text/javascript"}, {"icon.svg", "image/svg+xml"}} {
 		mux.HandleFunc("GET /"+f.name, asset(f.name, f.kind))
 	}
+	page := func(pattern string, f sessionHandler) { mux.HandleFunc(pattern, s.requireSession(bounded(f))) }
+	shared := func(pattern string, f sessionHandler) { mux.HandleFunc(pattern, s.requireSession(s.cached(bounded(f)))) }
 	mux.HandleFunc("GET /open", s.open)
 	mux.HandleFunc("GET /login", s.login)
 	mux.HandleFunc("POST /login", s.submitLogin)
 	mux.HandleFunc("POST /logout", s.requireSession(s.logout))
 	mux.HandleFunc("GET /alive", s.requireSession(func(http.ResponseWriter, *http.Request, *session) {}))
 	mux.HandleFunc("GET /events", s.requireSession(s.events))
-	mux.HandleFunc("GET /{$}", s.requireSession(s.overview))
-	mux.HandleFunc("GET /node/{name}", s.requireSession(s.cached(s.node)))
-	mux.HandleFunc("GET /resource/{name}", s.requireSession(s.cached(s.resource)))
-	mux.HandleFunc("GET /resource/{name}/logs", s.requireSession(s.cached(s.logs)))
-	mux.HandleFunc("GET /resource/{name}/runs/{run}", s.requireSession(s.runLog))
-	mux.HandleFunc("GET /resources", s.requireSession(s.cached(s.resources)))
-	mux.HandleFunc("GET /graph", s.requireSession(s.cached(s.graph)))
-	mux.HandleFunc("GET /fencing", s.requireSession(s.cached(s.fencing)))
-	mux.HandleFunc("GET /doctor", s.requireSession(s.cached(s.doctor)))
-	mux.HandleFunc("GET /add", s.requireSession(s.add))
-	mux.HandleFunc("GET /add/{name}", s.requireSession(s.add))
-	mux.HandleFunc("GET /history", s.requireSession(s.cached(s.history)))
-	mux.HandleFunc("GET /whatif", s.requireSession(s.whatif))
-	mux.HandleFunc("GET /configuration", s.requireSession(s.configuration))
-	mux.HandleFunc("POST /difference", s.requireSession(s.difference))
+	page("GET /{$}", s.overview)
+	shared("GET /node/{name}", s.node)
+	shared("GET /resource/{name}", s.resource)
+	shared("GET /resource/{name}/logs", s.logs)
+	page("GET /resource/{name}/runs/{run}", s.runLog)
+	shared("GET /resources", s.resources)
+	shared("GET /graph", s.graph)
+	shared("GET /fencing", s.fencing)
+	shared("GET /doctor", s.doctor)
+	page("GET /add", s.add)
+	page("GET /add/{name}", s.add)
+	shared("GET /history", s.history)
+	page("GET /whatif", s.whatif)
+	page("GET /configuration", s.configuration)
+	page("POST /difference", s.difference)
 	mux.HandleFunc("POST /act", s.requireSession(s.act))
 	s.handler = http.StripPrefix(c.Base, http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, formMax)))
 	return s
+}
+
+// bounded limits how long a page waits for the cluster.
+func bounded(f sessionHandler) sessionHandler {
+	return func(w http.ResponseWriter, r *http.Request, p *session) {
+		ctx, cancel := context.WithTimeout(r.Context(), pageWait)
+		defer cancel()
+		f(w, r.WithContext(ctx), p)
+	}
 }
 
 // policy allows only this server's assets, and no inline scripts or styles.

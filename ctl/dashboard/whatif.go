@@ -62,8 +62,7 @@ func (a simulated) Actions() []api.Action {
 }
 
 func (s *Server) whatif(w http.ResponseWriter, r *http.Request, p *session) {
-	ctx, cancel := context.WithTimeout(r.Context(), pageWait)
-	defer cancel()
+	ctx := r.Context()
 	v := s.liveView(ctx, p)
 	q := whatif{Base: s.Base, Asked: r.URL.Query().Get("event")}
 	var nodes, resources []string
