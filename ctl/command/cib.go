@@ -27,19 +27,24 @@ var cibNewCommand = command{
 	examples: []string{"paceline cib new winter"},
 }
 
+// checkUnused returns an error unless a shadow copy can be created with this name.
+func (d shadows) checkUnused(name string) error {
+	file, err := d.file(name)
+	if _, missing := os.Lstat(file); err != nil || errors.Is(missing, fs.ErrNotExist) {
+		return err
+	}
+	return api.Errorf(api.CodeRefused, "create shadow copy "+name, "it already exists").
+		WithHint("reset it with `paceline cib reset %s`, or delete it with `paceline cib delete %s`", name, name)
+}
+
 func runCIBNew(in *invocation) error {
 	d, err := in.shadows()
 	if err != nil {
 		return err
 	}
 	name := in.arg(0)
-	file, err := d.file(name)
-	if err != nil {
+	if err := d.checkUnused(name); err != nil {
 		return err
-	}
-	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-		return api.Errorf(api.CodeRefused, "create shadow copy "+name, "it already exists").
-			WithHint("reset it with `paceline cib reset %s`, or delete it with `paceline cib delete %s`", name, name)
 	}
 	s := draft.New(0, &cib.Configuration{})
 	if !in.c.Bool("empty") {
@@ -94,12 +99,8 @@ func runCIBImport(in *invocation) error {
 		base := filepath.Base(source)
 		name = cmp.Or(name, strings.SplitN(base, ".", 2)[0])
 	}
-	file, err := d.file(name)
-	if err != nil {
+	if err := d.checkUnused(name); err != nil {
 		return err
-	}
-	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-		return api.Errorf(api.CodeRefused, "create shadow copy "+name, "it already exists").WithHint("delete it with `paceline cib delete %s`", name)
 	}
 	base, err := in.api.Configuration(in.ctx, 0)
 	if err != nil {
