@@ -33,14 +33,9 @@ var meta = resources.MetaData{
 		{Name: "directory", Default: "/", Reloadable: true, ShortDesc: "Working directory"},
 		{Name: "env", Reloadable: true, ShortDesc: "Environment variables as NAME=value, separated by spaces and quoted as in a shell"},
 	}),
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 20 * time.Second},
-		{Name: resources.Stop, Timeout: 30 * time.Second},
-		{Name: resources.Monitor, Timeout: 10 * time.Second, Interval: 30 * time.Second},
-		{Name: resources.ReloadAgent, Timeout: 10 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{
+		resources.Stop: 30 * time.Second, resources.Monitor: 10 * time.Second, supervisor.MonitorInterval: 30 * time.Second, resources.ReloadAgent: 10 * time.Second,
+	}),
 }
 
 // Config configures the agent.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 
 	"golang.org/x/sys/unix"
 )
@@ -39,13 +40,9 @@ var meta = resources.MetaData{
 		},
 		{Name: "separate_disks", Type: "boolean", Default: "no", ShortDesc: "The device is a different disk on each node, so a clone may write to a local file system such as ext4"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 60 * time.Second},
-		{Name: resources.Stop, Timeout: 60 * time.Second},
-		{Name: resources.Monitor, Timeout: 40 * time.Second, Interval: 20 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{
+		resources.Start: time.Minute, resources.Stop: time.Minute, resources.Monitor: 40 * time.Second, supervisor.MonitorInterval: 20 * time.Second,
+	}),
 }
 
 type settings struct {

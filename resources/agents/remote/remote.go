@@ -77,15 +77,10 @@ var meta = resources.MetaData{
 		{Name: "port", Type: "integer", Default: DefaultPort, Group: "address", ShortDesc: "TCP port of the daemon on the remote node"},
 		{Name: "reconnect_interval", Default: "0", ShortDesc: "Time to wait before reconnecting to a lost remote node; 0 means no delay"},
 	},
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 60 * time.Second},
-		{Name: resources.Stop, Timeout: 60 * time.Second},
-		{Name: resources.Monitor, Timeout: 30 * time.Second, Interval: 60 * time.Second},
-		{Name: resources.MigrateTo, Timeout: 60 * time.Second},
-		{Name: resources.MigrateFrom, Timeout: 60 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 5 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{
+		resources.Start: time.Minute, resources.Stop: time.Minute, resources.Monitor: 30 * time.Second, supervisor.MonitorInterval: time.Minute,
+		resources.MigrateTo: time.Minute, resources.MigrateFrom: time.Minute,
+	}),
 }
 
 // Runner is the agent.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 )
 
 // Agent is the agent's name.
@@ -67,16 +68,10 @@ var meta = resources.MetaData{
 		},
 		{Name: "slots", ShortDesc: "Order of the devices on the PCI bus. The cluster sets it when devices are added or removed; auto discards it"},
 	}),
-	Actions: []resources.Action{
-		{Name: resources.Start, Timeout: 90 * time.Second},
-		{Name: resources.Stop, Timeout: 2 * time.Minute},
-		{Name: resources.Monitor, Timeout: 20 * time.Second, Interval: 10 * time.Second},
-		{Name: resources.MigrateTo, Timeout: 5 * time.Minute},
-		{Name: resources.MigrateFrom, Timeout: time.Minute},
-		{Name: resources.ReloadAgent, Timeout: 20 * time.Second},
-		{Name: resources.ValidateAll, Timeout: 10 * time.Second},
-		{Name: resources.MetaDataOp, Timeout: 5 * time.Second},
-	},
+	Actions: supervisor.Actions(supervisor.Timeouts{
+		resources.Start: 90 * time.Second, resources.Stop: 2 * time.Minute, resources.MigrateTo: 5 * time.Minute, resources.MigrateFrom: time.Minute,
+		resources.ReloadAgent: 20 * time.Second, resources.ValidateAll: 10 * time.Second,
+	}),
 }
 
 // reloadable marks all parameters as reloadable: a change takes effect at once or at the next boot, and never causes a reboot.

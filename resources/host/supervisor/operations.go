@@ -13,13 +13,18 @@ import (
 // Timeouts are the timeouts that an agent advises, by operation.
 type Timeouts map[string]time.Duration
 
-// Actions returns the usual actions of an agent. own changes their timeouts, and may add reload-agent.
+// MonitorInterval is the key in Timeouts for the interval of the monitor.
+const MonitorInterval = "interval"
+
+// Actions returns the usual actions of an agent. own changes their timeouts, and may add migration and reload-agent.
 func Actions(own Timeouts) (out []resources.Action) {
 	const usual, brief = 20 * time.Second, 5 * time.Second
 	for _, a := range []resources.Action{
 		{Name: resources.Start, Timeout: usual},
 		{Name: resources.Stop, Timeout: usual},
-		{Name: resources.Monitor, Timeout: usual, Interval: 10 * time.Second},
+		{Name: resources.Monitor, Timeout: usual, Interval: cmp.Or(own[MonitorInterval], 10*time.Second)},
+		{Name: resources.MigrateTo},
+		{Name: resources.MigrateFrom},
 		{Name: resources.ReloadAgent},
 		{Name: resources.ValidateAll, Timeout: brief},
 		{Name: resources.MetaDataOp, Timeout: brief},
