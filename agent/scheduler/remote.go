@@ -359,19 +359,16 @@ func (w *world) orderInGuest(a *action) {
 	}
 }
 
-// leaveForRemote lets a resource that moves to a remote node leave its old place only when the remote node is there. Of a clone that is any
-// instance that has to go.
+// leaveForRemote lets a resource or a promotion that moves to a remote node leave its old node only when the remote node is connected.
+// Of a clone, that is any instance that has to go.
 func (w *world) leaveForRemote(start *action) {
 	for _, l := range start.rsc.likes() {
-		if l != start.rsc && (!l.exchangeable() || inBundle(l) || l.assigned != nil) {
-			continue
-		}
-		for _, stop := range l.acting(taskStop) {
-			if stop.node == start.node {
-				continue
-			}
-			for _, s := range start.node.conn.acting(taskStart) {
-				w.order(s, stop, yields)
+		moves := l == start.rsc || l.exchangeable() && !inBundle(l) && l.assigned == nil
+		for _, a := range slices.Concat(l.acting(taskStop), l.acting(taskDemote)) {
+			if a.node != start.node && (a.task == taskStop && moves || a.task == taskDemote && start.task == taskPromote && !inBundle(l)) {
+				for _, s := range start.node.conn.acting(taskStart) {
+					w.order(s, a, yields)
+				}
 			}
 		}
 	}
