@@ -218,7 +218,7 @@ func (w *world) planMigrations() {
 		if stop == nil || start == nil || !stop.runnable || !start.runnable || stop.pseudo || !from.online || from.unclean {
 			continue
 		}
-		if r.inClone() != nil && r.role == rolePromoted {
+		if g := guestIn(r); r.inClone() != nil && r.role == rolePromoted || g != nil && g.needsReset { // only a stop fences its guest
 			continue
 		}
 		if w.circular[r.id] {
