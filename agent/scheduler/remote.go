@@ -216,9 +216,10 @@ func (w *world) connectionPlaced(r *rsc) {
 	}
 }
 
-// retriesStart reports whether the connection to a remote node is assigned to a node on which its start has failed.
+// retriesStart reports whether a connection is assigned to a node on which its start has failed. For a remote node, any member's failure
+// counts; a guest on another host is a new one.
 func (w *world) retriesStart(r *rsc) bool {
-	return r.isRemote && w.effective(r, r.assigned).count > 0 && rawFailures(r, r.assigned, taskStart).count > 0
+	return r.isRemote && w.effective(r, r.assigned).count > 0 && rawFailures(r, r.assigned, taskStart).count > 0 || r.guest == nil && w.keepsFailing(r)
 }
 
 // keepsFailing reports whether the connection to a remote node is down after a failed start. It is no load then, or each attempt on another node

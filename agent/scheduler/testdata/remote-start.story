@@ -13,6 +13,7 @@ start far on b: it is the only eligible node
 monitor far every 20000ms on b: it is not monitored yet
     after start far on b
     after stop far on a
+# no resources are placed on far: it is offline
 # fence stays on b: no node is preferred, and this one is the least loaded
 # far moves from a to b: it is banned from a: it failed there, and is not retried until the failure is cleaned up
 # far cannot run on a: it failed there, and is not retried until the failure is cleaned up
