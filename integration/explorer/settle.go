@@ -32,7 +32,7 @@ func (w *world) settle() {
 			w.checkConnections()
 			return
 		}
-		if time.Since(began) > time.Minute && w.onlyReconnects() {
+		if time.Since(began) > time.Minute && w.onlyRetries() {
 			return
 		}
 		if time.Since(began) > settleMax {
@@ -73,10 +73,10 @@ func (w *world) checkConnections() {
 	}
 }
 
-// onlyReconnects reports whether the cluster does nothing but retry a remote node that it can neither reach nor fence. With
+// onlyRetries reports whether the cluster does nothing but retry a fencing, or a remote node that it can neither reach nor fence. With
 // start-failure-is-fatal=false or reconnect_interval, it does so without a limit.
-func (w *world) onlyReconnects() bool {
-	return w.findMachine(remoteNode) != nil && w.impaired() && time.Since(w.lastChange) > time.Minute
+func (w *world) onlyRetries() bool {
+	return (w.findMachine(remoteNode) != nil || len(w.progress().Fences) > 0) && w.impaired() && time.Since(w.lastChange) > time.Minute
 }
 
 func (m *machine) outOfService() bool {
