@@ -80,6 +80,7 @@ func TestCommandsAskBeforeTheyRebootAVM(t *testing.T) {
 		{"resource move cold node3 --wait=1ms", cold, nil, false}, // it never arrives here
 		{"resource ban cold node1", cold, nil, true},
 		{"resource param fs set fake 2", cold, nil, true},
+		{"resource trace fs", cold, nil, false},
 		{"resource restart storage --wait=1ms", cold, nil, true},
 		{"resource restart storage --rolling", cold, nil, false},
 		{"resource cleanup cold", cold, []cib.Change{failed}, true},
@@ -125,12 +126,13 @@ func TestCommandsAskBeforeTheyRebootAVM(t *testing.T) {
 	}
 }
 
-func TestStoppingADaemonNamesTheVMsThatStay(t *testing.T) {
+func TestStoppingADaemonNamesTheVMsThatMustMigrate(t *testing.T) {
 	vm := func(id, node string) api.Resource {
 		return api.Resource{ID: id, Agent: "ocf:paceline:vm", Managed: true, Nodes: []string{node}}
 	}
-	list := []api.Resource{vm("leaves", "node1"), vm("elsewhere", "node2"), {ID: "group", Children: []api.Resource{vm("waits", "node1")}}}
-	if got := strandedVMs(list, "node1", []api.Action{{Operation: "migrate_to", Resource: "leaves"}}); len(got) != 1 || got[0] != "waits" {
+	list := []api.Resource{vm("leaves", "node1"), vm("reboots", "node1"), vm("elsewhere", "node2"), {ID: "group", Children: []api.Resource{vm("waits", "node1")}}}
+	planned := []api.Action{{Operation: "migrate_to", Resource: "leaves"}, {Operation: "stop", Resource: "leaves"}, {Operation: "start", Resource: "reboots"}}
+	if got := strandedVMs(list, "node1", planned); strings.Join(got, " ") != "leaves waits" {
 		t.Errorf("got %v", got)
 	}
 }

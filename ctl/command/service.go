@@ -154,11 +154,11 @@ func (in *invocation) previewStop(node string) (*api.ChangeReply, error) {
 	return r, nil
 }
 
-// strandedVMs returns the VMs on a node that its standby leaves there, such as those that wait for a migration.
+// strandedVMs returns the VMs on a node that depend on a live migration. In standby they would wait for it, but a daemon that stops does not.
 func strandedVMs(list []api.Resource, node string, planned []api.Action) (ids []string) {
 	for r := range extension.Walk(list...) {
 		if (r.Agent == settings.VMAgent.String() || strings.HasSuffix(r.Agent, ":VirtualDomain")) && r.Managed && slices.Contains(r.Nodes, node) &&
-			!slices.ContainsFunc(planned, func(a api.Action) bool { return a.Resource == r.ID }) {
+			!slices.ContainsFunc(planned, func(a api.Action) bool { return a.Resource == r.ID && a.Operation == "start" }) {
 			ids = append(ids, r.ID)
 		}
 	}

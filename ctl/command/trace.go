@@ -92,7 +92,7 @@ func (in *invocation) trace(id, op, interval string, values []api.ValueRequest, 
 			if slices.ContainsFunc(r.Actions, func(a api.Action) bool {
 				return a.Operation == "stop" && cib.BaseID(a.Resource) == id
 			}) {
-				return api.Errorf(api.CodeConfirm, "trace "+id, "this would restart %s", id).
+				return api.Errorf(api.CodeConfirm, "trace "+id, "this would restart %s", strings.TrimSuffix(id+"; "+r.Confirm, "; ")).
 					WithHint("run `paceline resource trace %s monitor` to trace only the monitor, without a restart; or add --yes to continue", id)
 			}
 		}
