@@ -31,7 +31,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 			r.discardOrphan(ctx, req.Resource)
 		}
 		if _, err := os.Stat(filepath.Join(r.runDir(req.Resource), poweroffMark)); err == nil && res.Code == resources.NotRunning && res.Reason != "" {
-			res.Reason = "the guest has powered itself off; with on_poweroff=stay it would stay off"
+			res.Reason = "the guest has powered itself off; it stays off only if it was started with on_poweroff=stay"
 		}
 		return res
 	}
