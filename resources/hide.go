@@ -12,14 +12,14 @@ const mask = "***"
 // Hide masks the request's secrets in a text for people. They may overlap. It also masks what is left of one after the text was cut, or
 // after an agent or a collector has masked another secret within it.
 func (r *Request) Hide(text string) string {
+	if text == "" {
+		return ""
+	}
 	all := strings.Join(r.Earlier, "\n")
 	for _, name := range r.Secret {
 		all += "\n" + r.Params[name]
 	}
-	if all == "" {
-		return text
-	}
-	hidden, pieces := make([]bool, len(text)), strings.Split(text, mask)
+	hidden, pieces := make([]bool, len(text)), strings.Split(strings.ReplaceAll(text, "...", mask), mask)
 	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
 		if line = strings.TrimSpace(line); len(line) < SecretMin {
 			continue

@@ -116,7 +116,7 @@ type Request struct {
 	Meta      map[string]string // CRM_meta_* values, without the prefix
 	Node      string            // name of the node it runs on
 	Secret    []string          // parameters whose values must not be seen: not in results, logs or command lines
-	// Earlier has the secrets of earlier operations on this node, which a service may print too. It is set for a Watcher, and for a resource with secrets.
+	// Earlier has the secrets of earlier operations on this node, which a service may print too.
 	Earlier []string `json:"-"`
 	// Revision is that of the cluster state for which the coordinator ordered the operation; 0 if none did. Only built-in agents get it.
 	Revision uint64

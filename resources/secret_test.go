@@ -14,6 +14,7 @@ func TestHide(t *testing.T) {
 		"at the end corr":            "at the end ***",
 		"at the end abcd12":          "at the end ***",
 		`a corr*** b ***1234 c`:      "a *** b *** c",
+		"failed: ...1234 denied":     "failed: ...*** denied",
 		"a ***d123*** b":             "a *** b",
 		"***** a banner *** b":       "***** a banner *** b",
 		"at the end cor":             "at the end cor",

@@ -84,6 +84,14 @@ func Credentials(name, value string) (list []string) {
 	return list
 }
 
+// CredentialsIn lists the credentials in the values of parameters.
+func CredentialsIn(params map[string]string) (list []string) {
+	for name, value := range params {
+		list = append(list, Credentials(name, value)...)
+	}
+	return list
+}
+
 // recipientCredentials finds the credentials in the address of an alert's recipient: of a URL, everything but scheme and host.
 func recipientCredentials(address string) []span {
 	m := urlParts.FindStringSubmatchIndex(address)

@@ -21,5 +21,5 @@ func (n member) ResourceLog(ctx context.Context, r diagnostics.LogRequest) (outp
 }
 
 func (b remoteBackend) ResourceLog(ctx context.Context, r diagnostics.LogRequest) (output.Page, error) {
-	return b.n.logs.Read(ctx, diagnostics.Source{Node: b.n.creds.Now().Node, Given: b.n.exec.Given("")}, r) // the member masks the configuration's secrets
+	return b.n.logs.Read(ctx, diagnostics.Source{Node: b.n.creds.Now().Node, Given: b.n.exec.Given()}, r) // the member masks the configuration's secrets
 }

@@ -69,7 +69,7 @@ func (b backend) Disks(ctx context.Context, r api.DisksRequest) (api.DisksReply,
 func (n *node) source() diagnostics.Source {
 	opt := &n.d.opt
 	s := diagnostics.Source{Node: n.file.Node, Version: opt.Version, ConfigFile: opt.filePath(), DataDir: opt.DataDir,
-		TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(), Given: n.exec.Given("")}
+		TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(), Given: n.exec.Given()}
 	if c := n.currentState(); c != nil {
 		s.Secrets = c.Secrets()
 	}

@@ -252,7 +252,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.alerts = alerts.New(alerts.Config{
 		Name: f.Node, ID: n.id.ID, Cluster: f.Cluster, Version: d.opt.Version, File: filepath.Join(data, "alerts.json"), Node: n,
 		Follow: n.store.Follow, Changed: d.notify.Subscribe, Status: d.server.Status, Logger: n.log,
-		Tools: d.opt.toolsPath(), Socket: d.opt.socketPath(), Variables: d.opt.agentEnvironment, Secrets: n.secrets.Lookup,
+		Tools: d.opt.toolsPath(), Socket: d.opt.socketPath(), Variables: d.opt.agentEnvironment, Secrets: n.secrets.Lookup, Given: n.exec.Given,
 	}, n.asked)
 	n.tokens = peer.OpenIssued(filepath.Join(data, "tokens.json"))
 	n.registerMemberHandlers()

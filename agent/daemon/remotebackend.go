@@ -75,7 +75,7 @@ func (b remoteBackend) source() diagnostics.Source {
 	opt := &b.n.opt
 	return diagnostics.Source{
 		Node: b.n.creds.Now().Node, Version: opt.Version, DataDir: opt.DataDir, TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(),
-		Secrets: diagnostics.OrderedSecrets(opt.DataDir), Given: b.n.exec.Given(""),
+		Secrets: diagnostics.OrderedSecrets(opt.DataDir), Given: b.n.exec.Given(),
 	}
 }
 

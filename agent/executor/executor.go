@@ -18,6 +18,7 @@ import (
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
+	"paceline/resources/host/output"
 
 	"golang.org/x/sys/unix"
 	"paceline/resources/host/secret"
@@ -143,7 +144,7 @@ func New(cfg Config) (*Executor, error) {
 		kick: make(chan struct{}, 1), admission: make(chan struct{}, 1), probed: make(chan struct{}),
 		resources: map[string]*resource{}, runs: map[string]*jobRun{}, seen: map[transition.Numbers]bool{}, fenceRuns: map[string]*fenceRun{},
 	}
-	e.ctx, e.cancel = context.WithCancel(context.Background())
+	e.ctx, e.cancel = context.WithCancel(output.WithGiven(context.Background(), e.Given))
 	e.permits = e.readPermits()
 	var err error
 	if e.j, err = openJournal(cfg.Dir, cfg.Logger, cfg.openFile, e.fill); err != nil {

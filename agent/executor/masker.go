@@ -5,6 +5,7 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/json"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -50,12 +51,9 @@ func (e *Executor) loadGiven() {
 
 // noteSecrets records the secrets of a request, before its agent runs: referenced ones, and passwords within any parameter.
 func (e *Executor) noteSecrets(req resources.Request) {
-	values := output.Secrets(req)
-	plain, _ := secret.Variables(req.Params["env"])
-	for name, value := range req.Params {
-		plain = append(plain, secret.Variable{Name: name, Value: value})
-	}
-	for _, v := range plain {
+	values := append(output.Secrets(req), cib.CredentialsIn(req.Params)...)
+	variables, _ := secret.Variables(req.Params["env"])
+	for _, v := range variables {
 		values = append(values, cib.Credentials(v.Name, v.Value)...)
 	}
 	values = slices.DeleteFunc(values, func(v string) bool { return secret.Is(v) || v == cib.Mask })
@@ -78,28 +76,14 @@ func (e *Executor) noteSecrets(req resources.Request) {
 	}
 }
 
-// Given returns the secrets that a resource was given since the boot; for "", those of all resources.
-func (e *Executor) Given(resource string) (values []string) {
+// Given returns the secrets that any resource was given since the boot.
+func (e *Executor) Given() []string {
 	e.given.mu.Lock()
 	defer e.given.mu.Unlock()
-	for id, known := range e.given.values {
-		if resource == "" || id == cib.BaseID(resource) {
-			values = append(values, known...)
-		}
-	}
-	return values
+	return slices.Concat(slices.Collect(maps.Values(e.given.values))...)
 }
 
-// mask removes secrets from an agent's result, and bounds it. The variables of another resource may be ordinary words, so the reason
-// is checked for those only if the output, which it may quote, has one.
-func (e *Executor) mask(req resources.Request, out resources.Result) resources.Result {
-	if out.Reason != "" || out.Output != "" {
-		hide := output.Hider(e.Given(""))
-		hidden := hide(out.Output)
-		if hidden == out.Output {
-			hide = output.Hider(e.Given(req.Resource))
-		}
-		out.Reason, out.Output = hide(out.Reason), hidden
-	}
-	return out.Trim()
+// mask removes the secrets of all resources from an agent's result, and bounds it.
+func (e *Executor) mask(out resources.Result) resources.Result {
+	return (&resources.Request{Earlier: e.Given()}).HideIn(out).Trim()
 }

@@ -67,7 +67,7 @@ func TestSecretsOfOtherResourcesAreMasked(t *testing.T) {
 		e.loadGiven()
 		given.Resource = "other"
 		e.noteSecrets(given)
-		got := e.mask(resources.Request{Resource: "job"}, resources.Result{Reason: "last output: backup/" + planted, Output: "backup/" + planted + "\n"})
+		got := e.mask(resources.Result{Reason: "last output: backup/" + planted, Output: "backup/" + planted + "\n"})
 		if got.Reason != "last output: backup/***" || strings.Contains(got.Output, planted) {
 			t.Errorf("%v: reason %q, output %q", given.Params, got.Reason, got.Output)
 		}

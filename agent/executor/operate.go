@@ -224,7 +224,7 @@ func (e *Executor) call(ctx context.Context, j *job, runner resources.Runner, re
 	}
 	if e.cfg.Screen != nil {
 		if answer := e.cfg.Screen(full); answer != nil {
-			return e.mask(req, *answer), nil
+			return e.mask(*answer), nil
 		}
 	}
 	full, other := attempts(req, full, earlier)
@@ -255,7 +255,7 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 	select {
 	case out = <-answer:
 		<-gone
-		return e.mask(req, out), nil
+		return e.mask(out), nil
 	case <-ctx.Done():
 	}
 	t := time.NewTimer(runnerGrace)
@@ -264,7 +264,7 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 	case out = <-answer:
 		<-gone
 		out.TimedOut = out.TimedOut || errors.Is(ctx.Err(), context.DeadlineExceeded) && out.Code == resources.GenericError
-		return e.mask(req, out), nil
+		return e.mask(out), nil
 	case <-t.C:
 	}
 	out = resources.Errorf(resources.GenericError, "%s did not finish within %v, and was still running %v after it was canceled", req.Operation, req.Timeout, runnerGrace)

@@ -55,7 +55,7 @@ func (e *Executor) lastLines(ctx context.Context, reader output.Reader, req reso
 	if err != nil {
 		return nil
 	}
-	clean := output.Cleaner(e.Given(""))
+	clean := output.Cleaner(e.Given())
 	for i, line := range page.Lines {
 		page.Lines[i] = clean(line)
 	}

@@ -371,7 +371,7 @@ func (e *Executor) watch(ctx context.Context, r *resource, w resources.Watcher, 
 	for {
 		began := time.Now()
 		full, missing := e.cfg.Secrets.Resolve(req)
-		full.Earlier = e.Given("")
+		full.Earlier = e.Given()
 		watching, cancel := context.WithCancel(ctx)
 		if missing != nil { // like a monitor, the watcher gets the references, but only until the next attempt: it may look after the service
 			time.AfterFunc(pause, cancel)

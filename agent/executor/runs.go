@@ -184,7 +184,7 @@ func (e *Executor) executeRun(r *jobRun) {
 	if out.Code == resources.Unknown {
 		return
 	}
-	out.Result = e.mask(req, out.Result)
+	out.Result = e.mask(out.Result)
 	res := RunResult{
 		Begun: !out.Began.IsZero(), Stopped: out.Code == resources.NotRunning, RC: int(out.Code),
 		Reason: out.Reason, BeganMS: r.BeganMS,

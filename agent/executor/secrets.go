@@ -60,9 +60,7 @@ func (e *Executor) reveal(j *job, runner resources.Runner, req resources.Request
 			full, stale, err = secret.Recall(req, earlier), err, nil
 		}
 	}
-	if e.Given(req.Resource) != nil { // the agent masks its own, and would leave the rest of a longer one that contains them
-		full.Earlier = e.Given("")
-	}
+	full.Earlier = e.Given() // for what the agent stores itself
 	code := resources.NotInstalled // another node may have it
 	switch j.noSecret = nil; {
 	case err == nil:

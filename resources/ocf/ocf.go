@@ -114,13 +114,10 @@ func (r *Runner) Run(ctx context.Context, req resources.Request) resources.Resul
 	}
 	o.traced = r.traces.wanted(req)
 	began := time.Now()
-	res := r.run(ctx, req, o)
-	res = req.HideIn(res)
-	res.Reason = mask(res.Reason, req.Params)
-	res.Output = mask(res.Output, req.Params)
-	res = res.Trim()
+	req = withPasswords(req)
+	res := req.HideIn(r.run(ctx, req, o)).Trim()
 	if o.traced {
-		if err := r.traces.keep(req, began, res, mask(string(o.trace), req.Params), o.traceCut); err != nil {
+		if err := r.traces.keep(req, began, res, req.Hide(string(o.trace)), o.traceCut); err != nil {
 			r.log.Warn("cannot trace the operation", "res", req.Resource, "op", req.Operation, "cause", err)
 		}
 	}

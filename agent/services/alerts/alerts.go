@@ -27,7 +27,8 @@ type Config struct {
 	Tools    string // directory of the tools that alert agents call (crm_attribute etc.); first in their PATH
 	Socket   string // the API socket for those tools
 	Node     nodeapi.Cluster
-	Secrets  secret.Store // may be nil
+	Secrets  secret.Store    // may be nil
+	Given    func() []string // the secrets of the node's resources; may be nil
 	// Follow streams the store's commits. Changed signals a possible change of coordinator or membership.
 	Follow  func(ctx context.Context) <-chan []store.Snapshot
 	Changed func(ctx context.Context) <-chan struct{}

@@ -19,6 +19,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/resources"
 	"paceline/resources/host/bounded"
+	"paceline/resources/host/output"
 )
 
 // agentUser runs the alert agents, as documented by Pacemaker.
@@ -39,12 +40,9 @@ func (w *dispatcher) deliver(ctx context.Context, to Receiver, events []Event, l
 	if err != nil {
 		return to.IsAgent(), err
 	}
-	to.Params = req.Params
-	defer func(given resources.Request) { // programs and servers may repeat a credential
-		if err != nil {
-			err = errors.New(given.Hide(err.Error()))
-		}
-	}(req)
+	to.Params, req.Earlier = req.Params, cib.CredentialsIn(req.Params)
+	own := output.Secrets(req)
+	defer func() { err = output.HideError(output.WithGiven(ctx, w.c.Given), err, own...) }() // programs and servers may repeat a credential
 	if to.Path == cib.AlertWebhook {
 		if req, err = w.c.Secrets.Resolve(resources.Request{Params: map[string]string{"to": to.Recipient}}); err != nil {
 			return false, err
@@ -98,8 +96,8 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 	}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second
-	output := &bounded.Tail{Max: outputMax}
-	cmd.Stdout, cmd.Stderr = output, output
+	tail := &bounded.Tail{Max: outputMax}
+	cmd.Stdout, cmd.Stderr = tail, tail
 	err = cmd.Run()
 	if errors.Is(err, exec.ErrWaitDelay) {
 		err = nil // the agent may leave background processes
@@ -109,8 +107,8 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s did not exit within %v and was killed", to.Path, to.Timeout)
-	case plain(string(output.Data)) != "":
-		return fmt.Errorf("%s: %w: %s", to.Path, err, plain(string(output.Data)))
+	case plain(string(tail.Data)) != "":
+		return fmt.Errorf("%s: %w: %s", to.Path, err, plain(string(tail.Data)))
 	}
 	return fmt.Errorf("%s: %w", to.Path, err)
 }

@@ -23,6 +23,7 @@ import (
 	"paceline/fencing/exec"
 	"paceline/fencing/sbd"
 	"paceline/resources"
+	"paceline/resources/host/output"
 	"paceline/resources/host/secret"
 	"paceline/resources/host/supervisor"
 )
@@ -150,10 +151,8 @@ func (f *Fencer) CarryOut(ctx context.Context, o fencing.Order) error {
 	}
 	if err == nil {
 		device := o.Device
-		device.Params = full.Params
-		if err = f.driver.Do(ctx, device, o.Action, o.Target); err != nil && len(full.Secret) > 0 {
-			err = errors.New(full.Hide(err.Error()))
-		}
+		device.Params, full.Earlier = full.Params, cib.CredentialsIn(full.Params)
+		err = output.HideError(ctx, f.driver.Do(ctx, device, o.Action, o.Target), output.Secrets(full)...)
 	}
 	if err != nil && errors.Is(context.Cause(ctx), errYielded) {
 		err = errYielded

@@ -70,8 +70,7 @@ type hook struct {
 	Timeout    time.Duration `ra:"command_timeout,reloadable" short:"Time after which a command is killed with its children; by default 10s, or 1min with ip"`
 	OnFail     string        `ra:"on_fail,reloadable" default:"warn" values:"warn|fail" short:"Effect of a failed command: warn reports it; fail also fails the start of a hook in a group"`
 
-	r    *Runner
-	hide func(string) string // masks the secrets among the parameters
+	r *Runner
 }
 
 // New makes the agent.
@@ -209,9 +208,6 @@ func (h *hook) Stop(ctx context.Context) error {
 // resume returns the machine of an active hook, and starts its loop if there is none. It returns nil if the hook is stopped.
 func (h *hook) resume(ctx context.Context) (*machine, error) {
 	req := plugin.Request(ctx)
-	if h.hide == nil {
-		h.hide = req.Hide
-	}
 	if h.r.loops.Running(req.Resource) {
 		return h.r.loops.Get(req.Resource), nil
 	}

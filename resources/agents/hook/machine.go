@@ -155,7 +155,7 @@ func (m *machine) work(ctx context.Context) {
 			continue
 		}
 		if err := m.run(ctx, h, parameter, s); err != nil {
-			m.log.Warn("hook command failed", "command", parameter, "state", s, "cause", h.hide(err.Error()))
+			m.log.Warn("hook command failed", "command", parameter, "state", s, "cause", err)
 			failure = cmp.Or(failure, fmt.Sprintf("the %s command failed: %v", parameter, err))
 		}
 		m.update(func() {

@@ -153,7 +153,7 @@ func (ts *trackers) run(ctx context.Context, x *check, t *tracker) {
 	probe.Watch(ctx, max(x.Interval, intervalMin), counter, p.Run, func(h probe.Health, cause error) {
 		note.Health, note.Cause = h, ""
 		if cause != nil {
-			note.Cause = "the check fails: " + req.Hide(cause.Error())
+			note.Cause = "the check fails: " + cause.Error()
 		}
 		ts.log.Info(cmp.Or(note.Cause, "the check passes"), "res", req.Resource, "attribute", x.Attribute, "value", note.value())
 		if err := ts.notes.Save(req.Resource, note); err != nil {

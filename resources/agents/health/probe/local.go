@@ -20,11 +20,11 @@ func (p Probe) command(ctx context.Context) (string, error) {
 	if p.Started != nil {
 		p.Started(running.Handle)
 	}
-	output, err := running.Wait(ctx)
+	text, err := running.Wait(ctx)
 	if err != nil {
 		return "", fmt.Errorf("run sh: %w", err)
 	}
-	return output, nil
+	return text, nil
 }
 
 func (p Probe) process() error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/output"
 	"paceline/resources/agents/health/script"
 )
 
@@ -67,7 +68,7 @@ func (p Probe) Validate() error {
 	return nil
 }
 
-// Run makes one attempt, and returns why it failed.
+// Run makes one attempt, and returns why it failed, without the node's secrets.
 func (p Probe) Run(ctx context.Context) error {
 	if p.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -93,7 +94,7 @@ func (p Probe) Run(ctx context.Context) error {
 		return fmt.Errorf("unknown kind of check %q", p.Kind)
 	}
 	if err == nil && !strings.Contains(response, p.Expect) {
-		return fmt.Errorf("%s returned %q, which does not contain %q", p.Target, resources.CleanText(response, 80, false), p.Expect)
+		err = fmt.Errorf("%s returned %q, which does not contain %q", p.Target, resources.CleanText(output.Hide(ctx, response), 80, false), p.Expect)
 	}
-	return err
+	return output.HideError(ctx, err)
 }

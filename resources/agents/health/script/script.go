@@ -18,6 +18,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/agents/process"
+	masking "paceline/resources/host/output"
 	"paceline/resources/host/procfs"
 
 	"golang.org/x/sys/unix"
@@ -119,7 +120,7 @@ func (c Command) Start() (*Running, error) {
 }
 
 // Wait returns the beginning of the command's output when it has exited. If ctx ends first, it kills the command and returns ErrTimedOut.
-// Any other error quotes the last line of the output.
+// Any other error quotes the last line of the output, without the node's secrets.
 func (r *Running) Wait(ctx context.Context) (string, error) {
 	select {
 	case <-r.exited:
@@ -133,7 +134,8 @@ func (r *Running) Wait(ctx context.Context) (string, error) {
 	}
 	text := r.output.close()
 	if r.err != nil && text != "" {
-		return text, fmt.Errorf("%w: %s", r.err, resources.CleanText(text[strings.LastIndexByte(text, '\n')+1:], reasonMax, false))
+		last := masking.Hide(ctx, text[strings.LastIndexByte(text, '\n')+1:])
+		return text, fmt.Errorf("%w: %s", r.err, resources.CleanText(last, reasonMax, false))
 	}
 	return text, r.err
 }
