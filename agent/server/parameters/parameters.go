@@ -19,6 +19,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/builtin/extensions"
 	"paceline/resources/extension"
+	"paceline/resources/host/output"
 	"paceline/resources/host/secret"
 )
 
@@ -71,13 +72,13 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 		p.cloned = slices.ContainsFunc(ancestors, func(a *cib.Resource) bool {
 			most, _ := s.Meta(a, nil, "clone-max")
 			variants := append(s.ParamVariants(&cib.Resource{Params: a.Meta}), ruledDefaults...)
-			return a.Kind == cib.KindClone && slices.ContainsFunc(variants, func(meta map[string]string) bool {
+			return a.Kind != cib.KindGroup && slices.ContainsFunc(variants, func(meta map[string]string) bool {
 				return cmp.Or(meta["clone-max"], most) != "1" // under any rule
 			})
 		})
-		p.meta["cloned"] = strconv.FormatBool(p.cloned)
 		out = append(out, p)
 	})
+	markSharedDevices(c, out)
 	return out
 }
 
@@ -111,14 +112,7 @@ func (p primitive) request(params map[string]string) resources.Request {
 
 // hidePasswords removes the values of passwords from a message about parameters.
 func hidePasswords(text string, params map[string]string) string {
-	req := resources.Request{Params: params}
-	for name := range params {
-		if cib.SecretName(name) {
-			req.Secret = append(req.Secret, name)
-		}
-	}
-	slices.Sort(req.Secret)
-	return req.Hide(text)
+	return output.Hider(cib.CredentialsIn(params))(text)
 }
 
 // faults returns what the agent refuses. Several rules can hold at once, so a variant is accepted if it works with what the others add.
@@ -136,7 +130,7 @@ func (p primitive) faults() []string {
 			params = completed
 			err = p.checker.CheckParameters(p.request(params))
 		}
-		if err == nil && p.cloned && p.agent.Type == "mount" {
+		if err == nil && p.meta["cloned"] != "" {
 			params = maps.Clone(params)
 			maps.DeleteFunc(params, func(name, value string) bool {
 				return name != "device" && name != "directory" && slices.ContainsFunc(p.variants, func(v map[string]string) bool { return v[name] != value })

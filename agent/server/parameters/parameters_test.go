@@ -208,8 +208,11 @@ func TestTheNewValueOfASecretIsChecked(t *testing.T) {
 
 func TestClonedLocalFileSystem(t *testing.T) {
 	r := newReview(t)
-	const refused = "a clone corrupts a local file system on /dev/a"
-	for params, want := range map[string]string{"": refused, "fstype=xfs": refused, "fstype=gfs2": "", "options=ro": "", "options=bind": "", "separate_disks=true": ""} {
+	const refused = "corrupts a local file system on /dev/a"
+	for params, want := range map[string]string{
+		"": refused, "fstype=xfs": refused, "fstype=gfs2": "", "fstype=gfs2 options=lockproto=lock_nolock": refused,
+		"options=ro": "", "options=bind": "", "separate_disks=true": "",
+	} {
 		single := "primitive x ocf:paceline:mount params device=/dev/a directory=/a " + params
 		cloned := parse(t, single+"\nclone c x")
 		expect(t, params, text(r.NewProblems(parse(t, single), cloned)), want)
@@ -221,7 +224,7 @@ func TestClonedLocalFileSystem(t *testing.T) {
 // Each way to make a clone safe is also tried behind a rule, where it does not hold on every node or at all times.
 func TestACloneMustBeSafeUnderEveryRule(t *testing.T) {
 	r := newReview(t)
-	const refused, mount = "a clone corrupts a local file system", "primitive x ocf:paceline:mount "
+	const refused, mount = "corrupts a local file system", "primitive x ocf:paceline:mount "
 	cases := map[string]string{
 		mount + "params device=/dev/a directory=/a\nclone c x meta clone-max=1":                                                                           "",
 		mount + "params device=/dev/a directory=/a\nclone c x meta 2: rule date gt 2020-01-01 clone-max=2 meta 1: clone-max=1":                            refused,

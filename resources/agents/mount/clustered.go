@@ -34,7 +34,7 @@ func lockManagerError(fstype string, err error) string {
 // exclusive reports whether the mount may write to a disk without coordinating with other nodes.
 func (s settings) exclusive() bool {
 	return !s.bind() && !s.nfs() && !s.virtual() && s.options.flags&unix.MS_RDONLY == 0 &&
-		!slices.Contains([]string{"gfs2", "ocfs2", "squashfs", "iso9660", "erofs"}, s.fstype)
+		(strings.Contains(s.options.data, "lock_nolock") || !slices.Contains([]string{"gfs2", "ocfs2", "squashfs", "iso9660", "erofs"}, s.fstype))
 }
 
 // refuseSharing keeps a clone from writing to a local file system that all its nodes see. Other devices may be a different disk on each node.

@@ -84,12 +84,12 @@ func read(req resources.Request) (settings, resources.Result) {
 			s.device = "a secret device"
 		}
 		if s.exclusive() && !v.Bool("separate_disks") {
-			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone corrupts a local file system on %s if the nodes share "+
-				"that disk; set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
+			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount on another node, corrupts a local file system on %s "+
+				"if the nodes share that disk; set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}
 	}
 	if v.Err() != nil {
-		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
+		return s, supervisor.Invalid(v.Err())
 	}
 	return s, resources.Result{}
 }

@@ -49,6 +49,11 @@ func Unavailable(err error) resources.Result {
 	return resources.Errorf(resources.NotInstalled, "%v", err)
 }
 
+// Invalid is the result of an operation whose parameters no node can work with.
+func Invalid(err error) resources.Result {
+	return resources.Errorf(resources.NotConfigured, "%v", err)
+}
+
 // PrivilegedResult is Result for an operation that needs root, and tells a lack of privileges from other failures.
 func PrivilegedResult(err error) resources.Result {
 	if errors.Is(err, os.ErrPermission) {

@@ -1,0 +1,32 @@
+package parameters
+
+import "testing"
+
+// Every kind of second mount is tried in every relation to a writable one.
+func TestAWritableDeviceIsMountedOnOneNode(t *testing.T) {
+	r := newReview(t)
+	const refused = "corrupts a local file system on /dev/a"
+	const base = `primitive w ocf:paceline:mount params device=/dev/a directory=/w
+primitive disk ocf:heartbeat:Dummy
+`
+	for _, second := range []string{"device=/dev/a", "device=/dev/a options=ro", "2: rule #uname eq n device=/dev/a params 1: device=/dev/b options=ro"} {
+		for relation, want := range map[string]string{
+			"":                                 refused,
+			"clone c x":                        refused,
+			"clone c x\ncolocation k inf: w c": refused,
+			"order k Mandatory: w x":           refused,
+			"colocation k 100: x w":            refused,
+			"colocation k -inf: x w":           refused,
+			"clone c disk\ncolocation k inf: x c\ncolocation l inf: w c": refused,
+			"group g w x": "",
+			"group g w x\nclone c g meta clone-max=1":            "",
+			"colocation k inf: x w":                              "",
+			"colocation k inf: x disk\ncolocation l inf: w disk": "",
+			"clone c disk meta promotable=true\ncolocation k inf: x c:Promoted\ncolocation l inf: w c:Promoted": "",
+		} {
+			config := base + "primitive x ocf:paceline:mount params " + second + " directory=/x\n" + relation
+			expect(t, config, text(r.NewProblems(parse(t, base), parse(t, config))), want)
+		}
+	}
+	expect(t, "another device", text(r.Problems(parse(t, base+"primitive x ocf:paceline:mount params device=/dev/b directory=/x"))), "")
+}
