@@ -331,14 +331,18 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	n.guard, guard.DataDir = guard, opt.DataDir
 	guard.Start(n.exec)
 	n.parts.onStop("executor", func() {
-		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
-		if err := n.exec.Close(ctx); err != nil {
-			n.log.Warn("operations were left running", "err", err)
-		}
+		closeExecutor(n.exec, n.log)
 		guard.Stop()
 	})
 	return fencer, nil
+}
+
+func closeExecutor(e *executor.Executor, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if err := e.Close(ctx); err != nil {
+		log.Warn("operations were left running", "err", err)
+	}
 }
 
 // founded takes the word that makes a node found its cluster out of its configuration, once it has: if it lost its data

@@ -136,13 +136,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	if err != nil {
 		return fmt.Errorf("start the executor: %w", err)
 	}
-	n.parts.onStop("executor", func() {
-		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
-		if err := n.exec.Close(ctx); err != nil {
-			n.opt.Logger.Warn("operations were left running", "err", err)
-		}
-	})
+	n.parts.onStop("executor", func() { closeExecutor(n.exec, n.opt.Logger) })
 	l, err := n.listen(ctx, cfg.Listen)
 	if err != nil {
 		return fmt.Errorf("listen for cluster connections: %w", err)

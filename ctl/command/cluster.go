@@ -169,7 +169,7 @@ func runJoin(in *invocation) error {
 
 var clusterTokenCommand = command{
 	path: "cluster token", short: "create a join token for a new node", run: runToken,
-	flags:    []flag{{name: "expires", kind: flagDuration, def: "24h", usage: "`TIME` until the token expires"}, flagJSON},
+	flags:    []flag{flagExpires, flagJSON},
 	examples: []string{"paceline cluster token --expires 1h"},
 }
 
@@ -253,3 +253,5 @@ func runClusterStatus(in *invocation) error {
 	}
 	return w.Flush()
 }
+
+var flagExpires = flag{name: "expires", kind: flagDuration, def: "24h", usage: "`TIME` until the token expires"}

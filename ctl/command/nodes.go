@@ -58,7 +58,7 @@ var nodeTokenCommand = command{
 		"connects to the node through a resource of the same name: `paceline configure primitive NAME ocf:pacemaker:remote params\n" +
 		"server=ADDRESS`.",
 	args:     []arg{{name: "NAME"}},
-	flags:    []flag{{name: "expires", kind: flagDuration, def: "24h", usage: "`TIME` until the token expires"}, flagJSON},
+	flags:    []flag{flagExpires, flagJSON},
 	examples: []string{"paceline node token db-in", "paceline node token db-in --expires 1h"},
 }
 

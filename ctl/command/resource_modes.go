@@ -305,7 +305,7 @@ func namedBy(k *cib.Constraint) []string {
 
 var resourceListCommand = command{
 	path: "resource list", aliases: []string{"show", "status"}, short: "list resources and where they run", run: runResourceList,
-	args: []arg{{name: "RESOURCE", kind: argResource, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: anyResources, flags: []flag{flagJSON},
 	examples: []string{"paceline resource status", "paceline resource list web --json"},
 }
 

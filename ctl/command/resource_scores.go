@@ -14,7 +14,7 @@ import (
 var resourceScoresCommand = command{
 	path: "resource scores", short: "show the placement scores of resources on each node", run: runScores,
 	long: "Use 'explain' to see the reasons behind the scores.",
-	args: []arg{{name: "RESOURCE", kind: argResource, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: anyResources, flags: []flag{flagJSON},
 	examples: []string{"paceline resource scores web"},
 }
 
@@ -50,3 +50,6 @@ func runScores(in *invocation) error {
 	}
 	return w.Flush()
 }
+
+// anyResources are the arguments of a command that shows some resources, or all.
+var anyResources = []arg{{name: "RESOURCE", kind: argResource, optional: true, repeat: true}}

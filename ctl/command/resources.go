@@ -241,7 +241,7 @@ type location struct {
 
 var resourceLocateCommand = command{
 	path: "resource locate", short: "show where resources are running", run: runLocate,
-	args: []arg{{name: "RESOURCE", kind: argResource, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: anyResources, flags: []flag{flagJSON},
 	examples: []string{"paceline resource locate web"},
 }
 

@@ -120,7 +120,7 @@ func siteNames(r *api.SitesReply) string {
 var siteTokenCommand = command{
 	path: "site token", short: "create a join token for another site or an arbitrator", run: runSiteToken,
 	long:     "The token is a secret and works once. It does not contain this cluster's key.",
-	flags:    []flag{{name: "expires", kind: flagDuration, def: "24h", usage: "`TIME` until the token expires"}, flagJSON},
+	flags:    []flag{flagExpires, flagJSON},
 	examples: []string{"paceline site token"},
 }
 

@@ -3,6 +3,7 @@ package plugin
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"paceline/resources"
@@ -64,12 +65,5 @@ func Manual(w io.Writer, provider string, m *resources.MetaData) {
 
 // roff makes plain text of what a manual page would take for its own words.
 func roff(s string) string {
-	s = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(s)
-	lines := strings.Split(s, "\n")
-	for i, l := range lines {
-		if strings.HasPrefix(l, ".") || strings.HasPrefix(l, "'") {
-			lines[i] = `\&` + l
-		}
-	}
-	return strings.Join(lines, "\n")
+	return regexp.MustCompile(`(?m)^[.']`).ReplaceAllString(strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(s), `\&$0`)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 
 	godbus "github.com/godbus/dbus/v5"
@@ -77,7 +78,7 @@ func (r *Runner) run(ctx context.Context, req resources.Request) resources.Resul
 		if req.Operation == resources.Stop {
 			return resources.Result{} // what is no unit does not run
 		}
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return supervisor.Invalid(err)
 	}
 	if req.Operation == resources.MetaDataOp {
 		b, _ := r.MetaData(ctx, req.Agent)

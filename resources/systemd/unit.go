@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"paceline/resources"
+	"paceline/resources/host/supervisor"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
@@ -180,17 +181,17 @@ func (u unit) ended() string {
 // failure makes a Result of an error of systemd.
 func failure(err error) resources.Result {
 	if errors.Is(err, errNoSystemd) {
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
 	if e, ok := errors.AsType[godbus.Error](err); ok {
 		switch {
 		case strings.HasSuffix(e.Name, ".NoSuchUnit"), strings.HasSuffix(e.Name, ".UnitMasked"), strings.HasSuffix(e.Name, ".LoadFailed"):
-			return resources.Errorf(resources.NotInstalled, "%v", err)
+			return supervisor.Unavailable(err)
 		case strings.HasSuffix(e.Name, ".AccessDenied"), strings.HasSuffix(e.Name, ".InteractiveAuthorizationRequired"):
 			return resources.Errorf(resources.InsufficientPriv, "%v", err)
 		case isDestructive(e):
 			return resources.Errorf(resources.GenericError, "%v (the node is shutting down, or another unit conflicts with it)", err)
 		}
 	}
-	return resources.Errorf(resources.GenericError, "%v", err)
+	return supervisor.Result(err)
 }

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -94,13 +93,7 @@ func Read(t *cib.TicketState) State {
 
 // Change returns the status change that stores the state.
 func (s State) Change(id string) cib.Change {
-	text, err := json.Marshal(s)
-	if err != nil {
-		panic(fmt.Sprintf("state of job %s: %v", id, err)) // numbers and strings always encode
-	}
-	return cib.Change{SetTicket: &cib.SetTicket{ID: cib.JobTicket + id, State: &cib.TicketState{
-		Granted: "false", Extra: []cib.Attr{{Name: stateAttribute, Value: string(text)}},
-	}}}
+	return cib.StoreRecord(id, stateAttribute, s)
 }
 
 // addToHistory prepends a finished run or missed slots to the history. Consecutive misses with the same reason are merged.

@@ -65,6 +65,17 @@ func scalar(name string, k kind, help string, value func(f *Facts) float64) metr
 	return metric{name, k, help, nil, func(f *Facts, emit func(float64, ...string)) { emit(value(f)) }}
 }
 
+// perRecipient defines a gauge for each alert recipient that has a value.
+func perRecipient(name, help string, value func(api.AlertReceiver) (float64, bool)) metric {
+	return metric{name, gauge, help, []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit func(float64, ...string)) {
+		for _, a := range f.Status.Alerts {
+			if v, has := value(a); has {
+				emit(v, a.Alert, a.Recipient, a.ID)
+			}
+		}
+	}}
+}
+
 func severities(list []api.Problem, emit func(float64, ...string)) {
 	for _, s := range []string{api.SeverityError, api.SeverityWarning} {
 		n := 0
@@ -222,23 +233,12 @@ var coreClusterMetrics = []metric{
 			}
 		}
 	}},
-	{"alert_waiting", gauge, "Number of events queued for an alert recipient.", []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit func(float64, ...string)) {
-		for _, a := range f.Status.Alerts {
-			emit(float64(a.Waiting), a.Alert, a.Recipient, a.ID)
-		}
-	}},
-	{"alert_failing", gauge, "Whether the last delivery to an alert recipient failed.", []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit func(float64, ...string)) {
-		for _, a := range f.Status.Alerts {
-			emit(extension.Bool(a.Failure != ""), a.Alert, a.Recipient, a.ID)
-		}
-	}},
-	{"alert_delivered_timestamp_seconds", gauge, "Time of the last successful delivery to an alert recipient.", []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit func(float64, ...string)) {
-		for _, a := range f.Status.Alerts {
-			if !a.Delivered.IsZero() {
-				emit(float64(a.Delivered.Unix()), a.Alert, a.Recipient, a.ID)
-			}
-		}
-	}},
+	perRecipient("alert_waiting", "Number of events queued for an alert recipient.",
+		func(a api.AlertReceiver) (float64, bool) { return float64(a.Waiting), true }),
+	perRecipient("alert_failing", "Whether the last delivery to an alert recipient failed.",
+		func(a api.AlertReceiver) (float64, bool) { return extension.Bool(a.Failure != ""), true }),
+	perRecipient("alert_delivered_timestamp_seconds", "Time of the last successful delivery to an alert recipient.",
+		func(a api.AlertReceiver) (float64, bool) { return float64(a.Delivered.Unix()), !a.Delivered.IsZero() }),
 }
 
 // problemsMax bounds the series of the problem metric. More than that usually have one cause.
@@ -271,10 +271,7 @@ func References() []Reference {
 	var out []Reference
 	for i, list := range [][]metric{clusterMetrics(), nodeMetrics()} {
 		for _, f := range list {
-			labels := slices.Concat([]string{"cluster"}, f.labels)
-			if i == 1 {
-				labels = slices.Concat([]string{"cluster", "node"}, f.labels)
-			}
+			labels := slices.Concat([]string{"cluster", "node"}[:i+1], f.labels)
 			out = append(out, Reference{Name: "paceline_" + f.name, Kind: string(f.kind), Help: f.help, Labels: strings.Join(labels, ", "), Cluster: i == 0})
 		}
 	}

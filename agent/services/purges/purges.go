@@ -6,7 +6,6 @@ package purges
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -95,11 +94,5 @@ func Merge(c *cib.CIB, other map[string]purge.Orders, now time.Time) cib.Change 
 }
 
 func storeOrders(id string, o purge.Orders) cib.Change {
-	text, err := json.Marshal(o)
-	if err != nil {
-		panic(fmt.Sprintf("purge requests for %s: %v", id, err)) // numbers and strings always marshal
-	}
-	return cib.Change{SetTicket: &cib.SetTicket{ID: cib.JobTicket + id, State: &cib.TicketState{
-		Granted: "false", Extra: []cib.Attr{{Name: ordersAttribute, Value: string(text)}},
-	}}}
+	return cib.StoreRecord(id, ordersAttribute, o)
 }

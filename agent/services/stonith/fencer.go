@@ -225,9 +225,9 @@ func (f *Fencer) ask(ctx context.Context, req resources.Request) resources.Resul
 	case errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil:
 		return resources.Result{Code: resources.GenericError, TimedOut: true, Reason: fmt.Sprintf("the device did not respond within %v", req.Timeout)}
 	case errors.Is(err, fs.ErrNotExist):
-		return resources.Errorf(resources.NotInstalled, "%v", err)
+		return supervisor.Unavailable(err)
 	}
-	return resources.Errorf(resources.GenericError, "%v", err)
+	return supervisor.Result(err)
 }
 
 // MetaData returns the fence agent's meta-data.

@@ -196,7 +196,7 @@ var errOutside = errors.New("the dns agent runs only inside the paceline daemon,
 
 func (r *Runner) start(ctx context.Context, req resources.Request) resources.Result {
 	if r.view == nil {
-		return resources.Errorf(resources.NotInstalled, "%v", errOutside)
+		return supervisor.Unavailable(errOutside)
 	}
 	c, err := readConfig(req.Params)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/job/schedule"
 	"paceline/resources/agents/process"
+	"paceline/resources/host/supervisor"
 )
 
 // settings holds a request's parsed parameters.
@@ -36,10 +37,10 @@ func parse(req resources.Request) (settings, resources.Result) {
 		v.Failf("command", "a secret here would be visible in the process list: pass it in env or in a file")
 	}
 	if v.Err() != nil {
-		return s, resources.Errorf(resources.NotConfigured, "%v", v.Err())
+		return s, supervisor.Invalid(v.Err())
 	}
 	if s.Terms, err = schedule.Read(req.Params); err != nil {
-		return s, resources.Errorf(resources.NotConfigured, "%v", err)
+		return s, supervisor.Invalid(err)
 	}
 	return s, resources.Result{}
 }

@@ -87,7 +87,7 @@ func New(c Config) *Runner {
 		Parse: r.parse, Requires: r.requires,
 		Validate: func(_ context.Context, req resources.Request) resources.Result {
 			if _, err := parseRequest(req); err != nil {
-				return resources.Errorf(resources.NotConfigured, "%v", err)
+				return supervisor.Invalid(err)
 			}
 			return resources.Result{}
 		},
@@ -107,7 +107,7 @@ func (r *Runner) withSettings(f operation) native.Operation {
 		s, err := parseRequest(req)
 		stops := req.Operation == resources.Stop || req.Operation == resources.Demote
 		if err != nil && !stops {
-			return resources.Errorf(resources.NotConfigured, "%v", err)
+			return supervisor.Invalid(err)
 		}
 		if err := s.lookupOwner(); err != nil {
 			_, started := r.loadState(s)
@@ -134,7 +134,7 @@ func (r *Runner) loadState(s settings) (a instanceState, ok bool) {
 // start starts the server if its data is ready. Otherwise the controller obtains the data, which may take hours.
 func (r *Runner) start(ctx context.Context, req resources.Request, s settings) resources.Result {
 	if r.c.Host == nil {
-		return resources.Errorf(resources.NotInstalled, "%v", errOutside)
+		return supervisor.Unavailable(errOutside)
 	}
 	r.stopController(s)
 	defer r.startController(req, s)

@@ -249,8 +249,12 @@ func (c *controller) gatherEvidence(ctx context.Context, state cluster.State) er
 // hasPrimary reports whether an instance of this site is promoted.
 func (c *controller) hasPrimary(state cluster.State) bool {
 	return slices.ContainsFunc(state.Instances, func(i cluster.Instance) bool {
-		return i.Of(c.s.resource) && i.Role == "Promoted" && isReachable(state, i.Node)
+		return c.isPrimary(i) && isReachable(state, i.Node)
 	})
+}
+
+func (c *controller) isPrimary(i cluster.Instance) bool {
+	return i.Of(c.s.resource) && i.Role == "Promoted"
 }
 
 // reportStopped reports a replica that receives no WAL.

@@ -145,7 +145,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 
 func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (restoreFacts, error) {
 	f := restoreFacts{sites: len(c.s.otherSites) > 0}
-	f.promoted = slices.ContainsFunc(state.Instances, func(i cluster.Instance) bool { return i.Of(c.s.resource) && i.Role == "Promoted" })
+	f.promoted = slices.ContainsFunc(state.Instances, c.isPrimary)
 	consent, err := c.r.c.Host.Attribute(ctx, c.self, AcceptLoss)
 	if err != nil {
 		return f, err

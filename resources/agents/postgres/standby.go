@@ -53,7 +53,7 @@ type surveyResult struct {
 // site becomes a standby cluster. serves is true if the local server is running.
 func (c *controller) pollOtherSites(ctx context.Context, state cluster.State, serves bool) error {
 	b := &c.standby
-	if len(c.s.otherSites) == 0 || slices.ContainsFunc(state.Instances, func(i cluster.Instance) bool { return i.Of(c.s.resource) && i.Role == "Promoted" }) {
+	if len(c.s.otherSites) == 0 || slices.ContainsFunc(state.Instances, c.isPrimary) {
 		*b = standby{}
 		return nil
 	}

@@ -125,7 +125,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	native.Doing(ctx, "connecting to %s at %s", req.Resource, m.Address)
 	switch err := r.connectWithRetry(ctx, req, m); {
 	case errors.Is(err, ErrNotRemoteNode) && m.Guest: // no other host would succeed
-		return resources.Errorf(resources.NotConfigured, "%v", err)
+		return supervisor.Invalid(err)
 	case errors.Is(err, ErrNotRemoteNode):
 		return supervisor.Unavailable(err)
 	case err != nil:

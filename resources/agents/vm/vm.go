@@ -121,7 +121,7 @@ func (r *Runner) processRequest(req resources.Request, operation string) resourc
 func (r *Runner) validate(req resources.Request) (settings, host, resources.Result) {
 	s, err := parseSettings(r.clusterFor(req.Params), req.Resource, req.Params)
 	if err != nil {
-		return s, host{}, resources.Errorf(resources.NotConfigured, "%v", err)
+		return s, host{}, supervisor.Invalid(err)
 	}
 	if _, err := r.program(); err != nil {
 		return s, host{}, supervisor.Unavailable(err)

@@ -83,8 +83,7 @@ func Hider(secrets []string) func(text string) string {
 
 // Cleaner returns a function that makes a line valid UTF-8 without control characters, masks the secrets and bounds its length.
 func Cleaner(secrets []string) func(line string) string {
-	hide := Hider(secrets)
-	return func(line string) string { return clean(hide, line) }
+	return func(line string) string { return clean(Hider(secrets), line) }
 }
 
 // urlPassword matches the user and password of a URL.

@@ -134,7 +134,7 @@ func (r *Running) Wait(ctx context.Context) (string, error) {
 	}
 	text := r.output.close()
 	if r.err != nil && text != "" {
-		last := masking.Hide(ctx, text[strings.LastIndexByte(text, '\n')+1:])
+		last := masking.Hide(ctx, text[strings.LastIndexByte(text, '\n')+1:]) // before it is cut
 		return text, fmt.Errorf("%w: %s", r.err, resources.CleanText(last, reasonMax, false))
 	}
 	return text, r.err
