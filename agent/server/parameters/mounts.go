@@ -1,15 +1,11 @@
 package parameters
 
-import (
-	"slices"
-
-	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
-)
+import "slices"
 
 // markSharedDevices tells the mount agent which mounts may have their device mounted on another node at the same time: by another instance,
-// or by another resource. That one may be read-only, since it would still replay the journal.
-func markSharedDevices(c *cib.Configuration, list []primitive) {
+// or by another resource. That one may be read-only, since it would still replay the journal. Only a group is proof of safety:
+// resources that are merely colocated move one by one.
+func markSharedDevices(list []primitive) {
 	users := map[string][]primitive{}
 	for _, p := range list {
 		for _, params := range p.variants {
@@ -18,9 +14,8 @@ func markSharedDevices(c *cib.Configuration, list []primitive) {
 			}
 		}
 	}
-	companions := settings.Companions(c)
 	for _, mounts := range users {
-		if slices.ContainsFunc(mounts, func(p primitive) bool { return p.cloned || companions(p.id) != companions(mounts[0].id) }) {
+		if slices.ContainsFunc(mounts, func(p primitive) bool { return p.cloned || p.unit != mounts[0].unit }) {
 			for _, p := range mounts {
 				p.meta["cloned"] = "true"
 			}

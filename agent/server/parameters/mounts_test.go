@@ -17,12 +17,16 @@ primitive disk ocf:heartbeat:Dummy
 			"order k Mandatory: w x":           refused,
 			"colocation k 100: x w":            refused,
 			"colocation k -inf: x w":           refused,
-			"clone c disk\ncolocation k inf: x c\ncolocation l inf: w c": refused,
+			"clone c disk\ncolocation k inf: x c\ncolocation l inf: w c":                           refused,
+			"colocation k inf: x w node-attribute=site":                                            refused,
+			"group g w x meta ordered=false":                                                       refused,
+			"group g w x meta collocated=false":                                                    refused,
+			"group g w x meta 2: rule date gt 2020-01-01 collocated=false meta 1: collocated=true": refused,
 			"group g w x": "",
 			"group g w x\nclone c g meta clone-max=1":            "",
-			"colocation k inf: x w":                              "",
-			"colocation k inf: x disk\ncolocation l inf: w disk": "",
-			"clone c disk meta promotable=true\ncolocation k inf: x c:Promoted\ncolocation l inf: w c:Promoted": "",
+			"colocation k inf: x w":                              refused,
+			"colocation k inf: x disk\ncolocation l inf: w disk": refused,
+			"clone c disk meta promotable=true\ncolocation k inf: x c:Promoted\ncolocation l inf: w c:Promoted": refused,
 		} {
 			config := base + "primitive x ocf:paceline:mount params " + second + " directory=/x\n" + relation
 			expect(t, config, text(r.NewProblems(parse(t, base), parse(t, config))), want)

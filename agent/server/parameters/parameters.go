@@ -47,6 +47,7 @@ type primitive struct {
 	variants []map[string]string // see settings.ParamVariants
 	meta     map[string]string   // the meta attributes that parameters can conflict with, named as agents get them
 	cloned   bool                // see cluster.Definition
+	unit     string              // the ID of its group if that stops as a whole before it starts on another node, or else its own
 }
 
 func (p primitive) params() map[string]string { return p.variants[0] }
@@ -62,23 +63,29 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 	ruledDefaults := s.ParamVariants(&cib.Resource{Params: c.RscDefaults})[1:]
 	s.Primitives(func(x *cib.Resource, ancestors []*cib.Resource) {
 		a := s.Agent(x)
-		p := primitive{id: x.ID, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
+		p := primitive{id: x.ID, unit: x.ID, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
 		if p.checker = r.checker(p.agent); p.checker == nil {
 			return
 		}
 		node, _ := s.Meta(x, ancestors, "remote-node")
 		p.variants = s.ParamVariants(x)
 		p.meta = map[string]string{"allow_migrate": strconv.FormatBool(s.MetaTrue(x, ancestors, "allow-migrate", false)), "remote_node": node}
-		p.cloned = slices.ContainsFunc(ancestors, func(a *cib.Resource) bool {
-			most, _ := s.Meta(a, nil, "clone-max")
+		for i, a := range ancestors {
 			variants := append(s.ParamVariants(&cib.Resource{Params: a.Meta}), ruledDefaults...)
-			return a.Kind != cib.KindGroup && slices.ContainsFunc(variants, func(meta map[string]string) bool {
-				return cmp.Or(meta["clone-max"], most) != "1" // under any rule
-			})
-		})
+			always := func(name string, holds func(string) bool) bool { // under every rule
+				usual, _ := s.Meta(a, ancestors[i+1:], name)
+				return !slices.ContainsFunc(variants, func(meta map[string]string) bool { return !holds(cmp.Or(meta[name], usual)) })
+			}
+			enabled := func(value string) bool { return settings.True(value, true) }
+			if a.Kind != cib.KindGroup {
+				p.cloned = !always("clone-max", func(most string) bool { return most == "1" })
+			} else if always("ordered", enabled) && always("collocated", enabled) {
+				p.unit = a.ID
+			}
+		}
 		out = append(out, p)
 	})
-	markSharedDevices(c, out)
+	markSharedDevices(out)
 	return out
 }
 

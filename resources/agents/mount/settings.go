@@ -84,7 +84,7 @@ func read(req resources.Request) (settings, resources.Result) {
 			s.device = "a secret device"
 		}
 		if s.exclusive() && !v.Bool("separate_disks") {
-			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount on another node, corrupts a local file system on %s "+
+			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount outside its group, corrupts a local file system on %s "+
 				"if the nodes share that disk; set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}
 	}
