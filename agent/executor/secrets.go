@@ -60,7 +60,7 @@ func (e *Executor) reveal(j *job, runner resources.Runner, req resources.Request
 			full, stale, err = secret.Recall(req, earlier), err, nil
 		}
 	}
-	full.Earlier = e.Given() // for what the agent stores itself
+	full.Earlier = e.Given()       // for what the agent stores itself
 	code := resources.NotInstalled // another node may have it
 	switch j.noSecret = nil; {
 	case err == nil:

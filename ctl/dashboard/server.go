@@ -57,7 +57,9 @@ func New(ctx context.Context, c Config) *Server {
 		mux.HandleFunc("GET /"+f.name, asset(f.name, f.kind))
 	}
 	page := func(pattern string, f sessionHandler) { mux.HandleFunc(pattern, s.requireSession(bounded(f))) }
-	shared := func(pattern string, f sessionHandler) { mux.HandleFunc(pattern, s.requireSession(s.cached(bounded(f)))) }
+	shared := func(pattern string, f sessionHandler) {
+		mux.HandleFunc(pattern, s.requireSession(s.cached(bounded(f))))
+	}
 	mux.HandleFunc("GET /open", s.open)
 	mux.HandleFunc("GET /login", s.login)
 	mux.HandleFunc("POST /login", s.submitLogin)

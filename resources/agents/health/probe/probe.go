@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"paceline/resources"
-	"paceline/resources/host/output"
 	"paceline/resources/agents/health/script"
+	"paceline/resources/host/output"
 )
 
 // Kind is the type of a probe.
