@@ -17,7 +17,10 @@ func TestNoProgramRevealsASecretOfItsNode(t *testing.T) {
 	c := start(t, cluster.Options{Lab: storyLab(t, 1)})
 	node := c.Node("node1")
 	must(t, os.WriteFile(node.Disk(program), []byte("#!/bin/sh\necho \"$1 login with "+theSecret+" failed\"; exit ${2:-1}\n"), 0o755))
-	_, err := c.RunInput(t.Context(), "node1", theSecret, "secret", "set", "db")
+	users, err := os.ReadFile(node.Disk("/etc/passwd"))
+	must(t, err)
+	must(t, os.WriteFile(node.Disk("/etc/passwd"), append(users, "hacluster:x:189:189::/:/bin/false\n"...), 0o644)) // alert agents run as this user
+	_, err = c.RunInput(t.Context(), "node1", theSecret, "secret", "set", "db")
 	must(t, err)
 	must(t, c.Load(t.Context(), `property stonith-enabled=false
 primitive password ocf:paceline:file params path=/run/password content=secret:cluster:db
