@@ -102,12 +102,13 @@ func fits(k, v string) bool {
 	return k != "" && !strings.ContainsAny(k, "=\x00") && !strings.Contains(v, "\x00")
 }
 
-// withPasswords returns a request that also masks the parameters whose names suggest a password.
-func withPasswords(req resources.Request) resources.Request {
-	for k, v := range req.Params {
-		if l := strings.ToLower(k); strings.Contains(l, "pass") || strings.Contains(l, "secret") || strings.Contains(l, "token") {
-			req.Earlier = append(slices.Clip(req.Earlier), v)
+// mask hides the values of secret parameters in a text that goes to logs and status.
+func mask(text string, params map[string]string) string {
+	for k, v := range params {
+		l := strings.ToLower(k)
+		if len(v) >= 3 && (strings.Contains(l, "pass") || strings.Contains(l, "secret") || strings.Contains(l, "token")) {
+			text = strings.ReplaceAll(text, v, "***")
 		}
 	}
-	return req
+	return text
 }

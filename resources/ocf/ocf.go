@@ -114,10 +114,13 @@ func (r *Runner) Run(ctx context.Context, req resources.Request) resources.Resul
 	}
 	o.traced = r.traces.wanted(req)
 	began := time.Now()
-	req = withPasswords(req)
-	res := req.HideIn(r.run(ctx, req, o)).Trim()
+	res := r.run(ctx, req, o)
+	res = req.HideIn(res)
+	res.Reason = mask(res.Reason, req.Params)
+	res.Output = mask(res.Output, req.Params)
+	res = res.Trim()
 	if o.traced {
-		if err := r.traces.keep(req, began, res, req.Hide(string(o.trace)), o.traceCut); err != nil {
+		if err := r.traces.keep(req, began, res, mask(req.Hide(string(o.trace)), req.Params), o.traceCut); err != nil {
 			r.log.Warn("cannot trace the operation", "res", req.Resource, "op", req.Operation, "cause", err)
 		}
 	}
