@@ -85,7 +85,7 @@ func read(req resources.Request) (settings, resources.Result) {
 		}
 		if s.exclusive() && !v.Bool("separate_disks") {
 			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount outside its group, corrupts a local file system on %s "+
-				"if the nodes share that disk; set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
+				"if the nodes share that disk; put its mounts in one group, set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}
 	}
 	if v.Err() != nil {
