@@ -380,9 +380,6 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 		if factor < 0 && have < 0 && (have > banned || !c.mandatory() || src.clone != nil || !w.allowedOnOne(src)) {
 			continue // what src avoids does not become attractive for what avoids src, unless src has nowhere else to go
 		}
-		if positive && s == excluded {
-			continue
-		}
 		delta := scale(have, factor)
 		sum := add(s, delta)
 		if positive && sum < 1 && s > 0 {
@@ -394,9 +391,6 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 	}
 	return work
 }
-
-// excluded marks a node that a positive-only merge has given up.
-const excluded = absent - 1
 
 // bestMatching is the best score that src has on a usable node of the same attribute value as n.
 func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {

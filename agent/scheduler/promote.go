@@ -309,17 +309,15 @@ func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
 		}
 	}
 	w.rating = true
-	for _, must := range []bool{false, true} { // so that no optional colocation outweighs a ban
-		for _, c := range r.dependentList() {
-			if c.mandatory() == must && c.priRole == rolePromoted && c.influences() {
-				table = w.merge(table, c.dep, r, c, float64(c.score)/infinity, true)
-			}
+	for _, c := range r.dependentList() {
+		if c.priRole == rolePromoted && c.influences() {
+			table = w.merge(table, c.dep, r, c, float64(c.score)/infinity, !c.mandatory()) // a ban stays, whatever other dependents prefer
 		}
 	}
 	w.rating = false
 	for _, k := range r.kids {
 		if n := nodeOf(k); n != nil && k.promoScore >= 0 && k.promoScore < infinity {
-			k.promoScore = table[n.idx]
+			k.promoScore = max(table[n.idx], 0)
 		} else if n != nil && k.promoScore >= infinity && table[n.idx] < infinity {
 			own[k]-- // of several with an infinite score, one that its dependents can join comes first
 		}
