@@ -16,6 +16,7 @@ type outlook int
 
 const (
 	allManaged outlook = iota // maintenance has ended, and nothing else has changed
+	firstStops                // the plan has stopped only what has no active dependent
 	begun                     // the plan has run its stops, but not those of the voluntary changes
 	halfway                   // the plan has run its stops, and none of its starts
 	finished                  // the plan has run
@@ -81,7 +82,8 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 		}
 		for _, n := range r.running {
 			losesPrimary := func(c *colocation) bool { return c.score >= infinity && needsAny(c.pri, taskStop, n) }
-			if o == begun && w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
+			runs := func(c *colocation) bool { return c.dep.active(false) }
+			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || o == begun && w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false
