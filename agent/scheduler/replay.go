@@ -434,7 +434,7 @@ func (w *world) leftAlone(r *rsc, n *node) bool {
 
 // leftRunning reports whether the node's daemon was told not to stop r when it leaves.
 func (n *node) leftRunning(r *rsc) bool {
-	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], r.base)
+	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], cib.BaseID(r.id))
 }
 
 // instanceOf stands for all instances of one primitive of a clone.
