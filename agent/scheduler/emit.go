@@ -186,7 +186,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 	case f.task == taskDelete && f.node != t.node:
 		return -1 // the history on one node does not affect a start on another
 	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node &&
-		slices.ContainsFunc(loop, func(k *edge) bool { return t.node.hangsOn(k.first.rsc) }):
+		slices.ContainsFunc(loop, func(k *edge) bool { return t.node.hangsOn(k.first.rsc) && !k.first.rsc.migrating }):
 		return -1 // found on a remote node that it is banned from, and whose connection depends on it
 	}
 	n := 0
