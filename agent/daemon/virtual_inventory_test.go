@@ -27,6 +27,7 @@ func (w *whole) callAPI(method, path string, request, reply any) error {
 	}
 	q, answer := httptest.NewRequest(method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	q.Header.Set("Paceline-User", "root")
+	q.Header.Set("Paceline-Caller", `{"name":"root","super":true}`)
 	q.Header.Set("Paceline-Forwarded", "test")
 	w.coordinator().server.PeerHandler().ServeHTTP(answer, q)
 	if answer.Code != http.StatusOK {

@@ -22,6 +22,7 @@ func (n *wholeNode) call(who, route string) (int, string) {
 		s.WebHandler().ServeHTTP(reply, r)
 	} else {
 		r.Header.Set("Paceline-User", who)
+		r.Header.Set("Paceline-Caller", fmt.Sprintf(`{"name":%q,"super":%t}`, who, who == "root"))
 		r.Header.Set("Paceline-Forwarded", n.name)
 		s.PeerHandler().ServeHTTP(reply, r)
 	}

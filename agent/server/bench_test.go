@@ -31,6 +31,7 @@ func BenchmarkStatus(b *testing.B) {
 				r := httptest.NewRequest(http.MethodGet, "/v1/status", nil)
 				r.Header.Set("Paceline-Forwarded", "node001")
 				r.Header.Set("Paceline-User", "root@node001")
+				r.Header.Set("Paceline-Caller", `{"name":"root","super":true}`)
 				h.ServeHTTP(w, r)
 				if w.Code != http.StatusOK {
 					b.Fatal(w.Body)

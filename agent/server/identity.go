@@ -11,7 +11,6 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -112,11 +111,7 @@ func (s *Server) PeerHandler() http.Handler {
 			return
 		}
 		id := identity{user: who, allowed: true, forwarded: from}
-		if text := r.Header.Get(headerCaller); text == "" {
-			// A node of an earlier version: it says who asks, and nothing else.
-			id.caller.Name, _, _ = strings.Cut(who, "@")
-			id.caller.Super = id.caller.Name == "root"
-		} else if err := json.Unmarshal([]byte(text), &id.caller); err != nil {
+		if err := json.Unmarshal([]byte(r.Header.Get(headerCaller)), &id.caller); err != nil {
 			writeError(w, api.Errorf(api.CodeForbidden, "access the cluster", "the request does not identify its user: %v", err))
 			return
 		}

@@ -76,6 +76,7 @@ func TestARemoteNodeAsksTheCluster(t *testing.T) {
 	alone := server.New(server.Config{Daemon: c, Cluster: func() *server.Cluster { return nil }, Through: failing{}})
 	r := httptest.NewRequest("GET", "/v1/status", nil)
 	r.Header.Set("Paceline-User", "root@far")
+	r.Header.Set("Paceline-Caller", `{"name":"root","super":true}`)
 	r.Header.Set("Paceline-Forwarded", "far")
 	w := httptest.NewRecorder()
 	alone.PeerHandler().ServeHTTP(w, r)

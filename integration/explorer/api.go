@@ -143,6 +143,7 @@ func begin[Body any](w *world, method, path string, body Body) *request {
 	name := "request " + strconv.Itoa(w.requests)
 	q := httptest.NewRequestWithContext(context.WithValue(w.ctx, requestKey{}, name), method, path, bytes.NewReader(text))
 	q.Header.Set("Paceline-User", "root")
+	q.Header.Set("Paceline-Caller", `{"name":"root","super":true}`)
 	q.Header.Set("Paceline-Forwarded", "explorer")
 	go func() {
 		defer func() {

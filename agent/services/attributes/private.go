@@ -203,19 +203,13 @@ func (k *Manager) getPrivate(ctx context.Context, want api.Attribute) ([]api.Att
 	return slices.Concat(lists...), errors.Join(errs...)
 }
 
-// askPrivate queries another node. An earlier release has no private attributes.
+// askPrivate queries another node.
 func (k *Manager) askPrivate(ctx context.Context, name string, q privateRequest) ([]api.Attribute, error) {
 	list, err := privateCall.AskNode(ctx, k.node, name, q)
-	refused, answered := errors.AsType[*nodeapi.Refusal](err)
-	switch {
-	case err == nil:
-		return list, nil
-	case !answered:
+	if _, answered := errors.AsType[*nodeapi.Refusal](err); err != nil && !answered {
 		return nil, api.Errorf(api.CodeTimeout, "query "+name+" for its private attributes", "%v", err)
-	case refused.Status == http.StatusForbidden && len(q.Changes) == 0:
-		return nil, nil
 	}
-	return nil, err
+	return list, err
 }
 
 func (k *Manager) handlePrivate(_ context.Context, _ peer.Identity, q privateRequest) ([]api.Attribute, error) {

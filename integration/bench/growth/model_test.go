@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -107,6 +108,7 @@ func (m *model) serve() {
 		must(m.tb, err)
 		s := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			r.Header.Set("Paceline-User", user+"@node2")
+			r.Header.Set("Paceline-Caller", fmt.Sprintf(`{"name":%q,"super":%t}`, user, user == "root"))
 			r.Header.Set("Paceline-Forwarded", "node2")
 			peers.ServeHTTP(w, r)
 		})}}
