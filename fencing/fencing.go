@@ -75,6 +75,9 @@ const (
 	UnfencedByTarget Unfencing = "target" // on on_target="1": the path to the disk is the target's own
 )
 
+// LoginRejected is part of a driver's error when the device has rejected the credentials.
+const LoginRejected = "the login was rejected"
+
 // NotListed begins a driver's answer to List when the device answered, and does not have the target.
 const NotListed = "the device does not list"
 

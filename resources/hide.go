@@ -64,8 +64,9 @@ func markSecret(hidden []bool, text, value string, inner bool) {
 	}
 }
 
-// HideIn is Hide for the texts of a result.
+// HideIn is Hide for the texts of a result. ForcedStop stays, because the cluster reads it.
 func (r *Request) HideIn(res Result) Result {
-	res.Reason, res.Output = r.Hide(res.Reason), r.Hide(res.Output)
+	why := strings.TrimPrefix(res.Reason, ForcedStop)
+	res.Reason, res.Output = strings.TrimSuffix(res.Reason, why)+r.Hide(why), r.Hide(res.Output)
 	return res
 }

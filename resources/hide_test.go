@@ -34,3 +34,10 @@ func TestHideMasksOverlappingSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestASecretDoesNotHideAForcedStop(t *testing.T) {
+	req := Request{Earlier: []string{"force", "planted"}}
+	if got := req.HideIn(Result{Reason: ForcedStop + "planted"}).Reason; got != ForcedStop+"***" {
+		t.Errorf("the reason is %q", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/fencing"
 )
 
 // untestedMax is how many BMCs may fail to respond before the others are not tried either.
@@ -22,7 +23,7 @@ func (r *Result) TestLogins(ctx context.Context, fence func(context.Context, api
 		case err != nil:
 			return append(notes, "the BMC logins were not tested: "+api.AsError(err, "", "").Why), nil
 		case reply.Event.OK:
-		case strings.Contains(reply.Event.Detail, "the login was rejected"):
+		case strings.Contains(reply.Event.Detail, fencing.LoginRejected):
 			return nil, api.Errorf(api.CodeRefused, r.Message, "%s", reply.Event.Detail).WithHint("nothing was changed; retry with the right credentials")
 		default:
 			if notes = append(notes, "the login for "+req.Node+" could not be tested from "+reply.Event.Executor+": "+reply.Event.Detail); len(notes) == untestedMax {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"paceline/fencing"
 )
 
 // state is the power state that a BMC reports: on, off, or the BMC's own word for anything in between.
@@ -17,7 +19,7 @@ const (
 )
 
 // errLogin marks rejected credentials. Such a request is not repeated: failed logins get accounts locked.
-var errLogin = errors.New("the login was rejected; check username, password and the account's privileges")
+var errLogin = errors.New(fencing.LoginRejected + "; check username, password and the account's privileges")
 
 // controller is the connection to one BMC. It connects when it is first used, and again after an error.
 type controller interface {

@@ -152,7 +152,7 @@ func (f *Fencer) CarryOut(ctx context.Context, o fencing.Order) error {
 	if err == nil {
 		device := o.Device
 		device.Params, full.Earlier = full.Params, cib.CredentialsIn(full.Params)
-		err = output.HideError(ctx, f.driver.Do(ctx, device, o.Action, o.Target), output.Secrets(full)...)
+		err = hide(ctx, f.driver.Do(ctx, device, o.Action, o.Target), output.Secrets(full))
 	}
 	if err != nil && errors.Is(context.Cause(ctx), errYielded) {
 		err = errYielded

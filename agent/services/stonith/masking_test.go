@@ -29,3 +29,28 @@ func TestAFencingErrorRevealsNoPassword(t *testing.T) {
 		}
 	}
 }
+
+// answering is a driver that always returns one error.
+type answering struct {
+	slowOn
+	text string
+}
+
+func (a answering) Do(context.Context, fencing.Device, string, string) error {
+	return errors.New(a.text)
+}
+
+func TestNoSecretChangesTheVerdictOnADevice(t *testing.T) {
+	for _, phrase := range []string{fencing.ErrPowerOff.Error(), fencing.ErrUnidentified.Error(), fencing.OtherMachine, fencing.NotListed, fencing.LoginRejected} {
+		f := New(Config{Driver: answering{text: "planted: " + phrase}, Logger: slog.New(slog.DiscardHandler)})
+		for from := range len(phrase) {
+			for to := from + 1; to <= len(phrase); to++ {
+				secrets := []string{"planted", phrase[from:to], phrase[from:] + "123"}
+				err := f.CarryOut(output.WithGiven(t.Context(), func() []string { return secrets }), fencing.Order{Action: fencing.Status, Target: "n2"})
+				if err == nil || err.Error() != "***: "+phrase {
+					t.Fatalf("with the secrets %q, the error is %v", secrets, err)
+				}
+			}
+		}
+	}
+}
