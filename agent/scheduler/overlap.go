@@ -215,9 +215,11 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	same = o.match(op, here)
 	unplanned := same == nil && (!watches || op.TargetRC == rcNotRunning) // a recurring monitor changes no role, but that of the Stopped role must be canceled
 	for _, r := range instances {
+		if unplanned || r.removed {
+			h.addFrom(o.onNode[n], func(a *action) bool { return endsRole(a) && a.rsc.removed && a.rsc.agent == r.agent }) // it may be another name of r
+		}
 		if unplanned {
 			o.holdTied(h, r)
-			h.addFrom(o.onNode[n], func(a *action) bool { return endsRole(a) && a.rsc.removed && a.rsc.agent == r.agent }) // it may be another name of r
 			o.holdCapacity(h, r, n)
 			o.holdCapacity(h, r, o.w.byName[op.Peer])
 		}
