@@ -39,7 +39,8 @@ func (c *check) recordChange() {
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0
 	} // a blocked start counts as load only while it is managed
-	if w.lastChange = time.Now(); w.neutral && s.name != bystander && (!c.old.rebalances || !c.old.limited && !slices.ContainsFunc(c.old.list, down)) {
+	vacant := c.Operation == resources.Promote && len(c.old.needs[s]) > 0 // it was blocked on the node that is now in maintenance
+	if w.lastChange = time.Now(); w.neutral && s.name != bystander && !vacant && (!c.old.rebalances || !c.old.limited && !slices.ContainsFunc(c.old.list, down)) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
 	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
