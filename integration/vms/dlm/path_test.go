@@ -51,15 +51,18 @@ func TestBlockedPathAndCrashInMaintenance(t *testing.T) {
 		t.Errorf("%d journals were replayed, and the failures are: %s", replays(survivor)-replayed, failures(s))
 	}
 
-	t.Log("a node crashes in maintenance mode")
-	survivor.Run("paceline --yes maintenance on")
-	victim.CutPower()
-	awaitProblem(survivor, "no node is fenced automatically in maintenance mode")
-	t.Log(survivor.Run("paceline status || :"))
-	survivor.Run("paceline --yes node fence " + victim.Name)
-	awaitRecords(l, "files", survivor)
-	survivor.Run("paceline --yes maintenance off")
-	awaitRecords(l, "files", all...)
+	for _, before := range []string{"true", "systemctl stop pacelined"} {
+		t.Logf("a node crashes in maintenance mode, after %q", before)
+		survivor.Run("paceline --yes maintenance on")
+		victim.Run(before)
+		victim.CutPower()
+		awaitProblem(survivor, "no node is fenced automatically in maintenance mode")
+		t.Log(survivor.Run("paceline status || :"))
+		survivor.Run("paceline --yes node fence " + victim.Name)
+		awaitRecords(l, "files", survivor)
+		survivor.Run("paceline --yes maintenance off")
+		awaitRecords(l, "files", all...)
+	}
 	t.Log("the guide for LVM is added")
 	before := recoveries(all...)
 	load(first, "locking.crm", lvm[lvmManagers], lvm[lvmLoadManagers])
@@ -69,7 +72,7 @@ func TestBlockedPathAndCrashInMaintenance(t *testing.T) {
 	}
 
 	stopResources(survivor, "counters")
-	if checkCounter(t, l, survivor, "files", 2); len(survivor.Ends()) > 0 {
+	if checkCounter(t, l, survivor, "files", 3); len(survivor.Ends()) > 0 {
 		t.Errorf("both nodes were fenced: %v", survivor.Ends())
 	}
 }

@@ -46,7 +46,7 @@ type node struct {
 	attributes   map[string]string
 	spaces       map[string]int // how many members each has
 	stops        int
-	unresponsive []netip.Addr
+	unresponsive []netip.Addr // TCP tries in vain before each survey
 	surveys      int
 	lingers      int // how often the kernel still lists a lockspace that was left
 	events       chan string
@@ -177,11 +177,15 @@ func (n *node) RequestFencing(_ context.Context, term uint64, id, _ string) erro
 	return nil
 }
 
-func (n *node) Unresponsive() []netip.Addr {
+func (n *node) Unresponsive() lockspace.Attempts {
 	n.lab.mu.Lock()
 	defer n.lab.mu.Unlock()
 	n.surveys++
-	return n.unresponsive
+	peers := lockspace.Attempts{}
+	for _, address := range n.unresponsive {
+		peers[address] = n.surveys
+	}
+	return peers
 }
 
 func (n *node) lockspaces() []string {

@@ -71,9 +71,13 @@ func (r *Runner) Blocked(operation string) (now bool, last time.Time) {
 // for hours while files stay accessible, and a service that hangs meanwhile must be noticed.
 func blocksAccess(st lockspace.Status) bool {
 	return st.Blocked && slices.ContainsFunc(st.Spaces, func(s lockspace.SpaceStatus) bool {
-		return s.State != lockspace.Refused &&
-			(s.State != lockspace.Running || slices.ContainsFunc(s.Waits, func(w lockspace.Wait) bool { return w.Reason != lockspace.Disconnected }))
+		return s.State != lockspace.Refused && !seemsUsable(s)
 	})
+}
+
+// seemsUsable reports whether a lockspace is running, and waits for nothing but stopped daemons.
+func seemsUsable(s lockspace.SpaceStatus) bool {
+	return s.State == lockspace.Running && !slices.ContainsFunc(s.Waits, func(w lockspace.Wait) bool { return w.Reason != lockspace.Disconnected })
 }
 
 // Sample implements extension.Sampler.
@@ -83,15 +87,15 @@ func (r *Runner) Sample(name string) (samples []cluster.Sample, err error) {
 	}
 	var blocked []lockspace.Wait
 	if r.noted() {
-		for _, address := range controller.Unresponsive() {
+		for address := range controller.Unresponsive() {
 			blocked = append(blocked, lockspace.Wait{Node: address.String(), Reason: lockspace.Unreachable})
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.status.Spaces {
-		if s.State == lockspace.Running && len(s.Waits) == 0 { // a controller of an older release takes no part in surveys
-			s.Waits = blocked
+		if seemsUsable(s) { // surveys leave out a node whose daemon is stopped, or of an older release
+			s.Waits = slices.Concat(s.Waits, blocked)
 		}
 		text, err := json.Marshal(s)
 		if err != nil {

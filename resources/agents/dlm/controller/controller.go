@@ -10,7 +10,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net"
-	"net/netip"
 	"reflect"
 	"sync"
 	"time"
@@ -35,7 +34,7 @@ type Machine interface {
 	// NextCall waits for a request for a POSIX lock. id is that of its lockspace, whose name the call lacks.
 	NextCall() (id uint32, call plock.Call, err error)
 	// Unresponsive returns the peers that do not acknowledge the kernel's traffic.
-	Unresponsive() []netip.Addr
+	Unresponsive() lockspace.Attempts
 	Close() error
 }
 
@@ -187,7 +186,7 @@ func (c *controller) serveLink(link *Stream[lockspace.Up, lockspace.Down]) {
 		m, err := link.Receive()
 		if m.Survey != 0 { // a busy server has long tables, and locks must not wait for them
 			go func() {
-				link.Send(lockspace.Up{Paths: &lockspace.Paths{Survey: m.Survey, Unresponsive: c.machine.Unresponsive()}})
+				link.Send(lockspace.Up{Paths: &lockspace.Paths{Survey: m.Survey, Unanswered: c.machine.Unresponsive()}})
 			}()
 		}
 		current = false

@@ -14,15 +14,16 @@ import (
 const retriesMax = 5
 
 // Unresponsive returns the peers that do not acknowledge the DLM's traffic.
-func Unresponsive() []netip.Addr { return unresponsivePeers(lockspace.Port, retriesMax) }
+func Unresponsive() lockspace.Attempts { return unresponsivePeers(lockspace.Port, retriesMax) }
 
 // Unresponsive implements Machine.
-func (*linux) Unresponsive() []netip.Addr { return Unresponsive() }
+func (*linux) Unresponsive() lockspace.Attempts { return Unresponsive() }
 
 // unresponsivePeers returns the addresses that have left so many retransmissions or probes unanswered, on a TCP connection from or to the port.
 // TCP probes when it cannot send at all, as after the loss of a route.
 // It only reads the kernel's tables (Documentation/networking/proc_net_tcp.rst): the DLM would take a test connection for a peer's.
-func unresponsivePeers(port, retries int) (peers []netip.Addr) {
+func unresponsivePeers(port, retries int) lockspace.Attempts {
+	peers := lockspace.Attempts{}
 	const established, connecting = 1, 2
 	mark := fmt.Sprintf(":%04X ", port)
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
@@ -42,7 +43,7 @@ func unresponsivePeers(port, retries int) (peers []netip.Addr) {
 				binary.NativeEndian.PutUint32(word, binary.BigEndian.Uint32(word))
 			}
 			address, _ := netip.AddrFromSlice(peer)
-			peers = append(peers, address.Unmap())
+			peers[address.Unmap()] += retransmissions + probes
 		}
 	}
 	return peers

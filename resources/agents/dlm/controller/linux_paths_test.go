@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
@@ -36,7 +35,7 @@ func findUnresponsivePeer(t *testing.T, windowClosed bool) {
 		check(client.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)))
 		_, err = client.Write(make([]byte, 1<<20))
 	}
-	if got := unresponsivePeers(port, 2); got != nil {
+	if got := unresponsivePeers(port, 2); len(got) > 0 {
 		t.Fatalf("a working connection is reported: %v", got)
 	}
 	raw, err := peer.SyscallConn()
@@ -50,9 +49,9 @@ func findUnresponsivePeer(t *testing.T, windowClosed bool) {
 		_, err = client.Write([]byte("lock"))
 		check(err)
 	}
-	for began := time.Now(); !slices.Contains(unresponsivePeers(port, 1), netip.MustParseAddr("127.0.0.2")); time.Sleep(50 * time.Millisecond) {
+	for began := time.Now(); unresponsivePeers(port, 1)[netip.MustParseAddr("127.0.0.2")] < 2; time.Sleep(50 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			t.Fatal("the blocked connection is not reported")
+			t.Fatal("the blocked connection is not reported, or its attempts are not counted")
 		}
 	}
 }

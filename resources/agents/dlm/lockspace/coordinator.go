@@ -47,7 +47,8 @@ type session struct {
 	report Report
 	sent   uint64 // orders on that connection
 	told   Notice
-	paths  Paths // its last answer
+
+	earlier, paths Paths // its last two answers
 }
 
 // current reports whether the node has answered every order.
@@ -90,7 +91,7 @@ func (c *Coordinator) Receive(conn Conn, m Up) {
 	case m.Report != nil && s != nil:
 		s.report = *m.Report
 	case m.Paths != nil && s != nil:
-		s.paths = *m.Paths
+		s.earlier, s.paths = s.paths, *m.Paths
 	case m.Sync != nil && l != nil && l.node == m.Sync.Self.Node:
 		c.sessions[l.node] = &session{self: m.Sync.Self, conn: conn, report: m.Sync.Report}
 		c.locks.SetOpen(false) // until advance has seen the report, which may name a node that nobody knew of

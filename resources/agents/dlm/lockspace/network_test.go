@@ -2,7 +2,6 @@ package lockspace
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 	"time"
 )
@@ -11,7 +10,7 @@ import (
 const (
 	rtoMin       = 200 * time.Millisecond
 	rtoMax       = 2 * time.Minute
-	noticedAfter = 31 * rtoMin
+	noticedAfter = 5
 )
 
 // network is the state of the kernels' connections.
@@ -29,7 +28,10 @@ type pair [2]uint32
 func between(a, b *machine) pair { return pair{min(a.number, b.number), max(a.number, b.number)} }
 
 // stall is a period in which a pair had unacknowledged traffic, apart from gaps that surveys can miss.
-type stall struct{ first, last time.Time }
+type stall struct {
+	first, last time.Time
+	lost        time.Time // the latest retransmission that did not arrive
+}
 
 func (w *world) passes(a, b *machine) bool {
 	return a.on && b.on && !a.cut && !b.cut && !a.blocked && !b.blocked && !w.severed[between(a, b)]
@@ -63,21 +65,26 @@ func (w *world) retransmit(d time.Duration) {
 			if w.now.Add(-d).Sub(s.last) > 4*SurveyInterval {
 				s.first = at
 			}
-			w.stalls[between(m, peer)] = stall{s.first, w.now}
 			for rto := rtoMin; !at.After(w.now.Add(-d)); rto = min(2*rto, rtoMax) {
 				at = at.Add(rto)
 			}
 			if !at.After(w.now) && w.passes(m, peer) {
 				delete(m.unacked, number)
+			} else if !at.After(w.now) {
+				s.lost = w.now
 			}
+			w.stalls[between(m, peer)] = stall{s.first, w.now, s.lost}
 		}
 	}
 }
 
-func (m *machine) unresponsive() (peers []netip.Addr) {
-	for _, number := range slices.Sorted(maps.Keys(m.unacked)) {
-		if m.w.now.Sub(m.unacked[number]) >= noticedAfter {
-			peers = append(peers, m.peers[number].Address)
+func (m *machine) unresponsive() Attempts {
+	peers := Attempts{}
+	for number, at := range m.unacked {
+		for rto, count := rtoMin, 0; !at.After(m.w.now); rto, count = min(2*rto, rtoMax), count+1 {
+			if at = at.Add(rto); count >= noticedAfter {
+				peers[m.peers[number].Address] = count
+			}
 		}
 	}
 	return peers
@@ -129,13 +136,13 @@ func (w *world) checkVerdict(victim *machine) {
 	justified := false
 	for _, m := range w.machines {
 		s := w.stalls[between(m, victim)]
-		justified = justified || s.last.Sub(s.first) >= time.Minute && w.now.Sub(s.last) <= 2*SurveyInterval
+		justified = justified || s.last.Sub(s.first) >= time.Minute && w.now.Sub(s.last) <= 2*SurveyInterval && w.now.Sub(s.lost) < time.Minute
 		if m.doomed && !m.noStorage {
 			w.violate("%s is to be fenced before %s has been", victim.id, m.id)
 		}
 	}
 	if !justified {
-		w.violate("%s is to be fenced, but none of its paths has been blocked for the last minute", victim.id)
+		w.violate("%s is to be fenced, but none of its paths has been blocked for the last minute and lost an attempt in it", victim.id)
 	}
 	if w.maintenance {
 		w.violate("%s is to be fenced in maintenance", victim.id)

@@ -55,7 +55,7 @@ func simulateOutage(seed uint64, broken defect) *world {
 		o.expectWaits()
 		o.run(w.rand.IntN(2)*w.rand.IntN(200), true)
 		o.calm()
-		o.run(90*split, false)
+		o.run((90+int(rtoMax/time.Second))*split, false)
 		o.expectOneSide()
 	}
 	if w.violation == "" && broken == "" {

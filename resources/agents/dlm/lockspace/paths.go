@@ -11,8 +11,10 @@ import (
 const (
 	// SurveyInterval is the least time between two calls of Survey.
 	SurveyInterval = 5 * time.Second
-	// fenceAfter is how many consecutive surveys must find a path blocked before a node is fenced. They span a minute.
+	// fenceAfter is how many consecutive surveys must find a path blocked before a node is fenced. They span at least a minute.
 	fenceAfter = 13
+	// proveAfter is where the count pauses until TCP has tried again in vain. In its backoff, a repaired path looks blocked for up to two minutes.
+	proveAfter = 8
 	// recoverAfter is how many start a recovery, in which every kernel contacts the others. An idle path shows no fault until then, and an
 	// isolated node would look like its one busy peer.
 	recoverAfter = 6
@@ -36,7 +38,11 @@ func (c *Coordinator) Survey(now time.Time) (victim string) {
 		for _, name := range c.spaceNames() {
 			for _, w := range c.blockedPaths(name) {
 				p := path{min(w.From, w.Node), max(w.From, w.Node)}
-				blocked[p] = c.survey.blocked[p] + 1
+				surveys, from, to := c.survey.blocked[p], c.sessions[w.From], c.sessions[w.Node].self.Address.Unmap()
+				if surveys != proveAfter || from.paths.Unanswered[to] > from.earlier.Unanswered[to] {
+					surveys++
+				}
+				blocked[p] = max(blocked[p], surveys)
 			}
 		}
 	}
@@ -77,7 +83,7 @@ func (c *Coordinator) blockedPaths(name string) (waits []Wait) {
 	})
 	for _, from := range members {
 		for _, to := range members {
-			if to != from && slices.Contains(from.paths.Unresponsive, to.self.Address.Unmap()) {
+			if to != from && from.paths.Unanswered[to.self.Address.Unmap()] > 0 {
 				waits = append(waits, Wait{to.self.Node, Unreachable, from.self.Node})
 			}
 		}

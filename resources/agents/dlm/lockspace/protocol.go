@@ -62,10 +62,13 @@ type Down struct {
 	Survey  uint64       `json:"survey,omitempty"` // a serial number; it is answered by Paths
 }
 
+// Attempts counts TCP's unanswered attempts to reach the peers that have not acknowledged the DLM's traffic for seconds.
+type Attempts map[netip.Addr]int
+
 // Paths is what a node has read from its kernel after it received a survey.
 type Paths struct {
-	Survey       uint64       `json:"survey"`
-	Unresponsive []netip.Addr `json:"unresponsive,omitempty"` // peers that have not acknowledged the DLM's traffic for seconds
+	Survey     uint64   `json:"survey"`
+	Unanswered Attempts `json:"unanswered,omitempty"`
 }
 
 // Welcome admits a controller.
