@@ -128,7 +128,7 @@ func TestRecoveryOnABlockedPathHoldsOperationsUntilTheFencing(t *testing.T) {
 		w.settle()
 	}
 	expect(t, one, true, Recovering, "n1 n2", Wait{"n2", Unreachable, "n1"}, Wait{"n1", Unreachable, "n2"})
-	for range 2 {
+	for range 3 {
 		w.tick(SurveyInterval)
 		w.settle()
 	}
