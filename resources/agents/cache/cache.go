@@ -55,7 +55,7 @@ func New(c Config) *Runner {
 	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger)}
 	r.Agent = &native.Agent{
 		Meta:       meta,
-		Operations: map[string]native.Operation{resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor},
+		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Validate: func(_ context.Context, req resources.Request) resources.Result {
 			if p := req.Params["path"]; !filepath.IsAbs(p) || filepath.Clean(p) == "/" {
 				return resources.Errorf(resources.NotConfigured, "parameter path: invalid cache directory %q: use an absolute path other than /", p)

@@ -77,7 +77,7 @@ func New(c Config) *Runner {
 	r := &Runner{runDir: c.RunDir}
 	r.Agent = &native.Agent{
 		Meta:       meta,
-		Operations: map[string]native.Operation{resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor},
+		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Parse: func(req resources.Request) resources.Result {
 			_, _, err := parse(req)
 			return native.Refuse(err)

@@ -45,9 +45,7 @@ func New(c Config) *Runner {
 	r.events.table = &r.table
 	r.Agent = &native.Agent{
 		Meta: meta,
-		Operations: map[string]native.Operation{
-			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor,
-		},
+		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Requires: func(ctx context.Context, req resources.Request) resources.Result {
 			s, res := read(req)
 			if res.Code == resources.OK {

@@ -73,9 +73,7 @@ func New(c Config) *Runner {
 	}
 	r.Agent = &native.Agent{
 		Meta: meta,
-		Operations: map[string]native.Operation{
-			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor,
-		},
+		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Parse: func(req resources.Request) resources.Result {
 			_, res := parse(req)
 			return res

@@ -85,9 +85,7 @@ func New(c Config) *Runner {
 	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), node: protectedNotes(c.RunDir), log: supervisor.Logger(c.Logger), oneShot: c.OneShot}
 	r.Agent = &native.Agent{
 		Meta: meta,
-		Operations: map[string]native.Operation{
-			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor,
-		},
+		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Requires: func(_ context.Context, req resources.Request) resources.Result {
 			s, res := read(req)
 			if res.Code == resources.OK {

@@ -81,7 +81,7 @@ func (r *Runner) handleEvent(ctx context.Context, req resources.Request, n targe
 	defer a.Unlock()
 	next, run, end := a.state.next(n)
 	if run {
-		if res := r.processes.Run(ctx, r.processRequest(req, resources.Monitor)); res.Code == resources.NotRunning {
+		if res := r.probeProcess(ctx, req); res.Code == resources.NotRunning {
 			a.state = targetIdle
 			return fmt.Errorf("the incoming VM has exited: %s", res.Reason)
 		}
@@ -266,7 +266,7 @@ func (r *Runner) serveControl(ctx context.Context, c net.Conn, o migrationReques
 func (r *Runner) exitOutput(ctx context.Context, req resources.Request) string {
 	ctx, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()
-	for r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
+	for r.probeProcess(ctx, req).Code == resources.OK {
 		if !clock.Sleep(ctx, readyPause) {
 			return ""
 		}
@@ -295,7 +295,7 @@ func (r *Runner) startIncoming(ctx context.Context, req resources.Request, o mig
 	if emulates := !strings.Contains(strings.Join(o.Arguments, " "), "-accel kvm"); !emulates && !h.kvm {
 		return errors.New("this node has no hardware virtualization (KVM)")
 	}
-	if r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
+	if r.probeProcess(ctx, req).Code == resources.OK {
 		if a.state == targetIdle {
 			return errors.New("it is already running there")
 		}

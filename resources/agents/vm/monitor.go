@@ -40,7 +40,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 
 // health checks that the guest is running. QEMU has the operation's whole timeout to respond, because it stalls when its storage does.
 func (r *Runner) health(ctx context.Context, req resources.Request) resources.Result {
-	if res := r.processes.Run(ctx, r.processRequest(req, resources.Monitor)); res.Code != resources.OK {
+	if res := r.probeProcess(ctx, req); res.Code != resources.OK {
 		return res
 	}
 	if r.isWaitingCopy(ctx, req.Resource) {
@@ -49,7 +49,7 @@ func (r *Runner) health(ctx context.Context, req resources.Request) resources.Re
 	}
 	q, err := qmp.Dial(ctx, filepath.Join(r.runDir(req.Resource), qmpSocket))
 	if errors.Is(err, qmp.ErrEnded) {
-		return r.processes.Run(ctx, r.processRequest(req, resources.Monitor)) // it has just exited
+		return r.probeProcess(ctx, req) // it has just exited
 	} else if err != nil {
 		return resources.Errorf(resources.GenericError, "QEMU is running but does not respond: %v", err)
 	}
@@ -142,7 +142,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 		}
 		r.mu.Unlock()
 		// Registered before the check, so that a start in between is not missed.
-		if r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
+		if r.probeProcess(ctx, req).Code == resources.OK {
 			if err := r.supervise(ctx, req, changed); err != nil && ctx.Err() == nil {
 				return err
 			}

@@ -28,7 +28,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		return resources.Errorf(resources.GenericError, "terminate an incoming migration: %v", err)
 	}
 	var forced error
-	if r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
+	if r.probeProcess(ctx, req).Code == resources.OK {
 		soft, cancel := withCleanupReserve(ctx)
 		if forced = r.shutDownGuest(soft, req); forced != nil {
 			r.log.Warn("the guest did not shut down gracefully: terminating QEMU", "res", req.Resource, "err", forced)

@@ -109,6 +109,11 @@ func runDir(dir, resource string) string {
 	return filepath.Join(dir, name)
 }
 
+// probeProcess asks the process agent whether QEMU runs.
+func (r *Runner) probeProcess(ctx context.Context, req resources.Request) resources.Result {
+	return r.processes.Run(ctx, r.processRequest(req, resources.Monitor))
+}
+
 // processRequest builds a request to the process agent that runs QEMU. That agent finds the process by its own records.
 func (r *Runner) processRequest(req resources.Request, operation string) resources.Request {
 	return resources.Request{
@@ -164,7 +169,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		return resources.Errorf(resources.GenericError, "terminate an incoming migration: %v", err)
 	}
 	dir := r.runDir(req.Resource)
-	if r.processes.Run(ctx, r.processRequest(req, resources.Monitor)).Code == resources.OK {
+	if r.probeProcess(ctx, req).Code == resources.OK {
 		q, err := qmp.Dial(ctx, filepath.Join(dir, qmpSocket))
 		if err != nil {
 			return resources.Errorf(resources.GenericError, "QEMU is running but does not respond: %v", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/native"
 )
 
 // Timeouts are the timeouts that an agent advises, by operation.
@@ -34,6 +35,11 @@ func Actions(own Timeouts) (out []resources.Action) {
 		}
 	}
 	return out
+}
+
+// Operations returns the operations of an agent that has only the mandatory ones.
+func Operations(start, stop, monitor native.Operation) map[string]native.Operation {
+	return map[string]native.Operation{resources.Start: start, resources.Stop: stop, resources.Monitor: monitor}
 }
 
 // Result converts the error of an operation, which may be nil.
