@@ -44,7 +44,7 @@ func New(c Config) *Runner {
 	r.table.keep = tableKept
 	r.events.table = &r.table
 	r.Agent = &native.Agent{
-		Meta: meta,
+		Meta:       meta,
 		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Requires: func(ctx context.Context, req resources.Request) resources.Result {
 			s, res := read(req)

@@ -72,7 +72,7 @@ func New(c Config) *Runner {
 		r.log.Warn("commands run without their own cgroups", "cause", err)
 	}
 	r.Agent = &native.Agent{
-		Meta: meta,
+		Meta:       meta,
 		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Parse: func(req resources.Request) resources.Result {
 			_, res := parse(req)

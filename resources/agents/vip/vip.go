@@ -84,7 +84,7 @@ type Runner struct {
 func New(c Config) *Runner {
 	r := &Runner{notes: native.NewNotes(c.RunDir, "vip"), node: protectedNotes(c.RunDir), log: supervisor.Logger(c.Logger), oneShot: c.OneShot}
 	r.Agent = &native.Agent{
-		Meta: meta,
+		Meta:       meta,
 		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
 		Requires: func(_ context.Context, req resources.Request) resources.Result {
 			s, res := read(req)
