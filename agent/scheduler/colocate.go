@@ -149,8 +149,8 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 
 func (c *colocation) mandatory() bool { return c.score >= infinity || c.score <= banned }
 
-// dependentIsPlaced reports whether the dependent, or one of its instances, got a node.
-func (c *colocation) dependentIsPlaced() bool { return goesOn(c.dep, false) }
+// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node.
+func (c *colocation) dependentIsPlaced() bool { return c.mandatory() && goesOn(c.dep, false) }
 
 // applyColocation changes the scores of the dependent r by where the primary is.
 func (w *world) applyColocation(r, pri *rsc, c *colocation) {
