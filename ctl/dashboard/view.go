@@ -63,14 +63,13 @@ var healthMarks = map[api.HealthState]mark{
 	api.HealthUnknown: {warn, "Health unknown"},
 }
 
-// Headline leads with the health of the services, if the cluster knows it, and puts protection second.
+// Headline leads with the health of the services, and puts protection second.
 func (v *live) Headline() headline {
 	var h headline
 	var old []string
 	if v.Stale {
 		old = []string{"Last state known to " + v.Node + ": " + v.StaleReason}
 	}
-	health, reported := healthMarks[v.Health.State]
 	switch {
 	case !v.known && v.Lost != nil:
 		return headline{Lead: mark{bad, "Cluster unreachable"}, Say: "Cluster unreachable"}
@@ -80,11 +79,9 @@ func (v *live) Headline() headline {
 		h.Lead, h.Summary = mark{bad, "No quorum"}, append([]string{v.Quorum.Reason}, old...)
 	case v.Stale:
 		h.Lead, h.Summary = mark{bad, "Stale"}, old
-	case !reported: // the coordinator runs an older release
-		h.Lead, h.Summary = v.protection()
 	default:
 		_, summary, _ := strings.Cut(render.HealthText(v.Status), ": ")
-		h.Lead, h.Summary = health, []string{summary}
+		h.Lead, h.Summary = healthMarks[v.Health.State], []string{summary}
 		var because []string
 		h.Protection, because = v.protection()
 		h.Because = slices.DeleteFunc(slices.Clone(first(because, findingsShown)), func(b string) bool {

@@ -88,11 +88,6 @@ func TestOverviewLeadsWithHealthAndShowsEachCauseOnce(t *testing.T) {
 	if text := rendered(t, newLive("", snapshot{status: leaderless}), "more"); !strings.Contains(text, "no primary") || strings.Contains(text, "Switch over") {
 		t.Errorf("a database without a primary is shown as:\n%s", text)
 	}
-	old := statusOf(3, 1)
-	old.Health = api.ServiceHealth{}
-	if h := newLive("", snapshot{status: old}).Headline(); h.Lead.Word != "Protected" {
-		t.Errorf("with a coordinator that reports no health, the headline is %+v", h)
-	}
 }
 
 func TestTablesEscapeText(t *testing.T) {
