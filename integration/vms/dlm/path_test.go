@@ -56,6 +56,7 @@ func TestBlockedPathAndCrashInMaintenance(t *testing.T) {
 		survivor.Run("paceline --yes maintenance on")
 		victim.Run(before)
 		victim.CutPower()
+		survivor.Run("systemd-run sh -c 'cat /srv/files/values-*'") // the counter may wait for an fcntl lock, which causes no traffic
 		awaitProblem(survivor, "no node is fenced automatically in maintenance mode")
 		t.Log(survivor.Run("paceline status || :"))
 		survivor.Run("paceline --yes node fence " + victim.Name)
