@@ -24,8 +24,8 @@ func (r *Request) Hide(text string) string {
 		if line = strings.TrimSpace(line); len(line) < SecretMin {
 			continue
 		}
-		quoted := strconv.Quote(line) // as messages have it
-		for _, value := range slices.Compact([]string{line, quoted[1 : len(quoted)-1]}) {
+		quoted := strconv.Quote(line) // messages may quote it, or collapse its white space
+		for _, value := range slices.Compact([]string{strings.Join(strings.Fields(line), " "), line, quoted[1 : len(quoted)-1]}) {
 			markSecret(hidden, text, value, false)
 			for i, at := 0, 0; len(pieces) > 1 && i < len(pieces); i++ {
 				markSecret(hidden[at:], pieces[i], value, i > 0 && i < len(pieces)-1)

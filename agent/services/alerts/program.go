@@ -41,8 +41,8 @@ func (w *dispatcher) deliver(ctx context.Context, to Receiver, events []Event, l
 		return to.IsAgent(), err
 	}
 	to.Params, req.Earlier = req.Params, cib.CredentialsIn(req.Params)
-	own := output.Secrets(req)
-	defer func() { err = output.HideError(output.WithGiven(ctx, w.c.Given), err, own...) }() // programs and servers may repeat a credential
+	ctx, to.secrets = output.WithGiven(ctx, w.c.Given), output.Secrets(req)
+	defer func() { err = output.HideError(ctx, err, to.secrets...) }() // programs and servers may repeat a credential
 	if to.Path == cib.AlertWebhook {
 		if req, err = w.c.Secrets.Resolve(resources.Request{Params: map[string]string{"to": to.Recipient}}); err != nil {
 			return false, err
@@ -102,13 +102,13 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 	if errors.Is(err, exec.ErrWaitDelay) {
 		err = nil // the agent may leave background processes
 	}
-	switch {
+	switch said := plain(output.Hide(ctx, string(tail.Data), to.secrets...)); { // masked while its cut is at the beginning
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s did not exit within %v and was killed", to.Path, to.Timeout)
-	case plain(string(tail.Data)) != "":
-		return fmt.Errorf("%s: %w: %s", to.Path, err, plain(string(tail.Data)))
+	case said != "":
+		return fmt.Errorf("%s: %w: %s", to.Path, err, said)
 	}
 	return fmt.Errorf("%s: %w", to.Path, err)
 }

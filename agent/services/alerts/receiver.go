@@ -31,6 +31,7 @@ type Receiver struct {
 	selected   *cib.AlertSelect
 	attributes []string // empty with selected attributes: all
 	findings   bool
+	secrets    []string // the credentials of the delivery in progress
 }
 
 // IsAgent reports whether the receiver is an alert agent.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/resources/host/output"
 )
 
 // notification has the format of Alertmanager's webhook payload, version 4, so that existing receivers accept it.
@@ -175,7 +176,7 @@ func (w *dispatcher) post(ctx context.Context, to *Receiver, id string, text []b
 		final = true
 	}
 	if resp.StatusCode/100 != 2 {
-		answer := string(response) // error pages often repeat the path, which is a credential
+		answer := output.Hide(ctx, string(response), to.secrets...) // error pages often repeat the path, which is a credential
 		for _, credential := range []string{req.URL.RawQuery, req.URL.EscapedPath(), req.URL.Path, to.Params["token"], to.Params["routing_key"]} {
 			if len(credential) > 1 {
 				answer = strings.ReplaceAll(answer, credential, cib.Mask)
