@@ -34,3 +34,27 @@ primitive disk ocf:heartbeat:Dummy
 	}
 	expect(t, "another device", text(r.Problems(parse(t, base+"primitive x ocf:paceline:mount params device=/dev/b directory=/x"))), "")
 }
+
+// A configuration of an earlier release keeps its fault, and can still be edited, but not made worse.
+func TestAKnownFaultExcusesNoFurtherMount(t *testing.T) {
+	r := newReview(t)
+	const refused = "corrupts a local file system on /dev/a"
+	mount := func(id, options string) string {
+		return "primitive " + id + " ocf:paceline:mount params device=/dev/a directory=/" + id + " options=" + options + "\n"
+	}
+	two := mount("w", "rw") + mount("x", "rw")
+	three := two + mount("y", "ro")
+	for _, c := range []struct{ old, next, want string }{
+		{two, two + "clone c w", refused},
+		{two, three, refused},
+		{three, three + "clone c y", refused},
+		{two + "clone c w meta clone-max=1", two + "clone c w", refused},
+		{three + "group g w x", three, refused},
+		{three, two, ""},
+		{three, three + "group g w x", ""},
+		{two + "clone c w", two, ""},
+		{two, mount("w", "noatime") + mount("x", "rw"), ""},
+	} {
+		expect(t, c.old+"to\n"+c.next, text(r.NewProblems(parse(t, c.old), parse(t, c.next))), c.want)
+	}
+}

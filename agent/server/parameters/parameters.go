@@ -48,6 +48,7 @@ type primitive struct {
 	meta     map[string]string   // the meta attributes that parameters can conflict with, named as agents get them
 	cloned   bool                // see cluster.Definition
 	unit     string              // the ID of its group if that stops as a whole before it starts on another node, or else its own
+	exposure int                 // grows with each clone or unit that may mount its device beside another
 }
 
 func (p primitive) params() map[string]string { return p.variants[0] }
@@ -206,6 +207,7 @@ func (r *Review) NewProblems(old, next *cib.Configuration) []api.Problem {
 	})
 	for _, p := range nextList {
 		was, existed := before[p.id]
+		existed = existed && p.exposure <= was.exposure // a known fault excuses nothing that makes it worse
 		if existed && p.sameParams(was) && maps.Equal(p.meta, was.meta) {
 			continue
 		}
