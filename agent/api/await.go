@@ -103,8 +103,9 @@ func (r *ChangeReply) Conclude(o Outcome, limit time.Duration) {
 	}
 }
 
-// change posts a change, and follows it to its result if the client is set to do so.
-func (c *Client) change(ctx context.Context, path string, body any, wait Duration, limit time.Duration) (*ChangeReply, error) {
+// change posts a change, and follows it to its result if the client is set to do so. The request may take extra longer than usual.
+func (c *Client) change(ctx context.Context, path string, body any, wait Duration, extra time.Duration) (*ChangeReply, error) {
+	limit := RequestMax + time.Duration(wait) + extra
 	if !c.AwaitResults || wait <= 0 {
 		return post[ChangeReply](ctx, c, path, body, limit)
 	}

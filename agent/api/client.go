@@ -164,12 +164,12 @@ func (c *Client) Wait(ctx context.Context, revision uint64, d time.Duration) (*W
 
 // Change changes the configuration.
 func (c *Client) Change(ctx context.Context, r ChangeRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/configuration", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/configuration", r, r.Wait, 0)
 }
 
 // Node sets a node's mode: standby, online, maintenance, ready.
 func (c *Client) Node(ctx context.Context, node, mode string, r NodeRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/nodes/"+url.PathEscape(node)+"/"+mode, r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/nodes/"+url.PathEscape(node)+"/"+mode, r, r.Wait, 0)
 }
 
 // Fence fences a node and returns when that has ended.
@@ -183,12 +183,12 @@ func (c *Client) Fence(ctx context.Context, r FenceRequest) (*FenceReply, error)
 
 // Resource acts on a resource: start, stop, restart, move, clear.
 func (c *Client) Resource(ctx context.Context, resource, verb string, r ResourceRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/"+verb, r, r.Wait, 2*(WaitDefault+RequestMax+time.Duration(r.Wait)))
+	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/"+verb, r, r.Wait, 2*WaitDefault+RequestMax+time.Duration(r.Wait))
 }
 
 // Cleanup forgets failures.
 func (c *Client) Cleanup(ctx context.Context, r CleanupRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/cleanup", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/cleanup", r, r.Wait, 0)
 }
 
 // Checkup looks for what is wrong, or will be, with the whole cluster.
@@ -217,27 +217,27 @@ func (c *Client) Report(ctx context.Context, node string, span ReportSpan) (*Rep
 
 // Refresh forgets what is known of resources, so that their agents are asked anew.
 func (c *Client) Refresh(ctx context.Context, r CleanupRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/refresh", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/refresh", r, r.Wait, 0)
 }
 
 // ResourceValue sets or deletes a parameter, meta attribute or utilization of a resource.
 func (c *Client) ResourceValue(ctx context.Context, resource string, r ValueRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/value", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/value", r, r.Wait, 0)
 }
 
 // NodeValue sets or deletes an attribute or capacity of a node.
 func (c *Client) NodeValue(ctx context.Context, node string, r ValueRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/nodes/"+url.PathEscape(node)+"/value", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/nodes/"+url.PathEscape(node)+"/value", r, r.Wait, 0)
 }
 
 // Failcount sets or deletes fail counts of a resource.
 func (c *Client) Failcount(ctx context.Context, resource string, r FailcountRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/failcount", r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/resources/"+url.PathEscape(resource)+"/failcount", r, r.Wait, 0)
 }
 
 // Ticket acts on a ticket at this site: grant, revoke, standby, activate, delete.
 func (c *Client) Ticket(ctx context.Context, ticket string, r TicketRequest) (*ChangeReply, error) {
-	return c.change(ctx, "/v1/tickets/"+url.PathEscape(ticket), r, r.Wait, RequestMax+time.Duration(r.Wait))
+	return c.change(ctx, "/v1/tickets/"+url.PathEscape(ticket), r, r.Wait, 0)
 }
 
 // Purge has pages leave the caches of a resource on every node.

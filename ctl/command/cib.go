@@ -48,7 +48,7 @@ func runCIBNew(in *invocation) error {
 	}
 	s := draft.New(0, &cib.Configuration{})
 	if !in.c.Bool("empty") {
-		base, err := in.api.Configuration(in.ctx, 0)
+		base, err := in.committed()
 		if err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func runCIBImport(in *invocation) error {
 	if err := d.checkUnused(name); err != nil {
 		return err
 	}
-	base, err := in.api.Configuration(in.ctx, 0)
+	base, err := in.committed()
 	if err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func runCIBCommit(in *invocation) error {
 		return err
 	}
 	if rev, _ := s.Base(); rev == 0 { // made empty: it is the desired state as a whole
-		latest, err := in.api.Configuration(in.ctx, 0)
+		latest, err := in.committed()
 		if err != nil {
 			return err
 		}
@@ -308,7 +308,7 @@ func resetShadow(in *invocation, name string) error {
 	if _, err := d.read(name); errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
 		return err
 	}
-	base, err := in.api.Configuration(in.ctx, 0)
+	base, err := in.committed()
 	if err != nil {
 		return err
 	}

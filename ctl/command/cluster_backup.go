@@ -125,7 +125,7 @@ func runClusterRestore(in *invocation) error {
 		return err
 	}
 	in.printf("backup of cluster %s from %s\n", b.Cluster, b.Created.Local().Format(time.DateTime))
-	current, err := in.api.Configuration(in.ctx, 0)
+	current, err := in.committed()
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (in *invocation) commitSession(s *draft.Session, message string) error {
 		if !errors.Is(err, &api.Error{Code: api.CodeConflict}) || try == commitTries {
 			return err
 		}
-		latest, err := in.api.Configuration(in.ctx, 0)
+		latest, err := in.committed()
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (in *invocation) applyOn(revision int, file string, text []byte, message st
 	if name := in.shadow(); name != "" || in.desk != nil {
 		return usagef("paceline configure apply: --base refers to a cluster revision and cannot be used in an editing session or a shadow copy")
 	}
-	old, err := in.api.Configuration(in.ctx, 0)
+	old, err := in.committed()
 	if err == nil && old.Revision != uint64(revision) {
 		old, err = in.api.Configuration(in.ctx, uint64(revision))
 	}
@@ -314,7 +314,7 @@ func runBlame(in *invocation) error {
 		}
 	}
 	if len(out.Commits) == 0 {
-		conf, err := in.api.Configuration(in.ctx, 0)
+		conf, err := in.committed()
 		if err != nil {
 			return err
 		}
@@ -437,7 +437,7 @@ func runRefreshSession(in *invocation) error {
 	if err != nil || s == nil {
 		return err // without a session there is nothing to drop
 	}
-	latest, err := in.api.Configuration(in.ctx, 0)
+	latest, err := in.committed()
 	if err != nil {
 		return err
 	}

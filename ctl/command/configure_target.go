@@ -69,7 +69,7 @@ func (in *invocation) session() (s *draft.Session, keep func() error, commit boo
 	if s, err = in.editing(); err != nil || s != nil {
 		return s, func() error { in.desk.previewed = false; return nil }, false, err
 	}
-	base, err := in.api.Configuration(in.ctx, 0)
+	base, err := in.committed()
 	if err != nil {
 		return nil, nil, false, err
 	}
@@ -102,6 +102,11 @@ func (in *invocation) lastKnown(err error) {
 	if errors.As(err, &e) {
 		fmt.Fprintf(in.Err, "warning: showing the last state known to this node: %s\n", e.Why)
 	}
+}
+
+// committed returns the cluster's current configuration.
+func (in *invocation) committed() (*api.ConfigurationReply, error) {
+	return in.api.Configuration(in.ctx, 0)
 }
 
 // reconfigure replaces the configuration by what make makes of the current one: in the shell as one step of its session, in a shadow

@@ -85,7 +85,7 @@ func runResourceValues(section string) func(*invocation) error {
 }
 
 func (in *invocation) showResourceValues(v valueAct, section string) error {
-	conf, err := in.api.Configuration(in.ctx, 0)
+	conf, err := in.committed()
 	if err != nil {
 		return err
 	}

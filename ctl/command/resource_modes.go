@@ -226,7 +226,7 @@ var resourceConstraintsCommand = command{
 
 // runConstraints lists the constraints that name a resource, or something it is part of.
 func runConstraints(in *invocation) error {
-	conf, err := in.api.Configuration(in.ctx, 0)
+	conf, err := in.committed()
 	if err != nil {
 		return err
 	}

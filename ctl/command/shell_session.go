@@ -17,7 +17,7 @@ func (in *invocation) editing() (*draft.Session, error) {
 		return nil, nil
 	}
 	if in.desk.session == nil {
-		base, err := in.api.Configuration(in.ctx, 0)
+		base, err := in.committed()
 		if err != nil {
 			return nil, err
 		}

@@ -57,7 +57,7 @@ func runTrace(on bool) func(*invocation) error {
 
 // untraceAll takes the values away from a resource and from each of its operations that has them.
 func (in *invocation) untraceAll(id string, values []api.ValueRequest, yes bool) error {
-	conf, err := in.api.Configuration(in.ctx, 0)
+	conf, err := in.committed()
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func (in *invocation) refusedParameters(conf *cib.Configuration, current, found 
 			out = append(out, p)
 		}
 	}
-	committed, err := in.api.Configuration(in.ctx, 0)
+	committed, err := in.committed()
 	if err != nil {
 		return nil
 	}

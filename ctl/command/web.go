@@ -59,7 +59,7 @@ func runWeb(in *invocation) error {
 
 // printWebLinks prints the URLs of the web UI.
 func (in *invocation) printWebLinks() error {
-	conf, err := in.api.Configuration(in.ctx, 0)
+	conf, err := in.committed()
 	if err != nil {
 		return err
 	}
