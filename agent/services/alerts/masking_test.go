@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -39,6 +40,29 @@ func TestAWebhookRevealsNoSecret(t *testing.T) {
 	}))
 	defer s.Close()
 	checkMasking(t, hook(s.URL, cib.FormatSlack))
+}
+
+// Each part of a URL is masked wherever a server repeats it, also if another secret is inside it.
+func TestAWebhookRevealsNoPartOfItsURL(t *testing.T) {
+	for _, response := range []string{"HTTP/1.1 404 no %s\r\n\r\n", "HTTP/1.1 404 no\r\n\r\n%s", "%s\r\n\r\n"} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			user, password, _ := r.BasicAuth()
+			conn, _, err := http.NewResponseController(w).Hijack()
+			if err == nil {
+				_, err = fmt.Fprintf(conn, response, strings.Join([]string{user, password, r.URL.Path, r.RequestURI}, ","))
+				err = errors.Join(err, conn.Close())
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		}))
+		defer s.Close()
+		to := hook(strings.Replace(s.URL, "//", "//QZuser:QZword@", 1)+"/prod/QZ%20path?key=QZkey", cib.FormatSlack)
+		w := &dispatcher{c: Config{Given: func() []string { return []string{"prod"} }}}
+		if _, err := w.deliver(t.Context(), to, []Event{{Text: "one"}}, 0); err == nil || !strings.Contains(err.Error(), "***") || strings.Contains(err.Error(), "QZ") {
+			t.Errorf("for %q, the error is %v", response, err)
+		}
+	}
 }
 
 func TestAnAlertAgentRevealsNoSecret(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"os/exec"
 	"os/user"
@@ -48,6 +49,10 @@ func (w *dispatcher) deliver(ctx context.Context, to Receiver, events []Event, l
 			return false, err
 		}
 		to.Recipient = req.Params["to"]
+	}
+	if u, err := url.Parse(to.Recipient); err == nil && u.Host != "" { // all but its scheme and host is a credential
+		password, _ := u.User.Password()
+		to.secrets = append(to.secrets, u.User.Username(), password, u.RawQuery, u.EscapedPath(), u.Path)
 	}
 	begin := time.Now()
 	switch to.Path {

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"paceline/agent/cib"
 	"paceline/resources/host/output"
 )
 
@@ -176,12 +175,7 @@ func (w *dispatcher) post(ctx context.Context, to *Receiver, id string, text []b
 		final = true
 	}
 	if resp.StatusCode/100 != 2 {
-		answer := output.Hide(ctx, string(response), to.secrets...) // error pages often repeat the path, which is a credential
-		for _, credential := range []string{req.URL.RawQuery, req.URL.EscapedPath(), req.URL.Path, to.Params["token"], to.Params["routing_key"]} {
-			if len(credential) > 1 {
-				answer = strings.ReplaceAll(answer, credential, cib.Mask)
-			}
-		}
+		answer := output.Hide(ctx, string(response), to.secrets...) // before it is cut
 		return final, fmt.Errorf("%s returned %s", to.displayName(), strings.TrimSpace(resp.Status+" "+short(plain(answer), 200)))
 	}
 	return false, nil
