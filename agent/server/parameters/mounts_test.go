@@ -51,7 +51,8 @@ func TestAKnownFaultExcusesNoFurtherMount(t *testing.T) {
 		{two + "clone c w meta clone-max=1", two + "clone c w", refused},
 		{three + "group g w x", three, refused},
 		{three, two, ""},
-		{three, three + "group g w x", ""},
+		{two, mount("w", "rw") + "clone c w", refused},
+		{three, three + "group g w x y", ""},
 		{two + "clone c w", two, ""},
 		{two, mount("w", "noatime") + mount("x", "rw"), ""},
 	} {

@@ -46,9 +46,8 @@ type primitive struct {
 	checker  resources.Checker
 	variants []map[string]string // see settings.ParamVariants
 	meta     map[string]string   // the meta attributes that parameters can conflict with, named as agents get them
-	cloned   bool                // see cluster.Definition
-	unit     string              // the ID of its group if that stops as a whole before it starts on another node, or else its own
-	exposure int                 // grows with each clone or unit that may mount its device beside another
+	shared   []place             // of the mounts that may have its device at the same time
+	place
 }
 
 func (p primitive) params() map[string]string { return p.variants[0] }
@@ -64,7 +63,7 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 	ruledDefaults := s.ParamVariants(&cib.Resource{Params: c.RscDefaults})[1:]
 	s.Primitives(func(x *cib.Resource, ancestors []*cib.Resource) {
 		a := s.Agent(x)
-		p := primitive{id: x.ID, unit: x.ID, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
+		p := primitive{id: x.ID, place: place{unit: x.ID}, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
 		if p.checker = r.checker(p.agent); p.checker == nil {
 			return
 		}
@@ -207,7 +206,8 @@ func (r *Review) NewProblems(old, next *cib.Configuration) []api.Problem {
 	})
 	for _, p := range nextList {
 		was, existed := before[p.id]
-		existed = existed && p.exposure <= was.exposure // a known fault excuses nothing that makes it worse
+		// A known fault excuses no further clone or mount of the device.
+		existed = existed && !slices.ContainsFunc(p.shared, func(other place) bool { return !slices.Contains(was.shared, other) })
 		if existed && p.sameParams(was) && maps.Equal(p.meta, was.meta) {
 			continue
 		}
