@@ -66,7 +66,7 @@ func (w *world) awaitFormerDefinition(old *rsc) {
 			switch {
 			case len(held) == 0:
 				continue
-			case r.agent == settings.VMAgent && haveCommon(disks, settings.Of(&w.cib.Configuration).DiskDigests(r.conf)):
+			case haveCommon(disks, w.disksOf(r)):
 				r.formerWhy = diskInUseText(old, n)
 			case stale && w.takesOverDefinition(r, old, n):
 				r.formerWhy = fmt.Sprintf("%s still runs with the same parameters on %s, and is not restarted while it is unmanaged or in maintenance", old.id, n.name)
@@ -80,11 +80,11 @@ func (w *world) awaitFormerDefinition(old *rsc) {
 	}
 }
 
-// holdReboots blocks the start of an active VM that would boot with a disk that another VM still has open, and reports whether it blocked any.
+// holdReboots blocks the start of an active VM or mount that would restart with a disk that another still has open, and reports whether it blocked any.
 // It runs after propagation, which decides what restarts and what migrates. A live migration opens no new disk.
 func (w *world) holdReboots() (held bool) {
 	for _, r := range w.all {
-		if r.agent != settings.VMAgent || r.removed || !r.primitive() || r.migrating || len(r.running) == 0 {
+		if r.removed || !r.primitive() || r.migrating || len(r.running) == 0 {
 			continue
 		}
 		for _, a := range r.acting(taskStart) {
@@ -100,9 +100,9 @@ func (w *world) holdReboots() (held bool) {
 	return held
 }
 
-// holderOfAddedDisk returns a VM, and its node, that still has a disk open that was given to vm since it booted.
+// holderOfAddedDisk returns a resource, and its node, that still has a disk open that was given to vm since it started.
 func (w *world) holderOfAddedDisk(vm *rsc) (*rsc, *node) {
-	added := settings.Of(&w.cib.Configuration).DiskDigests(vm.conf)
+	added := w.disksOf(vm)
 	for _, n := range vm.running {
 		added = withoutDisks(added, vm.runsWith(n).Disks)
 	}
@@ -126,16 +126,20 @@ func diskInUseText(holder *rsc, n *node) string {
 	if holder.removed {
 		return fmt.Sprintf("the removed resource %s still uses one of its disks on %s, and must stop first", holder.id, n.name)
 	}
-	return fmt.Sprintf("%s still uses one of its disks on %s, until the next boot: run `paceline resource restart %[1]s`", holder.id, n.name)
+	return fmt.Sprintf("%s still uses one of its disks on %s, until it is restarted: run `paceline resource restart %[1]s`", holder.id, n.name)
 }
 
-// formerDisks returns the digests of the disks that a VM has open on n, but no longer has in the configuration.
+// formerDisks returns the digests of the disks that a VM or a mount has open on n, but no longer has in the configuration.
 func (w *world) formerDisks(vm *rsc, n *node) []string {
 	disks := vm.runsWith(n).Disks
 	if len(disks) == 0 || vm.removed {
 		return disks
 	}
-	return withoutDisks(disks, settings.Of(&w.cib.Configuration).DiskDigests(vm.conf))
+	return withoutDisks(disks, w.disksOf(vm))
+}
+
+func (w *world) disksOf(r *rsc) []string {
+	return settings.Of(&w.cib.Configuration).DiskDigests(r.conf)
 }
 
 func withoutDisks(disks, others []string) []string {
@@ -177,16 +181,12 @@ func (r *rsc) hasStarted() bool {
 	return slices.ContainsFunc(r.running, func(n *node) bool { return slices.ContainsFunc(sinceStop(r, n), (*record).started) })
 }
 
-// sameService reports whether r has the parameters with which old runs on n, or is a VM with its identity or one of its disks.
+// sameService reports whether r has the parameters with which old runs on n, one of its disks, or is a VM with its identity.
 func (w *world) sameService(r, old *rsc, n *node) bool {
-	var disks []string
-	if r.agent == settings.VMAgent {
-		if w.paramsOn(r, n)["identity"] == old.id {
-			return true
-		}
-		disks = settings.Of(&w.cib.Configuration).DiskDigests(r.conf)
+	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id {
+		return true
 	}
-	return haveCommon(old.runsWith(n).Disks, disks) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
+	return haveCommon(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
 		return k.interval == 0 && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
 	})
 }

@@ -11,12 +11,20 @@ import (
 // VMAgent is the native agent for virtual machines.
 var VMAgent = cib.Agent{Class: "ocf", Provider: "paceline", Type: "vm"}
 
-// DiskDigests returns a digest of each disk path that a VM has on any node, sorted.
-func (s *Settings) DiskDigests(vm *cib.Resource) []string {
-	var out []string
-	for _, params := range s.ParamVariants(vm) {
-		for disk := range strings.FieldsSeq(params["disk"]) {
-			out = append(out, cib.ParametersDigest(map[string]string{"disk": path.Clean(disk)}))
+// DiskParameters names the parameter with the disks that an agent opens exclusively.
+var DiskParameters = map[cib.Agent]string{VMAgent: "disk", {Class: "ocf", Provider: "paceline", Type: "mount"}: "device"}
+
+// DiskDigests returns a digest of each disk that a VM or a mount has on any node, sorted.
+func (s *Settings) DiskDigests(r *cib.Resource) (out []string) {
+	name := DiskParameters[s.Agent(r)]
+	if name == "" {
+		return nil
+	}
+	for _, params := range s.ParamVariants(r) {
+		for disk := range strings.FieldsSeq(params[name]) {
+			if disk != "none" && disk != "tmpfs" {
+				out = append(out, cib.ParametersDigest(map[string]string{"disk": path.Clean(disk)}))
+			}
 		}
 	}
 	slices.Sort(out)

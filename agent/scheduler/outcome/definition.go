@@ -39,9 +39,9 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	if rec.Operation == resources.Monitor && instance.StateAfter(rec) != instance.Failed && (isStopped(last) || NewestCall(st, resource) == 0) {
 		d.Origin = origin(c, st, resource, agent, rec)
 	}
-	if agent == settings.VMAgent && len(d.Disks) == 0 {
-		if vm := c.Configuration.Resource(cib.BaseID(resource)); vm != nil {
-			d.Disks = settings.Of(&c.Configuration).DiskDigests(vm)
+	if settings.DiskParameters[agent] != "" && len(d.Disks) == 0 {
+		if r := c.Configuration.Resource(cib.BaseID(resource)); r != nil {
+			d.Disks = settings.Of(&c.Configuration).DiskDigests(r)
 		}
 	}
 	d.Store(rec)

@@ -1,0 +1,46 @@
+package scheduler
+
+import (
+	"slices"
+	"testing"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
+)
+
+// Two mounts on two nodes get, lose and exchange devices in every way, also while one of them cannot be stopped.
+func TestAMountWaitsForTheDeviceThatAnotherStillHas(t *testing.T) {
+	params := func(id, device string) map[string]string {
+		return map[string]string{"device": device, "directory": "/" + id}
+	}
+	mount := func(id, device, node string) string {
+		if device == "" {
+			return ""
+		}
+		return "primitive " + id + " ocf:paceline:mount params device=" + device + " directory=/" + id + "\nlocation at-" + id + " " + id + " inf: " + node + "\n"
+	}
+	has := func(c *cib.CIB, id, device, node string) bool {
+		return slices.ContainsFunc(c.NodeState(node).Resources, func(h *cib.ResourceHistory) bool {
+			return h.ID == id && instance.Of(h).MayBeActive() && instance.Of(h).Latest().OpDigest == cib.ParametersDigest(params(id, device))
+		})
+	}
+	devices := []string{"", "/dev/a", "/dev/b", "/dev/c"}
+	for _, before := range []string{"", "/dev/b"} {
+		for _, x := range devices {
+			for _, y := range slices.DeleteFunc(slices.Clone(devices), func(y string) bool { return y == "" || y == x }) {
+				for _, held := range []bool{false, true} {
+					state, next := &cib.CIB{}, mount("x", x, "n1")+mount("y", y, "n2")
+					reconfigured(t, state, n1Online+mount("x", "/dev/a", "n1")+mount("y", before, "n2"))
+					if held {
+						if reconfigured(t, state, n1Maintenance+next); !has(state, "x", "/dev/a", "n1") || has(state, "y", y, "n2") == (y == "/dev/a") {
+							t.Errorf("while x has /dev/a, y must get every other device; it had %q, and then:\n%s", before, next)
+						}
+					}
+					if reconfigured(t, state, n1Online+next); x != "" && !has(state, "x", x, "n1") || !has(state, "y", y, "n2") {
+						t.Errorf("held=%v: the mounts do not get their devices; y had %q, and then:\n%s", held, before, next)
+					}
+				}
+			}
+		}
+	}
+}
