@@ -31,8 +31,7 @@ type attributeCall struct {
 func crmAttribute(c *call) error {
 	var a attributeCall
 	var pattern string
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	a.commands(o)
 	o.text(&a.name, "name", "n", "attr-name")
 	o.text(&a.id, "id", "i", "attr-id")
@@ -82,8 +81,7 @@ func (a *attributeCall) commands(o *options) {
 func crmMaster(c *call) error {
 	var a attributeCall
 	var rsc string
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	a.commands(o)
 	o.text(&rsc, "resource", "r")
 	o.text(&a.node, "node", "N", "node-uname", "U", "uname")

@@ -39,8 +39,7 @@ func cibAdmin(c *call) error {
 	var node string
 	var yes bool
 	a.interrupted = c.ctx.Err
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.command(&a.command, "query", "Q")
 	o.command(&a.command, "create", "C")
 	o.command(&a.command, "modify", "M")

@@ -14,8 +14,7 @@ import (
 // fence agents call it.
 func cmapTool(c *call) error {
 	var exact, quiet, ignored bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.bool(&exact, "g")
 	o.bool(&quiet, "q")
 	o.bool(&ignored, "b")

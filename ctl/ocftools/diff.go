@@ -15,8 +15,7 @@ var versionAttributes = []string{"admin_epoch", "epoch", "num_updates"}
 func crmDiff(c *call) error {
 	var original, originalText, next, nextText, patch string
 	var noVersion, asCIB bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.text(&original, "original", "o")
 	o.text(&originalText, "original-string", "O")
 	o.text(&next, "new", "n")

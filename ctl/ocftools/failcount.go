@@ -13,8 +13,7 @@ import (
 func crmFailcount(c *call) error {
 	var rsc, node, operation, interval string
 	var query, remove, quiet bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.text(&rsc, "resource", "r", "resource-id")
 	o.node(&node, "node", "N", "node-uname", "U", "uname")
 	o.text(&operation, "operation", "n")

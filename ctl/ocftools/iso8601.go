@@ -15,8 +15,7 @@ const exitInvalidParameter = 2
 // iso8601 checks a date as the scheduler reads it. pcs and crmsh call it for each date in a rule.
 func iso8601(c *call) error {
 	var date string
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.text(&date, "date", "d")
 	o.refused("this tool only checks dates: use date(1)", "now", "n", "period", "p", "duration", "D", "expected", "E", "seconds", "s", "epoch", "S",
 		"local", "L", "ordinal", "O", "week", "W")

@@ -31,8 +31,7 @@ func crmMon(c *call) error {
 	var asXML, yes, simple, quiet, hide bool
 	var ignored string
 	flags := map[string]*bool{}
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.bool(&yes, "one-shot", "1")
 	o.bool(&yes, "disable-ncurses", "N")
 	o.bool(&asXML, "as-xml", "X")

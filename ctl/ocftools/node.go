@@ -12,8 +12,7 @@ import (
 func crmNode(c *call) error {
 	var command, id string
 	var yes bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.command(&command, "cluster-id", "i")
 	o.command(&command, "list", "l")
 	o.command(&command, "name", "n")
@@ -102,8 +101,7 @@ func (c *call) printNodes(command, id, here string, nodes []api.Node) error {
 func crmAdmin(c *call) error {
 	var command, value, ignored string
 	var quiet, export bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.command(&command, "dc_lookup", "D")
 	o.commandWith(&command, &value, "status", "S")
 	o.command(&command, "pacemakerd", "P")

@@ -98,8 +98,9 @@ func (o *options) refused(why string, names ...string) {
 // has says whether an option was given, by the first of its names.
 func (o *options) has(name string) bool { return o.given[name] }
 
-// common adds the options that all tools have. A tool may give their names another meaning.
-func (o *options) common(c *call) {
+// commonOptions returns the options that all tools have. A tool may give their names another meaning.
+func commonOptions(c *call) *options {
+	o := newOptions()
 	o.text(&c.out.form, "output-as")
 	o.text(&c.out.to, "output-to")
 	o.bool(new(bool), "text-fancy")
@@ -116,6 +117,7 @@ func (o *options) common(c *call) {
 		c.say(text + "\n")
 		o.stopped = failure{code: exitOK}
 	}, "help", "help-all", "h", "?")
+	return o
 }
 
 // parse reads the arguments, and begins the output.

@@ -14,8 +14,7 @@ const exitNotQuorate = 2
 // quorumTool prints the quorum and the members in the layout of corosync-quorumtool.
 func quorumTool(c *call) error {
 	var list, implied bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.bool(&list, "l")
 	o.bool(&implied, "s", "p")
 	o.refused("the cluster manages votes automatically: see `paceline cluster status`", "e", "v", "n", "f", "m")

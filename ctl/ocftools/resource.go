@@ -53,8 +53,7 @@ var resourceCommands = map[string]struct {
 func crmResource(c *call) error {
 	r := resourceCall{command: "list"}
 	var yes bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	for _, names := range [][]string{
 		{"list", "L"}, {"list-raw", "l"}, {"list-operations", "O"}, {"list-all-operations", "o"}, {"list-standards"}, {"list-ocf-providers"},
 		{"query-xml", "q"}, {"query-xml-raw", "w"}, {"locate", "W"}, {"constraints", "a"}, {"stack", "A"}, {"why", "Y"},

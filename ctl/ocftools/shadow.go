@@ -26,8 +26,7 @@ func shadowPath(name string, env func(string) string) string {
 func crmShadow(c *call) error {
 	var command, name string
 	var force, implied bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	for _, names := range [][]string{{"which", "w"}, {"display", "p"}, {"diff", "d"}, {"file", "F"}} {
 		o.command(&command, names...)
 	}

@@ -19,8 +19,7 @@ func crmSimulate(c *call) error {
 	var source cibCall
 	var saveInput, saveOutput, saveGraph string
 	var live, simulate, implied, quiet bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.bool(&live, "live-check", "L")
 	o.text(&source.file, "xml-file", "x")
 	o.bool(&source.pipe, "xml-pipe", "p")

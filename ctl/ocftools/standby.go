@@ -13,8 +13,7 @@ func crmStandby(c *call) error {
 	var node, update, lifetime string
 	var quiet bool
 	command := "query"
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.text(&node, "node", "N", "node-uname", "U", "uname")
 	o.commandWith(&command, &update, "update", "v", "attr-value")
 	o.section(&lifetime)

@@ -10,8 +10,7 @@ func stonithAdmin(c *call) error {
 	var command, node, agent, ignored string
 	var implied bool
 	var parameters []string
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.commandWith(&command, &node, "history", "H")
 	o.command(&command, "list-installed", "I")
 	o.command(&command, "metadata", "M")

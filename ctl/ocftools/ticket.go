@@ -21,8 +21,7 @@ type ticketCall struct {
 func crmTicket(c *call) error {
 	t := ticketCall{command: "info"}
 	var yes bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	for _, names := range [][]string{
 		{"info", "l"}, {"details", "L"}, {"raw", "w"}, {"query-xml", "q"}, {"constraints", "c"},
 		{"grant", "g"}, {"revoke", "r"}, {"standby", "s"}, {"activate", "a"}, {"cleanup", "C"},
@@ -137,8 +136,7 @@ func (t *ticketCall) constraints(c *call, state *cib.CIB) error {
 func crmVerify(c *call) error {
 	var a cibCall
 	var live bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.bool(&live, "live-check", "L")
 	o.text(&a.file, "xml-file", "x")
 	o.bool(&a.pipe, "xml-pipe", "p")

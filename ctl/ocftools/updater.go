@@ -26,8 +26,7 @@ func attrdUpdater(c *call) error {
 	u := updaterCall{command: "query"}
 	var ignored string
 	var yes bool
-	o := newOptions()
-	o.common(c)
+	o := commonOptions(c)
 	o.commandWith(&u.command, &u.value, "update", "U", "v")
 	o.commandWith(&u.command, &u.value, "update-both", "B")
 	o.command(&u.command, "update-delay", "Y")
