@@ -210,7 +210,10 @@ func (w *world) definitionUpdates() (changes []cib.Change) {
 				continue
 			}
 			old, next := transition.DefinitionOf(op), w.configured(r)
-			if next.Disks, next.Origin = old.Disks, old.Origin; next.Equal(old) {
+			if next.Disks, next.Origin = old.Disks, old.Origin; old.Disks == nil { // an earlier release may have started it
+				next.Disks = w.disksOf(r)
+			}
+			if next.Equal(old) {
 				continue
 			}
 			if refs == nil {

@@ -139,7 +139,7 @@ func (w *world) formerDisks(vm *rsc, n *node) []string {
 }
 
 func (w *world) disksOf(r *rsc) []string {
-	return settings.Of(&w.cib.Configuration).DiskDigests(r.conf)
+	return settings.Of(&w.cib.Configuration).DiskDigests(r.conf, r.agent)
 }
 
 func withoutDisks(disks, others []string) []string {

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
@@ -31,6 +32,9 @@ func TestAMountWaitsForTheDeviceThatAnotherStillHas(t *testing.T) {
 				for _, held := range []bool{false, true} {
 					state, next := &cib.CIB{}, mount("x", x, "n1")+mount("y", y, "n2")
 					reconfigured(t, state, n1Online+mount("x", "/dev/a", "n1")+mount("y", before, "n2"))
+					if x == "/dev/c" {
+						upgrade(t, state)
+					}
 					if held {
 						if reconfigured(t, state, n1Maintenance+next); !has(state, "x", "/dev/a", "n1") || has(state, "y", y, "n2") == (y == "/dev/a") {
 							t.Errorf("while x has /dev/a, y must get every other device; it had %q, and then:\n%s", before, next)
@@ -43,4 +47,18 @@ func TestAMountWaitsForTheDeviceThatAnotherStillHas(t *testing.T) {
 			}
 		}
 	}
+}
+
+// upgrade removes what an earlier release did not record on n1, and commits what the coordinator adds.
+func upgrade(t *testing.T, c *cib.CIB) {
+	for _, h := range c.NodeState("n1").Resources {
+		for _, op := range h.Ops {
+			op.Extra = nil
+		}
+	}
+	next, err := cib.Apply(c, cib.Change{Batch: DefinitionUpdates(c, time.Unix(1900000000, 0))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	*c = *owned(next)
 }

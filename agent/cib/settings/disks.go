@@ -15,8 +15,8 @@ var VMAgent = cib.Agent{Class: "ocf", Provider: "paceline", Type: "vm"}
 var DiskParameters = map[cib.Agent]string{VMAgent: "disk", {Class: "ocf", Provider: "paceline", Type: "mount"}: "device"}
 
 // DiskDigests returns a digest of each disk that a VM or a mount has on any node, sorted.
-func (s *Settings) DiskDigests(r *cib.Resource) (out []string) {
-	name := DiskParameters[s.Agent(r)]
+func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) {
+	name := DiskParameters[agent]
 	if name == "" {
 		return nil
 	}

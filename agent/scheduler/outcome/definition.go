@@ -41,7 +41,7 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	}
 	if settings.DiskParameters[agent] != "" && len(d.Disks) == 0 {
 		if r := c.Configuration.Resource(cib.BaseID(resource)); r != nil {
-			d.Disks = settings.Of(&c.Configuration).DiskDigests(r)
+			d.Disks = settings.Of(&c.Configuration).DiskDigests(r, agent)
 		}
 	}
 	d.Store(rec)
