@@ -44,6 +44,8 @@ func openDevice(path string, timeout, pretimeout time.Duration) (_ *device, err 
 	if err := checkDriver("/sys", info); err != nil {
 		return nil, fmt.Errorf("open watchdog %s: %w", path, err)
 	}
+	// ipmi_watchdog keeps its pretimeout, and would panic at once with a shorter timeout. A device that has none returns an error.
+	_ = unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, 0)
 	// Some drivers can do more than they announce. The timeout is read back below.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int((timeout+time.Second-1)/time.Second)); err != nil && info.Options&unix.WDIOF_SETTIMEOUT != 0 {
 		return nil, fmt.Errorf("set the timeout of watchdog %s to %v: %w", path, timeout, err)
