@@ -59,10 +59,16 @@ func (h agentHost) Coordinating(attribute string) (cluster.Term, <-chan struct{}
 	return cluster.Term{Number: term, Fencing: settings.FencingEnabled(snap.CIB), Members: membersOf(snap.CIB, h.n.View(), attribute)}, changed
 }
 
-func (h agentHost) RequestFencing(ctx context.Context, term uint64, id, why string) error {
+// blockedPath is the value of the attribute terminate that tells the DLM's request from an operator's. Every release takes a number for true.
+const blockedPath = "21064"
+
+func (h agentHost) RequestFencing(ctx context.Context, term uint64, id string, due bool) error {
 	node, _ := h.n.View().ByID(id)
-	h.n.log.Error("a node has to be fenced", "target", node.Name, "cause", why)
-	change := cib.Change{SetTransient: &cib.SetTransient{NodeID: id, Name: "terminate", Value: new("true")}}
+	why, change := "its path for the DLM works again", cib.Change{SetTransient: &cib.SetTransient{NodeID: id, Name: "terminate"}}
+	if due {
+		why, change.SetTransient.Value = "its path for the DLM (TCP port 21064) has been blocked for a minute", new(blockedPath)
+	}
+	h.n.log.Error("a node's need for fencing has changed", "target", node.Name, "due", due, "cause", why)
 	_, err := h.n.Commit(ctx, store.Command{Change: change, Term: term, User: "pacelined", Message: why})
 	return err
 }
@@ -76,11 +82,12 @@ func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cl
 		}
 		seen, known := view.ByID(st.ID)
 		address, _ := netip.ParseAddr(seen.Addr) // invalid if it has none
-		down, doomed := st.Expected == "down", settings.True(extension.Transient(st, "terminate"), false)
+		down, terminate := st.Expected == "down", extension.Transient(st, "terminate")
+		doomed := terminate == blockedPath
 		members = append(members, cluster.Member{
 			ID: st.ID, Number: number.Number, Address: address, Boot: st.Boot, Attribute: extension.Transient(st, attribute),
-			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "",
-			Lost:        !known || seen.Status != membership.Alive || !down && (doomed || !settings.InMembership(st)),
+			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "", Doomed: doomed,
+			Lost:        !known || seen.Status != membership.Alive || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
 			Coordinator: st.ID == c.Header.DCUUID, Maintenance: s.Maintenance() || s.NodeTrue(c.NodeByID(st.ID), st, "maintenance"),
 		})
 	}

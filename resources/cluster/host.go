@@ -37,8 +37,9 @@ type Host interface {
 	DialCoordinator(ctx context.Context) (net.Conn, error)
 	// Coordinating returns the present term if this node is the coordinator, and a channel that is closed when the answer may have changed.
 	Coordinating(attribute string) (Term, <-chan struct{})
-	// RequestFencing commits that the member with an ID has to be fenced. It fails unless this node still coordinates in that term.
-	RequestFencing(ctx context.Context, term uint64, id, why string) error
+	// RequestFencing commits that the member with an ID has to be fenced for a blocked path of the DLM, or no longer. It fails unless this
+	// node still coordinates in that term.
+	RequestFencing(ctx context.Context, term uint64, id string, due bool) error
 }
 
 // Store holds what the instances of an agent must agree on. Reads go to the coordinator, and writes return after the commit.

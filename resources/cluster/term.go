@@ -19,6 +19,7 @@ type Member struct {
 	Fenced    bool       // and has not joined since
 	Left      bool       // its daemon shut down gracefully; unmanaged resources may still be active
 	Lost      bool       // it is unreachable, or due to be fenced
+	Doomed    bool       // by Host.RequestFencing
 
 	Coordinator bool
 	Maintenance bool // of the node or the cluster

@@ -166,11 +166,12 @@ func (n *node) SetTransient(_ context.Context, _, name, value string) (err error
 	return err
 }
 
-func (n *node) RequestFencing(_ context.Context, term uint64, id, _ string) error {
+func (n *node) RequestFencing(_ context.Context, term uint64, id string, due bool) error {
 	n.lab.change(func() {
 		for i, other := range n.lab.nodes {
 			if other.name == id && term == n.lab.term.Number {
-				other.attributes["terminate"], n.lab.term.Members[i].Lost = "true", true
+				other.attributes["terminate"] = map[bool]string{true: "true"}[due]
+				n.lab.term.Members[i].Lost, n.lab.term.Members[i].Doomed = due, due
 			}
 		}
 	})

@@ -51,19 +51,21 @@ func (s *server) follow(ctx context.Context) {
 		var changed <-chan struct{}
 		var coordinating bool
 		var victim string
+		var due bool
 		s.mu.Lock()
 		if len(s.streams) > 0 {
 			coordinating, changed = s.refresh()
 		}
 		if coordinating && surveyDue == nil {
-			victim, surveyDue = s.core.Survey(time.Now()), time.After(s.interval)
+			victim, due = s.core.Survey(time.Now())
+			surveyDue = time.After(s.interval)
 			s.flush()
 		}
 		term := s.term
 		s.mu.Unlock()
 		if victim != "" {
-			if err := s.host.RequestFencing(ctx, term, victim, "its path for the DLM (TCP port 21064) has been blocked for a minute"); err != nil {
-				s.log.Warn("cannot request the fencing of a node whose path for the DLM is blocked", "cause", err)
+			if err := s.host.RequestFencing(ctx, term, victim, due); err != nil {
+				s.log.Warn("cannot request or withdraw the fencing of a node whose path for the DLM is blocked", "cause", err)
 			}
 		}
 		select {
@@ -95,10 +97,7 @@ func (s *server) refresh() (coordinating bool, changed <-chan struct{}) {
 	}
 	facts := map[string]lockspace.Facts{}
 	for _, m := range term.Members {
-		facts[m.ID] = lockspace.Facts{
-			Boot: m.Boot, Token: m.Attribute, Number: m.Number, Address: m.Address, Fenced: m.Fenced, Left: m.Left, Lost: m.Lost,
-			Coordinator: m.Coordinator, Maintenance: m.Maintenance,
-		}
+		facts[m.ID] = m
 	}
 	s.core.SetFacts(facts, term.Fencing)
 	s.flush()

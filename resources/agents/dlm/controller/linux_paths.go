@@ -36,6 +36,9 @@ func unresponsivePeers(port, retries int) lockspace.Attempts {
 			var peer []byte
 			var state, retransmissions, probes int
 			_, err := fmt.Sscanf(line, "%s %s %x:%s %x %s %s %x %s %d", &skip, &skip, &peer, &skip, &state, &skip, &skip, &retransmissions, &skip, &probes)
+			if state == connecting {
+				retransmissions += 2 // its first timeout is five times as long, and it lives for only two minutes
+			}
 			if err != nil || state != established && state != connecting || max(retransmissions, probes) < retries {
 				continue
 			}

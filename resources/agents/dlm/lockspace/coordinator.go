@@ -2,26 +2,16 @@ package lockspace
 
 import (
 	"maps"
-	"net/netip"
 	"reflect"
 	"slices"
 
 	"paceline/resources/agents/dlm/plock"
+	"paceline/resources/cluster"
 )
 
 // Facts is what the cluster has committed about a node, and whether it is reachable.
-type Facts struct {
-	Boot    string
-	Token   string // the value of Attribute; a fencing or a reboot removes it
-	Number  uint32
-	Address netip.Addr
-	Fenced  bool // and has not joined since
-	Left    bool // its daemon shut down gracefully; unmanaged resources may still be active
-	Lost    bool // unreachable, or due to be fenced
-
-	Coordinator bool
-	Maintenance bool // of the node or the cluster
-}
+// Its Attribute is the token of its controller; a fencing or a reboot removes it.
+type Facts = cluster.Member
 
 // Conn identifies a connection from a node. It is never zero.
 type Conn uint64
@@ -172,7 +162,7 @@ func (c *Coordinator) gone(m Member) bool {
 	if !known || f.Fenced {
 		return true
 	}
-	return (f.Left || !f.Lost) && (f.Boot != m.Boot || f.Token != "" && f.Token != m.Token)
+	return (f.Left || !f.Lost) && (f.Boot != m.Boot || f.Attribute != "" && f.Attribute != m.Token)
 }
 
 // advance does whatever the present state allows.
@@ -216,12 +206,12 @@ func (c *Coordinator) welcome() {
 			continue
 		}
 		for node, f := range c.facts {
-			if f.Token != l.token || f.Fenced || !f.Address.IsValid() {
+			if f.Attribute != l.token || f.Fenced || !f.Address.IsValid() {
 				continue
 			}
 			c.disconnect(node)
 			l.node = node
-			self := Member{Node: node, Boot: f.Boot, Token: f.Token, Number: f.Number, Address: f.Address}
+			self := Member{Node: node, Boot: f.Boot, Token: f.Attribute, Number: f.Number, Address: f.Address}
 			c.out = append(c.out, Output{Conn: conn, Message: Down{Welcome: &Welcome{Term: c.term, Self: self, Fencing: c.fencing}}})
 		}
 	}
@@ -231,7 +221,7 @@ func (c *Coordinator) welcome() {
 func (c *Coordinator) unknown() (nodes []string) {
 	reported := func(node, token string) bool { s := c.sessions[node]; return s != nil && s.self.Token == token }
 	for node, f := range c.facts {
-		if f.Token != "" && f.Token != Off && !f.Fenced && !reported(node, f.Token) {
+		if f.Attribute != "" && f.Attribute != Off && !f.Fenced && !reported(node, f.Attribute) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -256,8 +246,8 @@ func (c *Coordinator) named() (members []Member) {
 
 func (c *Coordinator) tokens() (tokens []string) {
 	for _, f := range c.facts {
-		if f.Token != "" && f.Token != Off {
-			tokens = append(tokens, f.Token)
+		if f.Attribute != "" && f.Attribute != Off {
+			tokens = append(tokens, f.Attribute)
 		}
 	}
 	for _, s := range c.sessions {

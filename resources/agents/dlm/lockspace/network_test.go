@@ -121,13 +121,17 @@ func (w *world) survey() {
 			s.paths.Survey = w.leader.survey.serial
 		}
 	}
-	victim := w.leader.Survey(w.now)
+	victim, due := w.leader.Survey(w.now)
 	for _, m := range w.machines {
-		if m.id == victim {
+		if m.id == victim && !due {
+			w.seen["withdrawn fencing"]++
+			m.doomed = false
+			w.commit(m, func(f *Facts) { f.Lost, f.Doomed = false, false })
+		} else if m.id == victim {
 			w.checkVerdict(m)
 			w.seen["fencing for a blocked path"]++
 			m.doomed = true
-			w.commit(m, func(f *Facts) { f.Lost = true })
+			w.commit(m, func(f *Facts) { f.Lost, f.Doomed = true, true })
 		}
 	}
 }

@@ -10,6 +10,8 @@ type outage struct {
 	*world
 	sides  [2][]*machine // a machine on neither reaches both
 	fenced []*machine
+
+	deviceFails bool
 }
 
 // simulateOutage runs one seed: an outage that is brief, ends at some time, or lasts.
@@ -48,8 +50,16 @@ func simulateOutage(seed uint64, broken defect) *world {
 		o.run(1+w.rand.IntN(45), true)
 		o.expectNoFencing("for a short interruption")
 	case 2:
-		o.run(w.rand.IntN(150), true)
+		o.deviceFails = seed%3 != 0
+		if o.run(w.rand.IntN(150), true); o.deviceFails {
+			o.calm()
+			o.run(210, false)
+		}
 		o.end()
+		o.run(30, false)
+		if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.doomed }) {
+			w.violate("a node is still to be fenced after the repair")
+		}
 	default:
 		o.run(20, false)
 		o.expectWaits()
@@ -105,7 +115,7 @@ func (o *outage) run(seconds int, noisy bool) {
 		}
 		o.tick(time.Second)
 		for _, m := range o.machines {
-			if m.doomed && (!noisy || o.rand.IntN(60) == 0) {
+			if m.doomed && !o.deviceFails && (!noisy || o.rand.IntN(60) == 0) {
 				o.fence(m, false)
 				o.fenced = append(o.fenced, m)
 			} else if m.pipe == nil || m.pipe.c != o.leader {

@@ -30,9 +30,9 @@ type survey struct {
 	blocked map[path]int // how many consecutive surveys before it have found each path blocked
 }
 
-// Survey evaluates the answers to the previous survey, and sends the next. It returns the ID of a node that has to be fenced, or "".
-// The caller commits that in this term or not at all, and the node is Lost from then on.
-func (c *Coordinator) Survey(now time.Time) (victim string) {
+// Survey evaluates the answers to the previous survey, and sends the next. It returns the ID of a node that is due to be fenced, or no longer
+// due, or else "". The caller commits that in this term or not at all. A node that is due is Lost and Doomed from then on.
+func (c *Coordinator) Survey(now time.Time) (victim string, due bool) {
 	blocked := map[path]int{}
 	if now.Sub(c.survey.sent) <= 2*SurveyInterval && c.mayFence() {
 		for _, name := range c.spaceNames() {
@@ -48,6 +48,13 @@ func (c *Coordinator) Survey(now time.Time) (victim string) {
 	}
 	if victim = c.victim(blocked); victim != "" {
 		clear(blocked)
+		due = true
+	}
+	working := !slices.ContainsFunc(c.sorted(), func(s *session) bool { return s.paths.Survey != c.survey.serial || len(s.paths.Unanswered) > 0 })
+	for id := range c.sessions { // the fence device may have failed until after a repair
+		if working && c.survey.serial > 0 && c.facts[id].Doomed {
+			victim = max(victim, id)
+		}
 	}
 	c.survey = survey{c.survey.serial + 1, now, blocked}
 	restart := len(c.sessions) > 2 && slices.Contains(slices.Collect(maps.Values(blocked)), recoverAfter)
@@ -60,7 +67,7 @@ func (c *Coordinator) Survey(now time.Time) (victim string) {
 			}
 		}
 	}
-	return victim
+	return victim, due
 }
 
 // mayFence reports whether every controller has answered the last survey, and no other failure or maintenance explains a blocked path.

@@ -65,7 +65,7 @@ func TestReloadAndElectionStopNothing(t *testing.T) {
 func TestDeletedRegistrationProvesNothing(t *testing.T) {
 	w, one, _, three := mounted(t, 3)
 	w.disconnect(three)
-	w.commit(three, func(f *Facts) { f.Token = "" })
+	w.commit(three, func(f *Facts) { f.Attribute = "" })
 	w.elect()
 	for _, m := range w.machines[:2] {
 		w.connect(m, w.leader)

@@ -92,7 +92,7 @@ func (w *world) repair(m *machine) {
 		}
 	case !w.joined(m):
 		w.join(m)
-	case m.controller == nil || f.Token != m.controller.token:
+	case m.controller == nil || f.Attribute != m.controller.token:
 		w.register(m, w.rand.IntN(2) == 0)
 	case m.pipe == nil || m.pipe.c != w.leader && soon:
 		w.connect(m, w.leader)
@@ -208,7 +208,7 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%d seeds: %v", seeds, seen)
 	for _, what := range []string{
 		"join", "leave", "refused join", "fencing", "fcntl", "loss during a recovery", "election while stopping", "election while starting",
-		"loss of quorum", "forced quorum", "short interruption", "fencing for a blocked path", "blocked path beside an older controller",
+		"loss of quorum", "forced quorum", "short interruption", "withdrawn fencing", "fencing for a blocked path", "blocked path beside an older controller",
 	} {
 		if seen[what] == 0 {
 			t.Errorf("no seed has a %s", what)

@@ -113,7 +113,7 @@ func (w *world) publish() {
 	for id, f := range facts {
 		f.Fenced = f.Fenced || w.broken == lostIsFenced && f.Lost || w.broken == leftIsFenced && f.Left
 		if w.broken == hideSilent && f.Left {
-			f.Token = ""
+			f.Attribute = ""
 		}
 		f.Coordinator, f.Maintenance = id == w.machines[len(w.terms)%len(w.machines)].id, w.maintenance
 		if w.broken == ignoreMaintenance {
@@ -169,9 +169,9 @@ func (w *world) join(m *machine) {
 	}
 	w.commit(m, func(f *Facts) {
 		if f.Boot != m.boot {
-			f.Token = ""
+			f.Attribute = ""
 		}
-		*f = Facts{Boot: m.boot, Token: f.Token, Number: m.number, Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(m.number)})}
+		*f = Facts{Boot: m.boot, Attribute: f.Attribute, Number: m.number, Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(m.number)})}
 	})
 }
 
@@ -183,7 +183,7 @@ func (w *world) fence(m *machine, storageOnly bool) {
 		w.powerOff(m)
 	}
 	w.seen["fencing"]++
-	w.commit(m, func(f *Facts) { f.Fenced, f.Lost, f.Left, f.Token = true, true, false, "" })
+	w.commit(m, func(f *Facts) { f.Fenced, f.Lost, f.Left, f.Doomed, f.Attribute = true, true, false, false, "" })
 }
 
 // register is the agent's work: it starts a controller if asked to, and commits its token or its end.
@@ -194,9 +194,9 @@ func (w *world) register(m *machine, start bool) {
 		m.peers = map[uint32]Member{}
 		m.controller = NewNode(w.unique(), m)
 	case m.controller != nil:
-		w.commit(m, func(f *Facts) { f.Token = m.controller.token })
-	case w.facts[m.id].Token != "":
-		w.commit(m, func(f *Facts) { f.Token = Off })
+		w.commit(m, func(f *Facts) { f.Attribute = m.controller.token })
+	case w.facts[m.id].Attribute != "":
+		w.commit(m, func(f *Facts) { f.Attribute = Off })
 	}
 }
 
