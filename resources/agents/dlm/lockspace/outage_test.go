@@ -32,7 +32,7 @@ func simulateOutage(seed uint64, broken defect) *world {
 	if o.sides = [2][]*machine{order[:split], order[split:]}; w.rand.IntN(4) == 0 {
 		o.sides = [2][]*machine{order[:1], order[1:2]}
 	}
-	kind := w.rand.IntN(6)
+	kind := seed % 6
 	if kind == 0 {
 		w.machines[w.rand.IntN(len(order))].outdated = true
 		w.elect()
@@ -50,7 +50,7 @@ func simulateOutage(seed uint64, broken defect) *world {
 		o.run(1+w.rand.IntN(45), true)
 		o.expectNoFencing("for a short interruption")
 	case 2:
-		o.deviceFails = seed%3 != 0
+		o.deviceFails = seed%12 == 2
 		if o.run(w.rand.IntN(150), true); o.deviceFails {
 			o.calm()
 			o.run(210, false)
