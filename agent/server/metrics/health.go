@@ -18,7 +18,7 @@ type Timing struct {
 // healthMetrics lead the cluster metrics.
 var healthMetrics = []metric{
 	{"health", gauge, "Whether the services are running: 1 for the current state, which is healthy, degraded, outage or unknown.", []string{"state"},
-		func(f *Facts, emit func(float64, ...string)) {
+		func(f *Facts, emit extension.Emit) {
 			for _, s := range []api.HealthState{api.HealthHealthy, api.HealthDegraded, api.HealthOutage, api.HealthUnknown} {
 				if f.Status.Health.State != "" {
 					emit(extension.Bool(f.Status.Health.State == s), string(s))
@@ -26,7 +26,7 @@ var healthMetrics = []metric{
 			}
 		}},
 	{"service_health", gauge, "1 for each top-level resource, with its state: healthy, degraded, outage, stopped (on purpose) or unknown.",
-		[]string{"resource", "state"}, func(f *Facts, emit func(float64, ...string)) {
+		[]string{"resource", "state"}, func(f *Facts, emit extension.Emit) {
 			for _, r := range f.Status.Resources {
 				if r.Health != "" {
 					emit(1, r.ID, string(r.Health))
@@ -34,7 +34,7 @@ var healthMetrics = []metric{
 			}
 		}},
 	{"resource_failures", gauge, "Fail count of each resource on each node where it has failed; 1000000 is INFINITY.", []string{"resource", "node"},
-		func(f *Facts, emit func(float64, ...string)) {
+		func(f *Facts, emit extension.Emit) {
 			for _, x := range f.Status.Failures {
 				if n, err := cib.ParseScore(x.Count); err == nil && x.Count != "" {
 					emit(float64(n), x.Resource, x.Node)
@@ -46,13 +46,13 @@ var healthMetrics = []metric{
 // durationMetrics are node metrics.
 var durationMetrics = []metric{
 	{"operations_total", counter, "Operations that this node has run, including recurring monitors.", []string{"agent", "operation"},
-		func(f *Facts, emit func(float64, ...string)) {
+		func(f *Facts, emit extension.Emit) {
 			for _, t := range f.Timings {
 				emit(float64(t.Count), t.Agent, t.Operation)
 			}
 		}},
 	{"operation_seconds_total", counter, "Total duration of the operations that this node has run.", []string{"agent", "operation"},
-		func(f *Facts, emit func(float64, ...string)) {
+		func(f *Facts, emit extension.Emit) {
 			for _, t := range f.Timings {
 				emit(t.Total.Seconds(), t.Agent, t.Operation)
 			}

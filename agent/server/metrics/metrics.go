@@ -49,7 +49,7 @@ type metric struct {
 	kind    kind
 	help    string
 	labels  []string
-	collect func(f *Facts, emit func(value float64, labels ...string))
+	collect func(f *Facts, emit extension.Emit)
 }
 
 // sites returns the multi-site status, which is empty if the cluster is not a site.
@@ -62,12 +62,12 @@ func (f *Facts) sites() *api.Sites {
 
 // scalar defines a metric without labels of its own.
 func scalar(name string, k kind, help string, value func(f *Facts) float64) metric {
-	return metric{name, k, help, nil, func(f *Facts, emit func(float64, ...string)) { emit(value(f)) }}
+	return metric{name, k, help, nil, func(f *Facts, emit extension.Emit) { emit(value(f)) }}
 }
 
 // perRecipient defines a gauge for each alert recipient that has a value.
 func perRecipient(name, help string, value func(api.AlertReceiver) (float64, bool)) metric {
-	return metric{name, gauge, help, []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit func(float64, ...string)) {
+	return metric{name, gauge, help, []string{"alert", "recipient", "recipient_id"}, func(f *Facts, emit extension.Emit) {
 		for _, a := range f.Status.Alerts {
 			if v, has := value(a); has {
 				emit(v, a.Alert, a.Recipient, a.ID)
@@ -76,7 +76,7 @@ func perRecipient(name, help string, value func(api.AlertReceiver) (float64, boo
 	}}
 }
 
-func severities(list []api.Problem, emit func(float64, ...string)) {
+func severities(list []api.Problem, emit extension.Emit) {
 	for _, s := range []string{api.SeverityError, api.SeverityWarning} {
 		n := 0
 		for _, p := range list {
@@ -90,7 +90,7 @@ func severities(list []api.Problem, emit func(float64, ...string)) {
 
 var coreNodeMetrics = []metric{
 	{"member_info", gauge, "Always 1; the version label is the paceline version of this node.", []string{"version"},
-		func(f *Facts, emit func(float64, ...string)) { emit(1, f.Version) }},
+		func(f *Facts, emit extension.Emit) { emit(1, f.Version) }},
 	scalar("member_coordinates", gauge, "Whether this node is the coordinator.", func(f *Facts) float64 { return extension.Bool(f.Coordinator == f.Node) }),
 	scalar("member_has_coordinator", gauge, "Whether this node is the coordinator or can reach it.",
 		func(f *Facts) float64 { return extension.Bool(f.Coordinator != "") }),
@@ -98,17 +98,17 @@ var coreNodeMetrics = []metric{
 		func(f *Facts) float64 { return extension.Bool(f.CutOff) }),
 	scalar("member_quorate", gauge, "Whether this node's partition has quorum.", func(f *Facts) float64 { return extension.Bool(f.Quorum.Quorate) }),
 	scalar("member_votes", gauge, "Number of voters that this node can reach, including itself.", func(f *Facts) float64 { return float64(f.Quorum.Votes) }),
-	{"member_heard", gauge, "Number of nodes in each gossip state, as seen by this node.", []string{"state"}, func(f *Facts, emit func(float64, ...string)) {
+	{"member_heard", gauge, "Number of nodes in each gossip state, as seen by this node.", []string{"state"}, func(f *Facts, emit extension.Emit) {
 		for _, s := range []string{"alive", "failed", "left"} {
 			emit(float64(f.Members[s]), s)
 		}
 	}},
-	{"member_link_up", gauge, "Whether a link to another node is up, if the nodes have redundant links.", []string{"peer", "link"}, func(f *Facts, emit func(float64, ...string)) {
+	{"member_link_up", gauge, "Whether a link to another node is up, if the nodes have redundant links.", []string{"peer", "link"}, func(f *Facts, emit extension.Emit) {
 		for _, l := range f.Links {
 			emit(extension.Bool(l.State == api.LinkUp), l.Node, strconv.Itoa(l.Link))
 		}
 	}},
-	{"member_link_round_trip_seconds", gauge, "Round-trip time of the last probe of a link.", []string{"peer", "link"}, func(f *Facts, emit func(float64, ...string)) {
+	{"member_link_round_trip_seconds", gauge, "Round-trip time of the last probe of a link.", []string{"peer", "link"}, func(f *Facts, emit extension.Emit) {
 		for _, l := range f.Links {
 			if l.State == api.LinkUp && l.RoundTrip > 0 {
 				emit(time.Duration(l.RoundTrip).Seconds(), l.Node, strconv.Itoa(l.Link))
@@ -119,7 +119,7 @@ var coreNodeMetrics = []metric{
 	scalar("member_revision", gauge, "Latest revision of the cluster state on this node; voters differ only briefly.",
 		func(f *Facts) float64 { return float64(f.Revision) }),
 	{"member_problems", gauge, "Problems that this node has detected locally.", []string{"severity"},
-		func(f *Facts, emit func(float64, ...string)) { severities(f.Problems, emit) }},
+		func(f *Facts, emit extension.Emit) { severities(f.Problems, emit) }},
 	scalar("elections_total", counter, "Elections won by this node since its daemon started.", func(f *Facts) float64 { return float64(f.Past.Elections) }),
 	scalar("transitions_total", counter, "Transitions executed by this node as coordinator.", func(f *Facts) float64 { return float64(f.Past.Transitions) }),
 	scalar("operation_failures_total", counter, "Failed operations reported to this node as coordinator.",
@@ -140,7 +140,7 @@ var coreClusterMetrics = []metric{
 		func(f *Facts) float64 { return float64(f.Status.Quorum.Votes - f.Status.Quorum.Needed) }),
 	scalar("maintenance", gauge, "Whether the whole cluster is in maintenance mode.", func(f *Facts) float64 { return extension.Bool(f.Status.Maintenance) }),
 	scalar("config_revision", gauge, "Latest revision of the configuration.", func(f *Facts) float64 { return float64(f.Status.ConfigRevision) }),
-	{"node_state", gauge, "State of each node: 1 for its current state.", []string{"node", "state"}, func(f *Facts, emit func(float64, ...string)) {
+	{"node_state", gauge, "State of each node: 1 for its current state.", []string{"node", "state"}, func(f *Facts, emit extension.Emit) {
 		for _, n := range f.Status.Nodes {
 			for _, s := range nodeStates {
 				emit(extension.Bool(n.State == s), n.Name, string(s))
@@ -154,14 +154,14 @@ var coreClusterMetrics = []metric{
 		func(f *Facts) float64 { return float64(f.Status.Counts.Failed) }),
 	scalar("resources_blocked", gauge, "Number of resources that need an action that the cluster cannot run.",
 		func(f *Facts) float64 { return float64(f.Status.Counts.Blocked) }),
-	{"resource_failed", gauge, "1 for each resource with a failure that has not been cleaned up.", []string{"resource"}, func(f *Facts, emit func(float64, ...string)) {
+	{"resource_failed", gauge, "1 for each resource with a failure that has not been cleaned up.", []string{"resource"}, func(f *Facts, emit extension.Emit) {
 		for _, r := range extension.Primitives(f.Status.Resources...) {
 			if r.Failed {
 				emit(1, r.ID)
 			}
 		}
 	}},
-	{"resource_blocked", gauge, "1 for each resource that needs an action that the cluster cannot run.", []string{"resource"}, func(f *Facts, emit func(float64, ...string)) {
+	{"resource_blocked", gauge, "1 for each resource that needs an action that the cluster cannot run.", []string{"resource"}, func(f *Facts, emit extension.Emit) {
 		for _, r := range extension.Primitives(f.Status.Resources...) {
 			if r.Blocked != "" {
 				emit(1, r.ID)
@@ -172,7 +172,7 @@ var coreClusterMetrics = []metric{
 	scalar("fencings_pending", gauge, "Number of nodes waiting to be fenced.", func(f *Facts) float64 { return float64(len(f.Status.Fencing.Pending)) }),
 	scalar("fencings_blocked", gauge, "Number of nodes that cannot be fenced, which blocks failover of their resources.",
 		func(f *Facts) float64 { return float64(len(f.Status.Fencing.Blocked)) }),
-	{"fencing_last_timestamp_seconds", gauge, "Time of the last fencing attempt on each node, by result.", []string{"node", "result"}, func(f *Facts, emit func(float64, ...string)) {
+	{"fencing_last_timestamp_seconds", gauge, "Time of the last fencing attempt on each node, by result.", []string{"node", "result"}, func(f *Facts, emit extension.Emit) {
 		seen := map[string]bool{}
 		for _, e := range f.Status.Fencing.Last { // newest first
 			result := "failed"
@@ -185,7 +185,7 @@ var coreClusterMetrics = []metric{
 			}
 		}
 	}},
-	{"fencing_tested_timestamp_seconds", gauge, "Time when fencing of each node was last verified to work.", []string{"node"}, func(f *Facts, emit func(float64, ...string)) {
+	{"fencing_tested_timestamp_seconds", gauge, "Time when fencing of each node was last verified to work.", []string{"node"}, func(f *Facts, emit extension.Emit) {
 		for _, x := range f.Status.Fencing.Tested {
 			if x.OK {
 				emit(float64(x.When.Unix()), x.Node)
@@ -193,40 +193,40 @@ var coreClusterMetrics = []metric{
 		}
 	}},
 	{"problems", gauge, "Number of problems that need attention, by severity.", []string{"severity"},
-		func(f *Facts, emit func(float64, ...string)) { severities(f.Status.Problems, emit) }},
-	{"problem", gauge, "1 for each problem, by problem code.", []string{"name", "severity", "object"}, func(f *Facts, emit func(float64, ...string)) {
+		func(f *Facts, emit extension.Emit) { severities(f.Status.Problems, emit) }},
+	{"problem", gauge, "1 for each problem, by problem code.", []string{"name", "severity", "object"}, func(f *Facts, emit extension.Emit) {
 		for _, p := range f.Status.Problems[:min(len(f.Status.Problems), problemsMax)] {
 			emit(1, p.Name, p.Severity, p.Object)
 		}
 	}},
-	{"ticket_granted", gauge, "Whether a ticket is granted to this site.", []string{"ticket"}, func(f *Facts, emit func(float64, ...string)) {
+	{"ticket_granted", gauge, "Whether a ticket is granted to this site.", []string{"ticket"}, func(f *Facts, emit extension.Emit) {
 		for _, t := range f.Status.Tickets {
 			emit(extension.Bool(t.Granted), t.ID)
 		}
 	}},
-	{"ticket_held", gauge, "Holder of each automatically managed ticket, as seen by this site: 1 with the site's name, or 0 with an empty name if no site holds it.", []string{"ticket", "site"}, func(f *Facts, emit func(float64, ...string)) {
+	{"ticket_held", gauge, "Holder of each automatically managed ticket, as seen by this site: 1 with the site's name, or 0 with an empty name if no site holds it.", []string{"ticket", "site"}, func(f *Facts, emit extension.Emit) {
 		for _, t := range f.sites().Tickets {
 			emit(extension.Bool(t.Holder != ""), t.Name, t.Holder)
 		}
 	}},
-	{"ticket_seconds_left", gauge, "Time left on a ticket's lease, unless it is renewed.", []string{"ticket"}, func(f *Facts, emit func(float64, ...string)) {
+	{"ticket_seconds_left", gauge, "Time left on a ticket's lease, unless it is renewed.", []string{"ticket"}, func(f *Facts, emit extension.Emit) {
 		for _, t := range f.sites().Tickets {
 			emit(time.Duration(t.Left).Seconds(), t.Name)
 		}
 	}},
-	{"ticket_taken_over", gauge, "Whether a ticket fails over automatically if the site that holds it fails.", []string{"ticket"}, func(f *Facts, emit func(float64, ...string)) {
+	{"ticket_taken_over", gauge, "Whether a ticket fails over automatically if the site that holds it fails.", []string{"ticket"}, func(f *Facts, emit extension.Emit) {
 		for _, t := range f.sites().Tickets {
 			emit(extension.Bool(t.Holder != "" && t.Stays == ""), t.Name)
 		}
 	}},
-	{"site_up", gauge, "Whether another site or an arbitrator responded to this site's last request.", []string{"site"}, func(f *Facts, emit func(float64, ...string)) {
+	{"site_up", gauge, "Whether another site or an arbitrator responded to this site's last request.", []string{"site"}, func(f *Facts, emit extension.Emit) {
 		for _, m := range f.sites().Members {
 			if !m.Self {
 				emit(extension.Bool(m.Fault == ""), m.Name)
 			}
 		}
 	}},
-	{"site_round_trip_seconds", gauge, "Round-trip time of the last request to another site or an arbitrator.", []string{"site"}, func(f *Facts, emit func(float64, ...string)) {
+	{"site_round_trip_seconds", gauge, "Round-trip time of the last request to another site or an arbitrator.", []string{"site"}, func(f *Facts, emit extension.Emit) {
 		for _, m := range f.sites().Members {
 			if !m.Self && m.Fault == "" {
 				emit(time.Duration(m.RoundTrip).Seconds(), m.Name)
@@ -248,7 +248,7 @@ var nodeStates = []api.NodeState{
 	api.NodeOnline, api.NodeStandby, api.NodeMaintenance, api.NodePending, api.NodeRestarting, api.NodeLeaving, api.NodeLeft, api.NodeOffline, api.NodeUnclean,
 }
 
-func active(f *Facts, emit func(float64, ...string)) {
+func active(f *Facts, emit extension.Emit) {
 	for _, r := range extension.Primitives(f.Status.Resources...) {
 		if len(r.Instances) == 0 {
 			emit(0, r.ID, "", r.Role)
