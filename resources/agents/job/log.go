@@ -38,7 +38,7 @@ func (l *boundedLog) Write(p []byte) (int, error) {
 	n := len(p)
 	if len(p) > LogMax/4 {
 		l.lost += int64(len(p) - LogMax/4)
-		p = p[len(p)-LogMax/4:]
+		p = slices.Concat([]byte("..."), p[len(p)-LogMax/4:])
 	}
 	if l.size+int64(len(p)) > LogMax {
 		l.shorten()
@@ -61,7 +61,7 @@ func (l *boundedLog) shorten() {
 		return
 	}
 	l.lost += l.size - int64(h) - int64(t)
-	text := slices.Concat(head[:h], fmt.Appendf(nil, "\n[... %d bytes omitted ...]\n", l.lost), tail[:t])
+	text := slices.Concat(head[:h], fmt.Appendf(nil, "...\n[%d bytes omitted]\n...", l.lost), tail[:t]) // a secret that is cut is masked beside the dots
 	f, err := os.OpenFile(l.path+".new", os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return
