@@ -80,46 +80,34 @@ func (w *world) awaitFormerDefinition(old *rsc) {
 	}
 }
 
-// holdReboots blocks the start of an active VM or mount that would restart with a disk that another still has open, and reports whether it blocked any.
-// It runs after propagation, which decides what restarts and what migrates. A live migration opens no new disk.
+// holdReboots blocks the start with which an active VM or mount would open a disk that another has lost in the configuration, but still has open.
+// It reports whether it blocked any. It runs after propagation, which decides what restarts and what migrates. A live migration opens no new disk.
 func (w *world) holdReboots() (held bool) {
-	for _, r := range w.all {
-		if r.removed || !r.primitive() || r.migrating || len(r.running) == 0 {
-			continue
-		}
-		for _, a := range r.acting(taskStart) {
-			if !a.done() {
-				continue
-			}
-			if holder, n := w.holderOfAddedDisk(r); holder != nil {
-				r.formerWhy, held = diskInUseText(holder, n), true
-				a.block(r.formerWhy)
+	for _, holder := range w.all {
+		for _, n := range holder.running {
+			disks := w.formerDisks(holder, n)
+			for i := 0; len(disks) > 0 && i < len(w.actions); i++ {
+				if a := w.actions[i]; w.opensAnew(a, disks) && a.rsc.base != holder.base {
+					a.rsc.formerWhy, held = diskInUseText(holder, n), true
+					a.block(a.rsc.formerWhy)
+				}
 			}
 		}
 	}
 	return held
 }
 
-// holderOfAddedDisk returns a resource, and its node, that still has a disk open that was given to vm since it started.
-func (w *world) holderOfAddedDisk(vm *rsc) (*rsc, *node) {
-	added := w.disksOf(vm)
-	for _, n := range vm.running {
-		added = withoutDisks(added, vm.runsWith(n).Disks)
+// opensAnew reports whether an action starts an active primitive on a node where it does not have one of the disks open yet.
+func (w *world) opensAnew(a *action, disks []string) bool {
+	r := a.rsc
+	if a.task != taskStart || !a.done() || !r.primitive() || r.migrating || len(r.running) == 0 {
+		return false
 	}
-	if len(added) == 0 {
-		return nil, nil
+	wanted := w.disksOf(r)
+	if r.isRunningOn(a.node) {
+		wanted = withoutDisks(wanted, r.runsWith(a.node).Disks)
 	}
-	for _, other := range w.all {
-		if !other.primitive() || other.base == vm.base {
-			continue
-		}
-		for _, n := range other.running {
-			if haveCommon(w.formerDisks(other, n), added) {
-				return other, n
-			}
-		}
-	}
-	return nil, nil
+	return haveCommon(disks, wanted)
 }
 
 func diskInUseText(holder *rsc, n *node) string {

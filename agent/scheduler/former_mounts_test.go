@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,4 +62,20 @@ func upgrade(t *testing.T, c *cib.CIB) {
 		t.Fatal(err)
 	}
 	*c = *owned(next)
+}
+
+// A group has two mounts of one device. One leaves it in every way, and cannot be stopped. The other must not take the device to another node.
+func TestAMountDoesNotMoveAwayFromAnotherOfItsDevice(t *testing.T) {
+	const x, y = "primitive x ocf:paceline:mount params directory=/x device=", "primitive y ocf:paceline:mount params directory=/y device=/dev/a\n"
+	for _, left := range []string{"property stop-removed-resources=false\n", x + "/dev/b meta maintenance=true\n", x + "/dev/b meta is-managed=false\n"} {
+		state := &cib.CIB{}
+		reconfigured(t, state, n1Online+x+"/dev/a\n"+y+"group g x y\nlocation home g 100: n1")
+		const moved = y + "group g y\nlocation away g inf: n2"
+		if got := activeText(reconfigured(t, state, n1Online+left+moved)); !strings.Contains(got, "x@n1") || strings.Contains(got, "y@n2") {
+			t.Errorf("%s: active are %s", left, got)
+		}
+		if got := activeText(reconfigured(t, state, n1Online+moved)); got != "y@n2" {
+			t.Errorf("%s: after the stop, active are %s", left, got)
+		}
+	}
 }
