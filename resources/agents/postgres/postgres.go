@@ -250,7 +250,9 @@ func (r *Runner) releaseVIP(ctx context.Context, req resources.Request, s settin
 // monitor checks the instance, and reports a healthy one as degraded if the controller has a reason.
 func (r *Runner) monitor(ctx context.Context, req resources.Request, s settings) resources.Result {
 	res := r.checkInstance(ctx, req, s)
-	if c := r.controllerOf(s); c != nil && c.degradedReason() != "" {
+	if c := r.controllerOf(s); c != nil && c.s.password != s.password && req.Interval > 0 { // its secret was set again; a probe may have other parameters
+		r.startController(req, s)
+	} else if c != nil && c.degradedReason() != "" {
 		switch res.Code {
 		case resources.OK:
 			return resources.Errorf(resources.Degraded, "%s", c.degradedReason())
