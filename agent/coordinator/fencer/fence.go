@@ -141,10 +141,10 @@ func (f *Fencer) Admit(node, why string) {
 	delete(f.confirmed, node)
 }
 
-// Retain cancels the fencings that a new plan does not ask for.
+// Retain cancels the fencings that a new plan does not ask for. An attempt to fence that is under way ends first, and is not repeated.
 func (f *Fencer) Retain(g *transition.Graph) {
 	for _, x := range f.fences {
-		if !x.manual && !x.attempt.running() && !slices.ContainsFunc(g.Actions, func(a *transition.Action) bool { return a.Kind == transition.KindFence && a.Node == x.Target }) {
+		if !x.manual && (!x.unfences() || !x.attempt.running()) && !slices.ContainsFunc(g.Actions, func(a *transition.Action) bool { return a.Kind == transition.KindFence && a.Node == x.Target }) {
 			x.canceled = "it is no longer needed"
 		}
 	}
