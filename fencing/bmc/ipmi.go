@@ -32,9 +32,6 @@ var sessionRefusals = []types.RmcpStatusCode{
 	types.RmcpStatusCodeInvalidIntegrityAlg, types.RmcpStatusCodeInvalidConfidentAlg, types.RmcpStatusCodeNoCipherSuiteMatch,
 }
 
-// notReady are the completion codes for busy, timeout, firmware update and initialization.
-var notReady = []types.CompletionCode{0xc0, 0xc3, 0xd1, 0xd2}
-
 var errNoReply = errors.New("no reply; check the address, the network, and that IPMI over LAN is enabled")
 
 // login opens a session. The library takes any packet for the reply to a step of the handshake, so none is resent: a handshake that stalls
@@ -113,7 +110,7 @@ func (c *ipmi) request(ctx context.Context, f func(*client.Client) error) error 
 	}
 	l := c.link
 	err := l.run(ctx, func() error { return f(l.client) })
-	if reply, answered := types.IsResponseError(err); answered && !slices.Contains(notReady, reply.CompletionCode()) {
+	if reply, answered := types.IsResponseError(err); answered && reply.CompletionCode() == types.CodeNotSupported { // "in the present state"
 		return refusal{err}
 	}
 	if err != nil {

@@ -57,7 +57,7 @@ func switchOn(ctx context.Context, c controller, s settings) error {
 	return waitForState(ctx, c, on, s.powerTimeout, 0)
 }
 
-// refusal is an error with which the BMC answered a request. A BMC that is busy or starting does not refuse: its power state may be wrong.
+// refusal is an error with which the BMC may mean that the system is already off. A BMC that is busy or starting does not refuse: its power state may be wrong.
 type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"math/big"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -93,17 +94,27 @@ func TestRedfishErrorWithoutAText(t *testing.T) {
 	}
 }
 
-func TestUnavailableBMCDoesNotConfirmFencing(t *testing.T) {
+// A BMC that is restarting may report a running system as off.
+func TestOnlyARefusalOfAResetLetsTheStateConfirmFencing(t *testing.T) {
 	t.Parallel()
-	m := &mock{before: func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		return r.Method == http.MethodPost
-	}}
-	dev := m.serve(t)
-	m.do("off")
-	fails(t, do(t, dev, fencing.Off), "503")
+	for _, code := range []int{400, 404, 405, 408, 409, 412, 415, 429, 500, 501, 502, 503, 504} {
+		t.Run(strconv.Itoa(code), func(t *testing.T) {
+			t.Parallel()
+			m := &mock{before: func(w http.ResponseWriter, r *http.Request) bool {
+				if r.Method == http.MethodPost {
+					w.WriteHeader(code)
+				}
+				return r.Method == http.MethodPost
+			}}
+			dev := m.serve(t)
+			m.do("off")
+			if err := do(t, dev, fencing.Off); code == http.StatusBadRequest || code == http.StatusConflict {
+				must(t, err)
+			} else {
+				fails(t, err, strconv.Itoa(code))
+			}
+		})
+	}
 }
 
 func TestIPMIRetriesARefusalThatIsNotAboutCredentials(t *testing.T) {

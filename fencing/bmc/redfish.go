@@ -214,7 +214,7 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 	switch code := resp.StatusCode; {
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		return nil, fmt.Errorf("%w: %w", err, errLogin)
-	case c.last == nil, code == http.StatusTooManyRequests, code > http.StatusInternalServerError: // it has not considered a reset
+	case c.last == nil, code != http.StatusBadRequest && code != http.StatusConflict: // only these can mean that the system is already off
 		return nil, err
 	}
 	return nil, refusal{err}
