@@ -79,3 +79,14 @@ func TestAMountDoesNotMoveAwayFromAnotherOfItsDevice(t *testing.T) {
 		}
 	}
 }
+
+func TestAMountOfASharedSourceWaitsForNoOther(t *testing.T) {
+	for _, source := range []string{"/srv/a options=bind", "nas:/a", "/dev/a fstype=gfs2", "/dev/a separate_disks=true", "none fstype=tmpfs"} {
+		const x, y = "primitive x ocf:paceline:mount params directory=/x device=", "\nprimitive y ocf:paceline:mount params directory=/y device="
+		before := n1Online + x + source + xOnN1 + y + source + "\nlocation place y inf: n1"
+		after := n1Online + x + "/dev/b meta maintenance=true" + y + source + "\nlocation place y inf: n2"
+		if got := activeText(reconfigured(t, &cib.CIB{}, before, after)); got != "x@n1 y@n2" {
+			t.Errorf("%s: active are %s", source, got)
+		}
+	}
+}

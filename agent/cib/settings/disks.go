@@ -22,11 +22,18 @@ func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) 
 	}
 	for _, params := range s.ParamVariants(r) {
 		for disk := range strings.FieldsSeq(params[name]) {
-			if disk != "none" && disk != "tmpfs" {
+			if name == "disk" || !mayShare(params) {
 				out = append(out, cib.ParametersDigest(map[string]string{"disk": path.Clean(disk)}))
 			}
 		}
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// mayShare reports whether a mount's parameters say that other nodes can use its source at the same time.
+func mayShare(params map[string]string) bool {
+	device := params["device"]
+	return device == "none" || device == "tmpfs" || strings.Contains(device, ":/") || strings.Contains(params["options"], "bind") ||
+		params["fstype"] == "gfs2" || params["fstype"] == "ocfs2" || True(params["separate_disks"], false)
 }
