@@ -101,7 +101,7 @@ func FuzzOptions(f *testing.F) {
 			name, promotion string
 			quiet, failed   bool
 		}) {
-			o := newOptions()
+			o := &options{known: map[string]option{}, given: map[string]bool{}}
 			o.text(&got.name, "name", "n")
 			o.maybe(&got.promotion, "promotion", "p")
 			o.bool(&got.quiet, "quiet", "q")

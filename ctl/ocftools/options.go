@@ -44,8 +44,6 @@ var (
 	strict = []string{"cibadmin", "crm_resource", "crm_shadow"}
 )
 
-func newOptions() *options { return &options{known: map[string]option{}, given: map[string]bool{}} }
-
 // add adds an option; the first name is the one that has asks for.
 func (o *options) add(value arity, set func(string), names ...string) {
 	for _, n := range names {
@@ -100,7 +98,7 @@ func (o *options) has(name string) bool { return o.given[name] }
 
 // commonOptions returns the options that all tools have. A tool may give their names another meaning.
 func commonOptions(c *call) *options {
-	o := newOptions()
+	o := &options{known: map[string]option{}, given: map[string]bool{}}
 	o.text(&c.out.form, "output-as")
 	o.text(&c.out.to, "output-to")
 	o.bool(new(bool), "text-fancy")
