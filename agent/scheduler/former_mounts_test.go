@@ -80,12 +80,17 @@ func TestAMountDoesNotMoveAwayFromAnotherOfItsDevice(t *testing.T) {
 	}
 }
 
-func TestAMountOfASharedSourceWaitsForNoOther(t *testing.T) {
-	for _, source := range []string{"/srv/a options=bind", "nas:/a", "/dev/a fstype=gfs2", "/dev/a separate_disks=true", "none fstype=tmpfs"} {
+func TestOnlyAMountOfASharedSourceWaitsForNoOther(t *testing.T) {
+	const moves, waits = "x@n1 y@n2", "x@n1"
+	for source, want := range map[string]string{
+		"/srv/a options=bind": moves, "/srv/a options=ro,bind": moves, "nas:/a": moves, "/dev/a separate_disks=true": moves, "none fstype=tmpfs": moves,
+		"/dev/a options=x-systemd.before=bind9.service": waits, "/dev/a options=unbindable": waits, "/dev/a options=subvol=bind": waits,
+		"/dev/a fstype=gfs2 options=lockproto=lock_nolock": waits,
+	} {
 		const x, y = "primitive x ocf:paceline:mount params directory=/x device=", "\nprimitive y ocf:paceline:mount params directory=/y device="
 		before := n1Online + x + source + xOnN1 + y + source + "\nlocation place y inf: n1"
 		after := n1Online + x + "/dev/b meta maintenance=true" + y + source + "\nlocation place y inf: n2"
-		if got := activeText(reconfigured(t, &cib.CIB{}, before, after)); got != "x@n1 y@n2" {
+		if got := activeText(reconfigured(t, &cib.CIB{}, before, after)); got != want {
 			t.Errorf("%s: active are %s", source, got)
 		}
 	}

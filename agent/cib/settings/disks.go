@@ -31,9 +31,10 @@ func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) 
 	return slices.Compact(out)
 }
 
-// mayShare reports whether a mount's parameters say that other nodes can use its source at the same time.
+// mayShare reports whether a mount's parameters say that other nodes can use its source at the same time. In doubt it says no: a
+// read-only mount replays a writer's journal, and a cluster file system may be mounted without locks.
 func mayShare(params map[string]string) bool {
 	device := params["device"]
-	return device == "none" || device == "tmpfs" || strings.Contains(device, ":/") || strings.Contains(params["options"], "bind") ||
-		params["fstype"] == "gfs2" || params["fstype"] == "ocfs2" || True(params["separate_disks"], false)
+	return device == "none" || device == "tmpfs" || strings.Contains(device, ":/") || True(params["separate_disks"], false) ||
+		slices.Contains(strings.Split(params["options"], ","), "bind")
 }
