@@ -80,9 +80,9 @@ func (w *world) awaitFormerDefinition(old *rsc) {
 	}
 }
 
-// holdReboots blocks the start with which an active VM or mount would open a disk that another has lost in the configuration, but still has open.
+// holdForDisks blocks the start with which an active VM or mount would open a disk that another has lost in the configuration, but still has open.
 // It reports whether it blocked any. It runs after propagation, which decides what restarts and what migrates. A live migration opens no new disk.
-func (w *world) holdReboots() (held bool) {
+func (w *world) holdForDisks() (held bool) {
 	for _, holder := range w.all {
 		for _, n := range holder.running {
 			disks := w.formerDisks(holder, n)
@@ -118,12 +118,12 @@ func diskInUseText(holder *rsc, n *node) string {
 }
 
 // formerDisks returns the digests of the disks that a VM or a mount has open on n, but no longer has in the configuration.
-func (w *world) formerDisks(vm *rsc, n *node) []string {
-	disks := vm.runsWith(n).Disks
-	if len(disks) == 0 || vm.removed {
+func (w *world) formerDisks(r *rsc, n *node) []string {
+	disks := r.runsWith(n).Disks
+	if len(disks) == 0 || r.removed {
 		return disks
 	}
-	return withoutDisks(disks, w.disksOf(vm))
+	return withoutDisks(disks, w.disksOf(r))
 }
 
 func (w *world) disksOf(r *rsc) []string {

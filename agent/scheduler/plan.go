@@ -122,7 +122,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderRemotes()
 	w.actShutdowns()
 	w.propagate()
-	for w.holdReboots() || w.holdApart() || w.holdStorage() || w.holdExcess() {
+	for w.holdForDisks() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
 	w.learnFromRestarts()

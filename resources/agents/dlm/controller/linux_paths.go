@@ -13,13 +13,13 @@ import (
 // retriesMax is the number of unanswered retransmissions at which a path counts as blocked. On a LAN, they take about 7 s.
 const retriesMax = 5
 
-// Unresponsive returns the peers that do not acknowledge the DLM's traffic.
+// Unresponsive counts the unanswered attempts to reach each peer that does not acknowledge the traffic of the DLM.
 func Unresponsive() lockspace.Attempts { return unresponsivePeers(lockspace.Port, retriesMax) }
 
 // Unresponsive implements Machine.
 func (*linux) Unresponsive() lockspace.Attempts { return Unresponsive() }
 
-// unresponsivePeers returns the addresses that have left so many retransmissions or probes unanswered, on a TCP connection from or to the port.
+// unresponsivePeers counts the attempts for each address that has left at least so many retransmissions or probes unanswered, on a TCP connection from or to the port.
 // TCP probes when it cannot send at all, as after the loss of a route.
 // It only reads the kernel's tables (Documentation/networking/proc_net_tcp.rst): the DLM would take a test connection for a peer's.
 func unresponsivePeers(port, retries int) lockspace.Attempts {
