@@ -121,6 +121,9 @@ func (w *world) survey() {
 			s.paths.Survey = w.leader.survey.serial
 		}
 	}
+	if w.broken == verdictsLast {
+		w.leader.survey.verdict = w.leader.survey.serial
+	}
 	victim, due := w.leader.Survey(w.now)
 	for _, m := range w.machines {
 		if m.id == victim && !due {

@@ -53,13 +53,14 @@ func simulateOutage(seed uint64, broken defect) *world {
 		o.deviceFails = seed%12 == 2
 		if o.run(w.rand.IntN(150), true); o.deviceFails {
 			o.calm()
-			o.run(210, false)
+			o.run(150+w.rand.IntN(150), false)
+			clear(o.severed)
+			o.run(55, false)
+			o.expectNoneDue("55 s after the repair")
 		}
 		o.end()
 		o.run(30, false)
-		if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.doomed }) {
-			w.violate("a node is still to be fenced after the repair")
-		}
+		o.expectNoneDue("after TCP has resumed")
 	default:
 		o.run(20, false)
 		o.expectWaits()
@@ -142,6 +143,12 @@ func (o *outage) calm() {
 func (o *outage) expectNoFencing(when string) {
 	if o.end(); o.seen["fencing for a blocked path"] > 0 {
 		o.violate("a node is fenced %s", when)
+	}
+}
+
+func (o *outage) expectNoneDue(when string) {
+	if slices.ContainsFunc(o.machines, func(m *machine) bool { return m.doomed }) {
+		o.violate("a node is still to be fenced %s", when)
 	}
 }
 

@@ -18,6 +18,8 @@ const (
 	// recoverAfter is how many start a recovery, in which every kernel contacts the others. An idle path shows no fault until then, and an
 	// isolated node would look like its one busy peer.
 	recoverAfter = 6
+	// verdictLasts is after how many surveys a fencing that has not succeeded is withdrawn. Its proof is stale by then, and the count begins again.
+	verdictLasts = 4
 )
 
 // path holds the IDs of two nodes, in order.
@@ -26,6 +28,7 @@ type path [2]string
 // survey is the last request for Paths.
 type survey struct {
 	serial  uint64
+	verdict uint64 // the serial at which a node last became due
 	sent    time.Time
 	blocked map[path]int // how many consecutive surveys before it have found each path blocked
 }
@@ -48,15 +51,15 @@ func (c *Coordinator) Survey(now time.Time) (victim string, due bool) {
 	}
 	if victim = c.victim(blocked); victim != "" {
 		clear(blocked)
-		due = true
+		due, c.survey.verdict = true, c.survey.serial
 	}
 	working := !slices.ContainsFunc(c.sorted(), func(s *session) bool { return s.paths.Survey != c.survey.serial || len(s.paths.Unanswered) > 0 })
 	for id := range c.sessions { // the fence device may have failed until after a repair
-		if working && c.survey.serial > 0 && c.facts[id].Doomed {
+		if (working && c.survey.serial > 0 || c.survey.serial >= c.survey.verdict+verdictLasts) && c.facts[id].Doomed {
 			victim = max(victim, id)
 		}
 	}
-	c.survey = survey{c.survey.serial + 1, now, blocked}
+	c.survey = survey{c.survey.serial + 1, c.survey.verdict, now, blocked}
 	restart := len(c.sessions) > 2 && slices.Contains(slices.Collect(maps.Values(blocked)), recoverAfter)
 	for _, s := range c.sorted() {
 		c.send(s, Down{Survey: c.survey.serial})

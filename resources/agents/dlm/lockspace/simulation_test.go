@@ -218,7 +218,7 @@ func TestSeeds(t *testing.T) {
 
 func TestBrokenRulesAreFound(t *testing.T) {
 	findDefects(t, simulate, lostIsFenced, leftIsFenced, hideSilent, obeyOldTerms, skipStop, keepPeers, forgetLocks)
-	findDefects(t, simulateOutage, noSurveys, staleAnswers, hastySurveys, ignoreMaintenance, noRecovery, joinsCount)
+	findDefects(t, simulateOutage, noSurveys, staleAnswers, hastySurveys, ignoreMaintenance, noRecovery, joinsCount, verdictsLast)
 }
 
 func findDefects(t *testing.T, simulate func(uint64, defect) *world, defects ...defect) {

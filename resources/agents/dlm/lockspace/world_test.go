@@ -29,6 +29,7 @@ const (
 	hastySurveys      defect = "a short interruption counts as a blocked path"
 	ignoreMaintenance defect = "a node is fenced in maintenance"
 	noRecovery        defect = "a node is chosen by the paths that happen to be in use"
+	verdictsLast      defect = "a fencing that keeps failing is never withdrawn"
 	joinsCount        defect = "a node that cannot join counts as a member"
 )
 
