@@ -54,7 +54,7 @@ func (w *world) silent(n *node) bool {
 	case n.kind == kindRemote && settings.InMembership(n.stat) && n.stat.Boot != "":
 		return false // the coordinator takes it out of the membership when its lease has expired
 	}
-	return n.kind != kindRemote || n.conn != nil && len(n.conn.running) == 0
+	return n.kind != kindRemote || n.conn == nil || len(n.conn.running) == 0
 }
 
 // replayed is the state of a replay.

@@ -123,8 +123,12 @@ func (w *world) heal() {
 			w.expectReaction(monitorInterval + 2*time.Second)
 			w.unwatched = false
 		}
-		if far := w.findMachine(remoteNode); far != nil && len(far.instances) > 0 && stopsAll(&w.state().Configuration) {
-			w.expectReaction(4 * nodeLease) // without a connection, it stops them when its lease ends
+		if far := w.findMachine(remoteNode); far != nil && len(far.instances) > 0 {
+			if c := w.state(); stopsAll(&c.Configuration) {
+				w.expectReaction(4 * nodeLease) // without a connection, it stops them when its lease ends
+			} else if c.Configuration.Resource(remoteNode) == nil {
+				w.expectReaction(7 * nodeLease) // no member may connect to it: docs/how-to/remote-nodes.md
+			}
 		}
 		if w.stepBegins = len(w.episode); !w.atRest() {
 			w.settle()
