@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/resources"
+	"paceline/resources/extension"
 )
 
 // bystander is the service that a neutral step may add and remove.
@@ -105,11 +106,21 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	for i, up := range w.episode {
 		for _, down := range w.episode[:i] {
 			same := up.service == x.service && down.service == x.service && up.on == down.on && up.number == down.number && down.operation == opposite[up.operation]
-			if same && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) {
+			rescored := up.operation == resources.Promote && l.othersRescored(x, down.input, up.input)
+			if same && !rescored && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) {
 				w.violate(RuleBounce, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
 			}
 		}
 	}
+}
+
+// othersRescored reports whether another member of x's cloned group has set a promotion score between two states. The scores of a group add up.
+func (l *layout) othersRescored(x *leaf, before, after *cib.CIB) bool {
+	return slices.ContainsFunc(l.list, func(k *leaf) bool {
+		return k != x && k.clone == x.clone && slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool {
+			return extension.Transient(st, "master-"+k.ID) != extension.Transient(before.NodeState(st.ID), "master-"+k.ID)
+		})
+	})
 }
 
 // checkMoves demands that a service starts at most once, unless more news follows the step: a node returns, or agents set promotion scores.
