@@ -125,7 +125,9 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	for w.holdForDisks() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
-	w.learnFromRestarts()
+	if w.learnFromRestarts(); l.count() > known {
+		return nil // so would the stop of what waits instead
+	}
 	w.learnFromGuests()
 	w.learnFromBlocks()
 	w.learnFromRepulsions()

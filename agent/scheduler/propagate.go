@@ -132,7 +132,7 @@ func (a *action) forces(other *action) bool {
 	if a.isRemainder() {
 		return false
 	}
-	if a.rsc.guest != nil && a.rsc.container.migrating && !a.rsc.migrating {
+	if a.rsc.guest != nil && (a.rsc.container.migrating || a.rsc.guest.isDetached()) && !a.rsc.migrating {
 		return other.interval > 0 // what runs in the guest goes along; only its monitors went by the old connection
 	}
 	if !a.rsc.hasInstances() {

@@ -175,7 +175,11 @@ func (d *drawer) resource(name string) {
 }
 
 func (d *drawer) guest(name string) *top {
-	d.primitive(name, "S", " remote-node="+guestNode+" remote-addr=10.0.0.8"+d.word("tuning", .8, "remote-port=3122", "remote-connect-timeout=30s", "remote-allow-migrate=false"), false)
+	agent, meta := "S", ""
+	if d.with("migrate", .5) {
+		agent, meta = d.of(vmAgents...), " allow-migrate=true"
+	}
+	d.primitive(name, agent, meta+" remote-node="+guestNode+" remote-addr=10.0.0.8"+d.word("tuning", .8, "remote-port=3122", "remote-connect-timeout=30s", "remote-allow-migrate=false"), false)
 	for _, earlier := range d.tops { // the guest may depend on them
 		d.conf("location %s%s %[2]s%s -inf: %s", outsidePrefix, earlier.id, d.of("", " resource-discovery=never"), guestNode)
 		if earlier.kind == promotableTop && d.oneIn(2) {

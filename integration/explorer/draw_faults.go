@@ -35,10 +35,12 @@ func (s subject) slowOperation() {
 
 // migration moves a service, and lets that fail or interrupts it.
 func (s subject) migration() {
-	switch s.IntN(4) {
-	case 0:
+	switch draw := s.IntN(4); {
+	case draw >= 2 && s.top.kind == guestTop:
+		s.do(words("fail", s.service, "migrate_to", outcomeStays, s.of("1", "2")))
+	case draw == 0:
 		s.do(words("fail", s.service, "migrate_to", s.of("1", outcomeTimeout, outcomeStays, outcomeStays, outcomeArrives), "1"))
-	case 1:
+	case draw == 1:
 		s.do(words("fail", s.service, "migrate_from 1 1"))
 	}
 	if s.oneIn(3) {

@@ -52,6 +52,26 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 	}
 }
 
+// checkWaitingGuests demands that a guest stays connected while its machine waits to migrate.
+func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
+	l := w.layout(c)
+	for _, p := range plan.Placements {
+		vm := l.leaves[p.Resource]
+		if vm == nil || !slices.Contains(plan.Initial, p) || !wasRejected(c, p.Resource) || unmanagedAnywhere(c, p.Resource) {
+			continue
+		}
+		guest, _ := l.Meta(vm.Resource, nil, "remote-node")
+		plans := func(resource, operation string) bool {
+			return slices.ContainsFunc(plan.Graph.Actions, func(a *transition.Action) bool {
+				return a.Resource == resource && a.Operation == operation && a.Node == p.Node
+			})
+		}
+		if plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !plans("", "do_shutdown") {
+			w.violate(RuleImpatient, c, "%s is disconnected, although %s keeps running", guest, vm.ID)
+		}
+	}
+}
+
 func wasRejected(c *cib.CIB, resource string) bool {
 	for _, n := range c.Status.Nodes {
 		for _, h := range n.Resources {

@@ -35,6 +35,7 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 		}
 	}
 	w.checkPatience(c, plan)
+	w.checkWaitingGuests(c, plan)
 	for _, unsafe := range plan.Unsafe {
 		w.violate(RuleUnordered, c, "the verifier holds back %s", unsafe)
 	}
