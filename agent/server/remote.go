@@ -15,6 +15,8 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+
+	"golang.org/x/net/netutil"
 )
 
 // ServeRemote answers requests of people and programs outside the cluster: each carries the secret of an access token, which
@@ -24,7 +26,7 @@ import (
 // A token is looked at with every request, on the node that is asked and on the one that answers: one that was revoked or
 // has expired is good for nothing more, and its streams end.
 func (s *Server) ServeRemote(ctx context.Context, l net.Listener) error {
-	return serveUntil(ctx, httpServer(s.remoteHandler()), &capped{Listener: l, slots: make(chan struct{}, remoteMax)})
+	return serveUntil(ctx, httpServer(s.remoteHandler()), netutil.LimitListener(l, remoteMax))
 }
 
 // WebHandler is ServeRemote for clients such as curl, which send the whole text of an access token instead of its secret. The caller
@@ -222,32 +224,6 @@ func (g *guesses) wrong(host, hash string, now time.Time) {
 	if h.count == guessesMax {
 		h.since = now // from here on it is shut
 	}
-}
-
-// capped bounds the connections of a listener: those beyond wait to be accepted.
-type capped struct {
-	net.Listener
-	slots chan struct{}
-}
-
-func (c *capped) Accept() (net.Conn, error) {
-	c.slots <- struct{}{} // closing the server closes its connections, which frees slots
-	conn, err := c.Listener.Accept()
-	if err != nil {
-		<-c.slots
-		return nil, err
-	}
-	return &cappedConn{Conn: conn, release: sync.OnceFunc(func() { <-c.slots })}, nil
-}
-
-type cappedConn struct {
-	net.Conn
-	release func()
-}
-
-func (c *cappedConn) Close() error {
-	defer c.release()
-	return c.Conn.Close()
 }
 
 func describeToken(t *cib.AccessToken, now time.Time) api.AccessToken {
