@@ -10,6 +10,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/xpath"
 )
 
 // Kinds of differences.
@@ -209,8 +210,8 @@ func (d *differ) compare(path string, a, b *etree.Element) {
 	before := len(d.list)
 	whole := a == nil || b == nil
 	for _, name := range attrNames(a, b) {
-		old, hadOld := attrOf(a, name)
-		new, hadNew := attrOf(b, name)
+		old, hadOld := xpath.Attribute(a, name)
+		new, hadNew := xpath.Attribute(b, name)
 		if old == new && hadOld == hadNew || whole && inLabel(name) {
 			continue
 		}
@@ -321,22 +322,10 @@ func attrNames(elements ...*etree.Element) []string {
 	return names
 }
 
-func attrOf(e *etree.Element, name string) (string, bool) {
-	if e == nil {
-		return "", false
-	}
-	for _, a := range e.Attr {
-		if a.Key == name {
-			return a.Value, true
-		}
-	}
-	return "", false
-}
-
 // parts puts what an element is made of into words, IDs of bookkeeping aside.
 func parts(e *etree.Element) []string {
 	var words []string
-	attr := func(name string) string { value, _ := attrOf(e, name); return value }
+	attr := func(name string) string { value, _ := xpath.Attribute(e, name); return value }
 	agent := cib.Agent{Class: attr("class"), Provider: attr("provider"), Type: attr("type")}
 	isAgent := agent.Class != "" && slices.Contains(resourceTags, e.Tag)
 	switch {
@@ -352,14 +341,14 @@ func parts(e *etree.Element) []string {
 		}
 	}
 	for _, child := range e.ChildElements() {
-		name, _ := attrOf(child, "name")
-		id, _ := attrOf(child, "id")
+		name, _ := xpath.Attribute(child, "name")
+		id, _ := xpath.Attribute(child, "id")
 		switch child.Tag {
 		case "nvpair":
-			value, has := attrOf(child, "value")
+			value, has := xpath.Attribute(child, "value")
 			value = masked(child, "value", value)
 			if name == "" {
-				name, _ = attrOf(child, "id-ref")
+				name, _ = xpath.Attribute(child, "id-ref")
 				name = "@" + name
 			}
 			if has {

@@ -8,6 +8,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/xpath"
 )
 
 // plain reads documents as clusters write them, many times faster than a reader of all of XML: elements, attributes and
@@ -102,15 +103,9 @@ func (p *plain) misc(parent *etree.Element) bool {
 
 // name takes an ASCII name without a prefix.
 func (p *plain) name() string {
-	begin := p.at
-	for ; p.at < len(p.text); p.at++ {
-		c := p.text[p.at]
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_'
-		if !letter && (p.at == begin || !(c >= '0' && c <= '9' || c == '-' || c == '.')) {
-			break
-		}
-	}
-	return p.text[begin:p.at]
+	name := xpath.LeadingName(p.text[p.at:])
+	p.at += len(name)
+	return name
 }
 
 // startTag takes < and a name; "" where there is none, or one too many.

@@ -151,16 +151,21 @@ func (p *parser) want(word string) {
 // name reads a name, or returns "".
 func (p *parser) name() string {
 	p.space()
-	from := p.at
-	for p.at < len(p.text) {
-		c := p.text[p.at]
+	name := LeadingName(p.text[p.at:])
+	p.at += len(name)
+	return name
+}
+
+// LeadingName returns the ASCII name, without a prefix, with which a text begins, or "".
+func LeadingName(text string) string {
+	for i := range len(text) {
+		c := text[i]
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_'
-		if !letter && (p.at == from || !(c >= '0' && c <= '9' || c == '-' || c == '.')) {
-			break
+		if !letter && (i == 0 || !(c >= '0' && c <= '9' || c == '-' || c == '.')) {
+			return text[:i]
 		}
-		p.at++
 	}
-	return p.text[from:p.at]
+	return text
 }
 
 func (p *parser) path() steps {
@@ -254,12 +259,12 @@ func (p *parser) one() predicate {
 		switch {
 		case p.take("!="):
 			want := p.literal()
-			return func(e *etree.Element) bool { v, ok := attribute(e, name); return ok && v != want }
+			return func(e *etree.Element) bool { v, ok := Attribute(e, name); return ok && v != want }
 		case p.take("="):
 			want := p.literal()
-			return func(e *etree.Element) bool { v, ok := attribute(e, name); return ok && v == want }
+			return func(e *etree.Element) bool { v, ok := Attribute(e, name); return ok && v == want }
 		}
-		return func(e *etree.Element) bool { _, ok := attribute(e, name); return ok }
+		return func(e *etree.Element) bool { _, ok := Attribute(e, name); return ok }
 	}
 	switch word := p.name(); {
 	case word == "not" && p.take("("):
@@ -286,7 +291,7 @@ func (p *parser) compare(holds func(value, with string) bool) predicate {
 	p.want(",")
 	want := p.literal()
 	p.want(")")
-	return func(e *etree.Element) bool { v, _ := attribute(e, name); return holds(v, want) }
+	return func(e *etree.Element) bool { v, _ := Attribute(e, name); return holds(v, want) }
 }
 
 func (p *parser) literal() string {
@@ -304,7 +309,11 @@ func (p *parser) literal() string {
 	return ""
 }
 
-func attribute(e *etree.Element, name string) (string, bool) {
+// Attribute returns the value of an attribute, and whether the element has it. A nil element has none.
+func Attribute(e *etree.Element, name string) (string, bool) {
+	if e == nil {
+		return "", false
+	}
 	for _, a := range e.Attr {
 		if a.Key == name {
 			return a.Value, true
