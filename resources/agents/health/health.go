@@ -66,39 +66,39 @@ type teller struct {
 	keeper *attribute.Keeper
 	mu     *sync.Mutex
 	before map[string]string // color by resource
+
+	name    *string                     // the parameter that names the attribute
+	measure func(context.Context) error // finds the value and calls tell
 }
 
 func newTeller(c attribute.Config, kind string) teller {
-	return teller{attribute.New(c, kind), &sync.Mutex{}, map[string]string{}}
+	return teller{keeper: attribute.New(c, kind), mu: &sync.Mutex{}, before: map[string]string{}}
 }
 
 // tell judges a value and sets the attribute.
-func (t teller) tell(ctx context.Context, name string, value, warn, bad float64) error {
+func (t teller) tell(ctx context.Context, value, warn, bad float64) error {
 	t.mu.Lock()
 	resource := plugin.Request(ctx).Resource
 	now := color(value, warn, bad, t.before[resource])
 	t.before[resource] = now
 	t.mu.Unlock()
-	return t.keeper.Tell(ctx, name, now, 0)
+	return t.keeper.Tell(ctx, *t.name, now, 0)
 }
 
-func (t teller) stop(ctx context.Context, name string) error {
+func (t teller) Start(ctx context.Context) error {
+	return errors.Join(t.keeper.Begin(ctx), t.measure(ctx))
+}
+
+func (t teller) Stop(ctx context.Context) error {
 	t.mu.Lock()
 	delete(t.before, plugin.Request(ctx).Resource)
 	t.mu.Unlock()
-	t.keeper.Forget(ctx, name)
+	t.keeper.Forget(ctx, *t.name)
 	return t.keeper.End(ctx)
 }
 
-// monitor looks if the resource is active and this is a monitor, not a look of the kit around a start or a stop.
-func (t teller) monitor(ctx context.Context, look func(context.Context) error) (plugin.State, error) {
-	if active, err := t.keeper.Active(ctx); !active || err != nil {
-		return plugin.Stopped, err
-	}
-	if plugin.Request(ctx).Operation != resources.Monitor {
-		return plugin.Running, nil
-	}
-	return plugin.Running, look(ctx)
+func (t teller) Monitor(ctx context.Context) (plugin.State, error) {
+	return t.keeper.Monitor(ctx, t.measure)
 }
 
 // limits refuses limits that are in the wrong order.
@@ -133,17 +133,13 @@ func newLoad(c attribute.Config, file string, processors int) *native.Agent {
 		Long: "Run this resource as a clone. It sets the node attribute #health-load to green, yellow or red according to the load average per CPU. The " +
 			"cluster option node-health-strategy determines how that affects placement.",
 		Interval: 30 * time.Second,
-	}, func(l *load) { l.teller, l.file, l.processors = t, file, processors })
+	}, func(l *load) {
+		l.teller, l.file, l.processors = t, file, processors
+		l.name, l.measure = &l.Name, l.look
+	})
 }
 
 func (l *load) Validate(context.Context) error { _, _, err := limits(l.Yellow, l.Red); return err }
-func (l *load) Start(ctx context.Context) error {
-	return errors.Join(l.keeper.Begin(ctx), l.look(ctx))
-}
-func (l *load) Stop(ctx context.Context) error { return l.stop(ctx, l.Name) }
-func (l *load) Monitor(ctx context.Context) (plugin.State, error) {
-	return l.monitor(ctx, l.look)
-}
 
 func (l *load) look(ctx context.Context) error {
 	warn, bad, err := limits(l.Yellow, l.Red)
@@ -163,7 +159,7 @@ func (l *load) look(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s has unexpected content %q", l.file, b)
 	}
-	return l.tell(ctx, l.Name, value/float64(l.processors), warn, bad)
+	return l.tell(ctx, value/float64(l.processors), warn, bad)
 }
 
 // disk is the agent diskmonitor.
@@ -187,7 +183,10 @@ func newDisk(c attribute.Config, used func(string) (float64, error)) *native.Age
 		Long: "Run this resource as a clone. It sets the node attribute #health-disk to green, yellow or red according to the fullest of the file systems. " +
 			"The cluster option node-health-strategy determines how that affects placement. A file system that cannot be checked counts as red.",
 		Interval: time.Minute,
-	}, func(d *disk) { d.teller, d.used = t, used })
+	}, func(d *disk) {
+		d.teller, d.used = t, used
+		d.name, d.measure = &d.Name, d.look
+	})
 }
 
 func (d *disk) Validate(context.Context) error {
@@ -198,14 +197,6 @@ func (d *disk) Validate(context.Context) error {
 	}
 	_, _, err := limits(d.Yellow, d.Red)
 	return err
-}
-
-func (d *disk) Start(ctx context.Context) error {
-	return errors.Join(d.keeper.Begin(ctx), d.look(ctx))
-}
-func (d *disk) Stop(ctx context.Context) error { return d.stop(ctx, d.Name) }
-func (d *disk) Monitor(ctx context.Context) (plugin.State, error) {
-	return d.monitor(ctx, d.look)
 }
 
 func (d *disk) look(ctx context.Context) error {
@@ -222,7 +213,7 @@ func (d *disk) look(ctx context.Context) error {
 		}
 		worst = max(worst, percent)
 	}
-	return d.tell(ctx, d.Name, worst, warn, bad)
+	return d.tell(ctx, worst, warn, bad)
 }
 
 // used says how much of a file system is in use, for those who are not root.

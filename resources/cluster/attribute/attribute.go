@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources"
 	"paceline/resources/cluster"
 	"paceline/resources/plugin"
 )
@@ -90,6 +91,18 @@ func (k *Keeper) Active(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// Monitor calls look if the resource is active and the operation is a recurring monitor: the attribute does not follow probes, or the
+// checks of the kit around a start and a stop.
+func (k *Keeper) Monitor(ctx context.Context, look func(context.Context) error) (plugin.State, error) {
+	if active, err := k.Active(ctx); !active || err != nil {
+		return plugin.Stopped, err
+	}
+	if plugin.Request(ctx).Operation != resources.Monitor {
+		return plugin.Running, nil
+	}
+	return plugin.Running, look(ctx)
 }
 
 // Begin notes that the resource is active.

@@ -92,18 +92,13 @@ func (p *ping) Stop(ctx context.Context) error {
 }
 
 func (p *ping) Monitor(ctx context.Context) (plugin.State, error) {
-	if active, err := p.keeper.Active(ctx); !active || err != nil {
-		return plugin.Stopped, err
-	}
-	// The looks of the kit around a start and a stop, and probes, tell nothing: the attribute follows the recurring monitor.
-	if plugin.Request(ctx).Operation != resources.Monitor {
-		return plugin.Running, nil
-	}
-	value, err := p.look(ctx)
-	if err == nil && value < p.Least {
-		err = fmt.Errorf("the connectivity score is %d, below the failure_score of %d", value, p.Least)
-	}
-	return plugin.Running, err
+	return p.keeper.Monitor(ctx, func(ctx context.Context) error {
+		value, err := p.look(ctx)
+		if err == nil && value < p.Least {
+			err = fmt.Errorf("the connectivity score is %d, below the failure_score of %d", value, p.Least)
+		}
+		return err
+	})
 }
 
 // look counts the hosts and tells the cluster.
