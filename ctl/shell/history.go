@@ -2,6 +2,7 @@ package shell
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/sys/durable"
+	"paceline/resources/host/logfile"
 )
 
 // History is a person's last lines in a file.
@@ -45,18 +47,12 @@ func OpenHistory(path string) (*History, []string, error) {
 }
 
 func (h *History) read() ([]string, error) {
-	f, err := os.Open(h.path)
+	end, _, err := logfile.Tail(h.path, historyBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > historyBytes { // the end is what counts
-		if _, err := f.Seek(-historyBytes, io.SeekEnd); err != nil {
-			return nil, err
-		}
-	}
 	var lines []string
-	s := bufio.NewScanner(io.LimitReader(f, historyBytes))
+	s := bufio.NewScanner(bytes.NewReader(end))
 	s.Buffer(nil, historyBytes)
 	for s.Scan() {
 		if s.Text() != "" {

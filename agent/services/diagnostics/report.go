@@ -26,6 +26,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/resources/host/bounded"
+	"paceline/resources/host/logfile"
 )
 
 const (
@@ -98,22 +99,7 @@ func describe(node, version string) []byte {
 
 // tail reads the end of a file, from the start of a line; cut says that something is missing before it.
 func tail(path string, most int64) (data []byte, cut bool, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, false, err
-	}
-	defer f.Close()
-	st, err := f.Stat()
-	if err != nil {
-		return nil, false, err
-	}
-	if st.Size() > most {
-		cut = true
-		if _, err := f.Seek(st.Size()-most, io.SeekStart); err != nil {
-			return nil, false, err
-		}
-	}
-	data, err = io.ReadAll(io.LimitReader(f, most))
+	data, cut, err = logfile.Tail(path, most)
 	return fromLine(data, cut), cut, err
 }
 

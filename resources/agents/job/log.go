@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"paceline/resources"
@@ -105,10 +104,4 @@ func maskLog(path string, req resources.Request) string {
 		_ = os.WriteFile(path, []byte(text), 0o600) // it is also masked when it is read
 	}
 	return text[max(0, len(text)-tailMax):]
-}
-
-// lastLine returns the last non-blank line.
-func lastLine(text string) string {
-	text = strings.TrimSpace(text)
-	return strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/logfile"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 )
@@ -135,7 +136,7 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	default:
 		res.Code, res.Reason = resources.GenericError, "the result is unknown: its supervising process was killed outside the cluster"
 	}
-	if line := lastLine(res.Output); res.Code != resources.OK && line != "" {
+	if line := logfile.LastLine(res.Output); res.Code != resources.OK && line != "" {
 		res.Reason += "; last output: " + line
 	}
 	if left.Code != resources.OK {

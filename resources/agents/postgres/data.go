@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/logfile"
 )
 
 // run runs a PostgreSQL program as the data's owner, and kills its process group when ctx ends. An error includes the program's message.
@@ -60,12 +62,7 @@ func programError(output string) string {
 			return strings.TrimSpace(text)
 		}
 	}
-	return lastLine(output)
-}
-
-func lastLine(text string) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.TrimSpace(lines[len(lines)-1])
+	return logfile.LastLine(output)
 }
 
 // control is the output of pg_controldata, by label.

@@ -14,6 +14,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/process"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/logfile"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -214,18 +215,12 @@ func (s settings) openLog() (log *os.File, err error) {
 
 // lastLogError returns the last error in the server's log, ignoring connections refused during startup.
 func lastLogError(path string) string {
-	f, err := os.Open(path)
+	end, _, err := logfile.Tail(path, 8192)
 	if err != nil {
 		return err.Error()
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > 8192 {
-		_, _ = f.Seek(-8192, 2)
-	}
-	b := make([]byte, 8192)
-	n, _ := f.Read(b)
 	message := ""
-	for line := range strings.Lines(string(b[:n])) {
+	for line := range strings.Lines(string(end)) {
 		if strings.Contains(line, "LOG:  starting PostgreSQL") {
 			message = "" // they were an earlier server's
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/resources/cluster"
+	"paceline/resources/host/logfile"
 )
 
 // ensureSlots gives a primary the permanent slots, and one for each of nodes but itself.
@@ -107,7 +108,7 @@ func (c *controller) slotFindings(state cluster.State, setup *cluster.Setup) {
 		}
 	}
 	if err := c.leader.slotFailure; err != nil {
-		setup.Rejected = append(setup.Rejected, lastLine(err.Error()))
+		setup.Rejected = append(setup.Rejected, logfile.LastLine(err.Error()))
 	}
 	for _, n := range without(c.leader.slotted, state.On(c.s.resource)) {
 		if isReachable(state, n) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"paceline/resources/host/logfile"
 )
 
 // surveyMax bounds the queries to the nodes of other sites, which take about twenty round trips.
@@ -73,7 +75,7 @@ func (r *Runner) survey(ctx context.Context, s settings, within time.Duration) (
 	wg.Wait()
 	for i, err := range slices.Backward(errs) {
 		if err != nil {
-			unreachable = fmt.Errorf("%s: %s", s.otherSites[i], lastLine(err.Error()))
+			unreachable = fmt.Errorf("%s: %s", s.otherSites[i], logfile.LastLine(err.Error()))
 		} else if all[i].host != "" {
 			seen = append(seen, all[i])
 		}

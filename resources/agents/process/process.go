@@ -20,6 +20,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/host/cgroup"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/logfile"
 	"paceline/resources/host/output"
 	"paceline/resources/host/procfs"
 	"paceline/resources/host/supervisor"
@@ -182,7 +183,8 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	}
 	res = r.ready(ctx, s, id, told)
 	if res.Code != resources.OK && !id.Alive() {
-		res.Output = tail(s.logFile)
+		end, _, _ := logfile.Tail(s.logFile, logTail) // a log that cannot be read adds nothing
+		res.Output = string(end)
 		if i := strings.LastIndexByte(strings.TrimSpace(res.Output), '\n'); s.logFile != "" && res.Output != "" {
 			res.Reason += "; last line of its log: " + strings.TrimSpace(res.Output)[i+1:]
 		}
@@ -409,19 +411,4 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 		case <-next:
 		}
 	}
-}
-
-// tail reads the end of a log.
-func tail(path string) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > logTail {
-		_, _ = f.Seek(-logTail, 2)
-	}
-	b := make([]byte, logTail)
-	n, _ := f.Read(b)
-	return string(b[:n])
 }
