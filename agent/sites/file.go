@@ -51,20 +51,7 @@ func (f *File) Identity() ArbitratorIdentity {
 }
 
 // View lists the members. It returns nil if the machine has not joined.
-func (f *File) View() *View {
-	kept := f.Load()
-	if kept.Self == "" {
-		return nil
-	}
-	v := &View{Rules: register.Rules{Lease: kept.Roster.Lease, Quiet: kept.Roster.Quiet}}
-	for _, m := range kept.Roster.Members {
-		if m.ID == kept.Self {
-			v.Self = m.Name
-		}
-		v.Members = append(v.Members, Contact{Member: m, Self: m.ID == kept.Self})
-	}
-	return v
-}
+func (f *File) View() *View { return f.Load().view() }
 
 func (f *File) update(by func(*fileContents)) error {
 	f.mu.Lock()

@@ -147,26 +147,36 @@ func (l *leader) promises() promises {
 // View returns the multi-site status, or nil if the cluster is not a site. Only the coordinator reports more than the member list.
 func (s *Sites) View() *View {
 	kept := loadState(s.node.State())
+	v := kept.view()
+	if v == nil {
+		return nil
+	}
+	l, err := s.leading()
+	now := s.c.Uptime()
+	for i := range v.Members {
+		if c := &v.Members[i]; c.Self {
+			c.Version = s.c.Version
+		} else if err == nil {
+			c.setReachability(l.proposer.Reachability(c.ID), now)
+		}
+	}
+	if err == nil {
+		v.Tickets = l.overview(kept, v.Members, now)
+	}
+	return v
+}
+
+// view lists the members. It returns nil if this one has not joined.
+func (kept PersistentState) view() *View {
 	if kept.Self == "" {
 		return nil
 	}
 	v := &View{Rules: register.Rules{Lease: kept.Roster.Lease, Quiet: kept.Roster.Quiet}}
-	if m := kept.Roster.Find(kept.Self); m != nil {
-		v.Self = m.Name
-	}
-	l, err := s.leading()
-	now := s.c.Uptime()
 	for _, m := range kept.Roster.Members {
-		c := Contact{Member: m, Self: m.ID == kept.Self}
-		if c.Self {
-			c.Version = s.c.Version
-		} else if err == nil {
-			c.setReachability(l.proposer.Reachability(m.ID), now)
+		if m.ID == kept.Self {
+			v.Self = m.Name
 		}
-		v.Members = append(v.Members, c)
-	}
-	if err == nil {
-		v.Tickets = l.overview(kept, v.Members, now)
+		v.Members = append(v.Members, Contact{Member: m, Self: m.ID == kept.Self})
 	}
 	return v
 }
