@@ -142,11 +142,7 @@ func agentOf(c *cib.Configuration, r *cib.Resource) string {
 func check(c *cib.Configuration, agents catalogue) []api.Problem {
 	out := []api.Problem{}
 	for _, p := range cib.ValidateConfiguration(c) {
-		sev := api.SeverityWarning
-		if p.Severity == cib.SeverityError {
-			sev = api.SeverityError
-		}
-		out = append(out, api.Problem{Name: "configuration", Severity: sev, Object: p.Object, Attribute: p.Attribute, What: p.Message, Hint: p.Hint})
+		out = append(out, extension.ConfigurationProblem(p))
 	}
 	k := newChecker(c, agents)
 	for r := range c.Walk() {

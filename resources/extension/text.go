@@ -4,6 +4,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
 )
 
 // List joins names for a sentence, and abbreviates a long list.
@@ -32,4 +35,13 @@ func Spent(d time.Duration) time.Duration {
 		return d.Round(time.Second)
 	}
 	return d.Round(10 * time.Millisecond)
+}
+
+// ConfigurationProblem converts a finding of cib.Validate for the API.
+func ConfigurationProblem(p cib.Problem) api.Problem {
+	severity := api.SeverityWarning
+	if p.Severity == cib.SeverityError {
+		severity = api.SeverityError
+	}
+	return api.Problem{Name: "configuration", Severity: severity, Object: p.Object, Attribute: p.Attribute, What: p.Message, Hint: p.Hint}
 }

@@ -379,7 +379,7 @@ func (p DoctorInput) attention() api.Check {
 func (p DoctorInput) configuration() api.Check {
 	c := api.Check{Name: "configuration", Text: "no problems found"}
 	for _, v := range cib.Validate(p.CIB) {
-		f := problemOf(v)
+		f := extension.ConfigurationProblem(v)
 		if f.Name == "configuration" {
 			f.What = strings.TrimSpace(f.Object+" "+f.Attribute) + ": " + f.What
 		}

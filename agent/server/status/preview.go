@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/resources/extension"
 )
 
 // Preview compares the configuration and plan before and after a change.
@@ -104,7 +105,7 @@ func NewProblems(old, next *cib.CIB) (warnings, faults []api.Problem) {
 	}
 	warnings = []api.Problem{}
 	for _, p := range cib.Validate(next) {
-		switch w := problemOf(p); {
+		switch w := extension.ConfigurationProblem(p); {
 		case known[p]:
 		case w.Severity == api.SeverityError:
 			faults = append(faults, w)

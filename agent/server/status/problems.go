@@ -214,16 +214,6 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	return api.Protected{Yes: true, Because: because}
 }
 
-func problemOf(p cib.Problem) api.Problem {
-	sev := api.SeverityWarning
-	if p.Severity == cib.SeverityError {
-		sev = api.SeverityError
-	}
-	return api.Problem{
-		Name: "configuration", Severity: sev, Object: p.Object, Attribute: p.Attribute, What: p.Message, Hint: p.Hint,
-	}
-}
-
 // singleCopies says of which data there is one copy: with its node it is lost.
 func singleCopies(st *api.Status) []string {
 	var out []string

@@ -3,6 +3,7 @@ package status
 import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // Validation holds the problems that depend on the configuration alone.
@@ -12,7 +13,7 @@ type Validation struct{ general, parameters []api.Problem }
 func Validate(c *cib.Configuration, review ParameterReview) *Validation {
 	v := &Validation{}
 	for _, p := range cib.ValidateConfiguration(c) {
-		v.general = append(v.general, problemOf(p))
+		v.general = append(v.general, extension.ConfigurationProblem(p))
 	}
 	if review != nil {
 		v.parameters = review.Problems(c)
