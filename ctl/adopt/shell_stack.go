@@ -19,6 +19,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/durable"
 )
 
 const (
@@ -259,11 +260,7 @@ func maskStack(ctx context.Context) error {
 
 func syncFiles(paths ...string) error {
 	for _, path := range paths {
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		if err := durable.SyncDir(path); err != nil { // it syncs a regular file as well
 			return err
 		}
 	}

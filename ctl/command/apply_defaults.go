@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/encoding"
 	"paceline/ctl/crm/draft"
 )
 
@@ -14,7 +15,7 @@ import (
 // stays unless the file sets it: the defaults of a new cluster, and the address of the web UI.
 func applyWanted(base *cib.Configuration, name string, text []byte) (*cib.Configuration, []string, error) {
 	next, notes, err := applyFile(base, name, text, true)
-	if err != nil || isXML(text) || isJSON(text) {
+	if err != nil || isXML(text) || encoding.IsJSON(text) {
 		return next, notes, err
 	}
 	out := *next

@@ -16,6 +16,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/sys/passphrase"
 	"paceline/ctl/crm/draft"
+	"paceline/ctl/render"
 )
 
 var clusterBackupCommand = command{
@@ -62,15 +63,8 @@ func runClusterBackup(in *invocation) error {
 	for _, why := range r.Omitted {
 		fmt.Fprintln(in.Err, "warning: not in the backup: "+why)
 	}
-	in.printf("saved the configuration, %s and %s in %s\n", countOf(r.Secrets, "secret"), countOf(r.Files, "file"), file)
+	in.printf("saved the configuration, %s and %s in %s\n", render.Plural(r.Secrets, "secret"), render.Plural(r.Files, "file"), file)
 	return nil
-}
-
-func countOf(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }
 
 // writeNewFile creates a file that only its owner can read, and leaves none behind on failure.

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/sys/encoding"
 	"paceline/ctl/adopt"
 	"paceline/ctl/crm"
 	"paceline/ctl/crm/draft"
@@ -177,7 +178,7 @@ func runLint(in *invocation) error {
 				r.Problems = append(r.Problems, api.Problem{Name: "note", Severity: api.SeverityWarning, What: n})
 			}
 			r.Problems = append(r.Problems, check(conf, nil)...)
-			if !isXML(text) && !isJSON(text) && !sameForm(crm.Print(conf), string(text)) {
+			if !isXML(text) && !encoding.IsJSON(text) && !sameForm(crm.Print(conf), string(text)) {
 				r.Problems = append(r.Problems, api.Problem{
 					Name: "format", Severity: api.SeverityWarning, Object: nameOf(file), What: "the file is not in canonical format",
 					Hint: "run `paceline configure fmt " + cib.ShellWord(file) + "` to format it",

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/sys/encoding"
 	"paceline/ctl/crm"
 )
 
@@ -59,7 +60,7 @@ func readConfiguration(name string, text []byte) (*cib.Configuration, []string, 
 	switch {
 	case isXML(text):
 		return parseXML(name, text)
-	case isJSON(text):
+	case encoding.IsJSON(text):
 		return parseJSON(name, text)
 	}
 	conf, notes, err := crm.Add(&cib.Configuration{}, string(text))

@@ -23,7 +23,7 @@ import (
 func applyFile(base *cib.Configuration, name string, text []byte, replace bool) (*cib.Configuration, []string, error) {
 	text = stateComments.ReplaceAll(text, nil) // other comments are stored
 	switch {
-	case isXML(text) || isJSON(text):
+	case isXML(text) || encoding.IsJSON(text):
 		conf, notes, err := readConfiguration(name, text)
 		if err != nil {
 			return nil, nil, err
@@ -58,8 +58,6 @@ func keepMembers(base, next *cib.Configuration, notes []crm.Note, name string) (
 func isXML(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n\xef\xbb\xbf"), []byte("<"))
 }
-
-func isJSON(text []byte) bool { return encoding.IsJSON(text) }
 
 // parseJSON reads what --json prints: a configuration, by itself or in a reply.
 func parseJSON(name string, text []byte) (*cib.Configuration, []string, error) {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"paceline/ctl/render"
 )
 
 // programFlags are the flags that stand before a command.
@@ -68,7 +70,7 @@ func Reference() string {
 	}
 	eachLevel(func(l level) {
 		title := cmp.Or(l.name, "General commands")
-		line("\n## %s\n\n%s.", title, upperFirst(l.short))
+		line("\n## %s\n\n%s.", title, render.Capital(l.short))
 		for i := range l.commands {
 			l.commands[i].markdown(line, shared)
 		}
@@ -103,7 +105,7 @@ func (f flag) row() string {
 
 // markdown writes a command. Of the flags in shared it names only those that the command has.
 func (c *command) markdown(line func(string, ...any), shared []string) {
-	line("\n### paceline %s\n\n%s.", strings.TrimSpace(c.path+" "+escapeMarkdown(c.synopsis())), upperFirst(c.short))
+	line("\n### paceline %s\n\n%s.", strings.TrimSpace(c.path+" "+escapeMarkdown(c.synopsis())), render.Capital(c.short))
 	if len(c.aliases) > 0 {
 		line("Aliases: `%s`.", strings.Join(c.aliases, "`, `"))
 	}
@@ -164,13 +166,6 @@ func (f flag) explained() string {
 	return text
 }
 
-func upperFirst(text string) string {
-	if text == "" {
-		return ""
-	}
-	return strings.ToUpper(text[:1]) + text[1:]
-}
-
 // Manual writes the manual page paceline(8) in the man macros.
 func Manual() string {
 	var b strings.Builder
@@ -188,7 +183,7 @@ func Manual() string {
 		if l.name != "" {
 			title = strings.ToUpper(l.name)
 		}
-		line(".SH %s\n%s.", roff(title), roff(upperFirst(l.short)))
+		line(".SH %s\n%s.", roff(title), roff(render.Capital(l.short)))
 		for i := range l.commands {
 			l.commands[i].manual(line)
 		}
@@ -210,7 +205,7 @@ func Manual() string {
 }
 
 func (c *command) manual(line func(string, ...any)) {
-	line(".TP\n.B paceline %s\n%s.", roff(strings.TrimSpace(c.path+" "+c.synopsis())), roff(upperFirst(c.short)))
+	line(".TP\n.B paceline %s\n%s.", roff(strings.TrimSpace(c.path+" "+c.synopsis())), roff(render.Capital(c.short)))
 	if len(c.aliases) > 0 {
 		line("Aliases: %s.", roff(strings.Join(c.aliases, ", ")))
 	}

@@ -20,7 +20,7 @@ import (
 var pages = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"pieces": pieces, "brief": brief, "moment": render.Moment, "hint": hint, "menu": func() []entry { return menu },
-		"doing": render.EffectiveActions, "side": diffClass, "capital": capital, "problems": problemsOf,
+		"doing": render.EffectiveActions, "side": diffClass, "capital": render.Capital, "problems": problemsOf,
 	}).ParseFS(assets, "assets/*.html"))
 })
 

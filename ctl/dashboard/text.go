@@ -3,8 +3,6 @@ package dashboard
 import (
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // piece is a run of text, or of code between backticks.
@@ -32,15 +30,6 @@ func cut(text string, most int) string {
 		return string(r[:most]) + " …"
 	}
 	return text
-}
-
-// capital starts a text with a capital letter.
-func capital(text string) string {
-	r, size := utf8.DecodeRuneInString(text)
-	if size == 0 {
-		return ""
-	}
-	return string(unicode.ToUpper(r)) + text[size:]
 }
 
 // some joins the first names of a list, and counts the others.

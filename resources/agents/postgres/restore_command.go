@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/agents/process"
 )
 
 // PostgreSQL runs restore_command when a stream ends and during a promotion, and cannot abandon it. A synchronous replica needs nothing from
@@ -55,7 +57,7 @@ func (c *controller) guardRestore(ctx context.Context) error {
 		return err
 	}
 	guard := fmt.Sprintf("test . -ef %s && test -s %s && grep -qsF %s %s && exit 1; ",
-		quoteArg(c.s.datadir), quoteArg(c.r.suspensionFile(c.s)), suspensionSuffix, quoteArg(c.r.generated(c.s)))
+		process.Quote(c.s.datadir), process.Quote(c.r.suspensionFile(c.s)), suspensionSuffix, process.Quote(c.r.generated(c.s)))
 	if want := strings.ReplaceAll(guard, "%", "%%") + restoreGuard.ReplaceAllString(rows[0][0], ""); want != rows[0][0] {
 		return c.db.set(ctx, "restore_command", want)
 	}

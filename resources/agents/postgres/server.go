@@ -118,9 +118,9 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 		}
 	}
 	req := r.processRequest(s, resources.Start, upMax)
-	req.Params["args"] = "-D " + quoteArg(s.datadir)
+	req.Params["args"] = "-D " + process.Quote(s.datadir)
 	for _, o := range append(options, s.timelineOption()...) {
-		req.Params["args"] += " -c " + quoteArg(o)
+		req.Params["args"] += " -c " + process.Quote(o)
 	}
 	log, err := s.openLog()
 	if err != nil {
@@ -185,9 +185,6 @@ func (r *Runner) awaitUp(ctx context.Context, s settings) error {
 		}
 	}
 }
-
-// quoteArg quotes one of the process agent's arguments.
-func quoteArg(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // openLog opens the server's log for appending, and creates it if necessary.
 func (s settings) openLog() (log *os.File, err error) {
