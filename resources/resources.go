@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 )
@@ -277,10 +276,5 @@ func (g *Registry) Classes() []string {
 	for a := range g.exact {
 		seen[a.Class] = true
 	}
-	var out []string
-	for c := range seen {
-		out = append(out, c)
-	}
-	sort.Strings(out)
-	return out
+	return slices.Sorted(maps.Keys(seen))
 }

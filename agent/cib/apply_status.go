@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -128,15 +129,7 @@ func (c *CIB) forgetOps(ch *ForgetOps) (*CIB, error) {
 }
 
 // sameInterval compares intervals in milliseconds; none is 0.
-func sameInterval(a, b string) bool {
-	if a == "" {
-		a = "0"
-	}
-	if b == "" {
-		b = "0"
-	}
-	return a == b
-}
+func sameInterval(a, b string) bool { return cmp.Or(a, "0") == cmp.Or(b, "0") }
 
 func (c *CIB) setTransient(ch *SetTransient) (*CIB, error) {
 	if ch.Name == "" {
@@ -176,8 +169,8 @@ func (c *CIB) recordFence(event FenceEvent) (*CIB, error) {
 		return nil, fmt.Errorf("record the fencing of %q: the target and the action are required", event.Target)
 	}
 	out := c.clone()
-	for i := len(c.Status.Fencing) - 1; i >= 0; i-- {
-		if f := c.Status.Fencing[i]; f.State == "pending" && f.Target == event.Target && f.Action == event.Action {
+	for i, f := range slices.Backward(c.Status.Fencing) {
+		if f.State == "pending" && f.Target == event.Target && f.Action == event.Action {
 			out.Status.Fencing = with(c.Status.Fencing, i, &event)
 			return out, nil
 		}
@@ -195,8 +188,7 @@ func (c *CIB) recordFence(event FenceEvent) (*CIB, error) {
 func forgetFence(list []*FenceEvent) []*FenceEvent {
 	kept := map[[2]string]bool{}
 	oldest := 0
-	for i := len(list) - 1; i >= 0; i-- {
-		e := list[i]
+	for i, e := range slices.Backward(list) {
 		key := [2]string{e.Target, e.Action}
 		proof := (e.State == "ok" || e.Action == "test") && !kept[key]
 		if proof || e.State == "pending" {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -354,15 +355,15 @@ func (r *run) runCommand(what string, out io.Writer, cmd *exec.Cmd) error {
 // errorLine returns the last line that looks like an error, or else the last line.
 func errorLine(output []byte) string {
 	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
-	for i := len(lines) - 1; i >= 0; i-- {
-		if strings.Contains(lines[i], "connection to client lost") { // PostgreSQL's client exits because of an earlier error
+	for _, line := range slices.Backward(lines) {
+		if strings.Contains(line, "connection to client lost") { // PostgreSQL's client exits because of an earlier error
 			continue
 		}
 		for _, word := range []string{"FATAL: ", "PANIC: ", "ERROR: ", "[ERROR]", "error", "denied"} {
-			if at := strings.Index(lines[i], word); at >= 0 && word == strings.ToUpper(word) {
-				return strings.TrimSpace(lines[i][at:]) // without the date
+			if at := strings.Index(line, word); at >= 0 && word == strings.ToUpper(word) {
+				return strings.TrimSpace(line[at:]) // without the date
 			} else if at >= 0 {
-				return strings.TrimSpace(lines[i])
+				return strings.TrimSpace(line)
 			}
 		}
 	}

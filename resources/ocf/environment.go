@@ -1,6 +1,7 @@
 package ocf
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,9 +70,7 @@ func (r *Runner) environment(req resources.Request) []string {
 	if req.Node != "" {
 		meta["on_node"] = req.Node
 	}
-	for k, v := range req.Meta {
-		meta[k] = v
-	}
+	maps.Copy(meta, req.Meta)
 	for k, v := range meta {
 		if fits(k, v) {
 			env["OCF_RESKEY_CRM_meta_"+strings.ReplaceAll(k, "-", "_")] = v
@@ -86,9 +85,7 @@ func (r *Runner) environment(req resources.Request) []string {
 			env[k] = v
 		}
 	}
-	for k, v := range r.extra {
-		env[k] = v
-	}
+	maps.Copy(env, r.extra)
 	out := make([]string, 0, len(env)+1)
 	for k, v := range env {
 		out = append(out, k+"="+v)

@@ -1,6 +1,7 @@
 package cibxml
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -92,8 +93,8 @@ func firstElement(e *etree.Element) *etree.Element {
 // commentBefore returns the comments at the end of a list of what stands in an element.
 func commentBefore(list []etree.Token) string {
 	var lines []string
-	for i := len(list) - 1; i >= 0; i-- {
-		switch t := list[i].(type) {
+	for _, token := range slices.Backward(list) {
+		switch t := token.(type) {
 		case *etree.Comment:
 			var more []string
 			for line := range strings.SplitSeq(unescapeComment(t.Data), "\n") {

@@ -256,9 +256,7 @@ func (d *decoder) path(e *etree.Element) string {
 		}
 		parts = append(parts, part)
 	}
-	for i, j := 0, len(parts)-1; i < j; i, j = i+1, j-1 {
-		parts[i], parts[j] = parts[j], parts[i]
-	}
+	slices.Reverse(parts)
 	return strings.Join(parts, "/")
 }
 

@@ -178,29 +178,19 @@ func containsNode(names []string, node string) bool {
 // Levels returns the fencing topology of a target: the devices of each level, first level first. It is empty where no
 // level names the target.
 func Levels(c *cib.CIB, target string) [][]string {
-	type level struct {
-		index   int
-		devices []string
-	}
 	s := Of(&c.Configuration)
-	var found []level
+	levels := map[int][]string{}
 	for _, l := range c.Configuration.Topology {
 		if !s.levelMatches(l, target) {
 			continue
 		}
-		index, err := strconv.Atoi(l.Index)
-		if err == nil && index >= 1 && index <= 9 {
-			found = append(found, level{index, s.withWatchdog(l.Devices)})
+		if index, err := strconv.Atoi(l.Index); err == nil && index >= 1 && index <= 9 {
+			levels[index] = append(levels[index], s.withWatchdog(l.Devices)...)
 		}
 	}
-	sort.SliceStable(found, func(i, j int) bool { return found[i].index < found[j].index })
 	var out [][]string
-	for i, l := range found {
-		if i > 0 && found[i-1].index == l.index {
-			out[len(out)-1] = append(out[len(out)-1], l.devices...)
-			continue
-		}
-		out = append(out, slices.Clone(l.devices))
+	for _, index := range slices.Sorted(maps.Keys(levels)) {
+		out = append(out, levels[index])
 	}
 	return out
 }

@@ -223,9 +223,8 @@ func fencingOf(c *cib.CIB, live Live, nodes []api.Node) api.Fencing {
 		Pending: append([]api.FencePending{}, live.Fencing...), Last: []api.FenceEvent{}, Blocked: []string{}, Watchdog: watchdogOf(c, live, nodes),
 	}
 	f.Pills, f.Tested = pillsOf(c, f.Devices, nodes), tests(c, nodes)
-	for i := len(c.Status.Fencing) - 1; i >= 0 && len(f.Last) < FenceLast; i-- {
-		e := c.Status.Fencing[i]
-		if e.State != "pending" {
+	for _, e := range slices.Backward(c.Status.Fencing) {
+		if e.State != "pending" && len(f.Last) < FenceLast {
 			f.Last = append(f.Last, fenceEvent(e))
 		}
 	}

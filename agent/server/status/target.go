@@ -3,6 +3,7 @@ package status
 import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"slices"
 )
 
 // Target is the resource that a request names, with its ancestors and members.
@@ -28,8 +29,8 @@ func Find(c *cib.Configuration, id string) (Target, error) {
 		for _, r := range list {
 			if r.ID == id {
 				t.Resource = r
-				for i := len(up) - 1; i >= 0; i-- {
-					t.Ancestors = append(t.Ancestors, up[i])
+				for _, ancestor := range slices.Backward(up) {
+					t.Ancestors = append(t.Ancestors, ancestor)
 				}
 				return true
 			}

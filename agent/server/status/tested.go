@@ -12,8 +12,7 @@ import (
 // testedOn returns the newest proof that a node can be fenced, or the rehearsal since then that failed; nil if there is none. A
 // person's word proves nothing, and a fencing that failed when it was needed is told as that.
 func testedOn(c *cib.CIB, node string) *api.FenceTest {
-	for i := len(c.Status.Fencing) - 1; i >= 0; i-- {
-		e := c.Status.Fencing[i]
+	for _, e := range slices.Backward(c.Status.Fencing) {
 		test := e.Action == "test"
 		if e.Target != node || e.State == "pending" || e.Device == "manual" || e.Action == "on" || !test && e.State != "ok" {
 			continue

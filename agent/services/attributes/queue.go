@@ -118,9 +118,9 @@ func (q *queue) putBack(list []*pendingChange, now time.Time, why error) (lost [
 func (q *queue) pending(k key) (value *string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for i := len(q.list) - 1; i >= 0; i-- {
-		if keyOf(q.list[i].change) == k && !adds(q.list[i].change) {
-			return q.list[i].change.Value, true
+	for _, queued := range slices.Backward(q.list) {
+		if keyOf(queued.change) == k && !adds(queued.change) {
+			return queued.change.Value, true
 		}
 	}
 	return nil, false

@@ -73,8 +73,8 @@ func (o Orders) append(k Order, now time.Time) Orders {
 	k.Number = o.Last
 	o.Kept, o.Seen = append(slices.Clone(o.Kept), k), o.Seen.with(k.From, k.Serial)
 	size := 0
-	for i := len(o.Kept) - 1; i >= 0; i-- {
-		size += len(o.Kept[i].Path) + len(o.Kept[i].From)
+	for i, order := range slices.Backward(o.Kept) {
+		size += len(order.Path) + len(order.From)
 		if len(o.Kept)-i > keptMax || size > bytesMax {
 			o.Kept = o.Kept[i+1:]
 			break
