@@ -194,10 +194,8 @@ func Of(c *cib.Configuration) map[string]bool {
 	return taken
 }
 
-// Fill gives an ID to every bookkeeping element that has none. A taken one gets a number behind it.
-func Fill(c *cib.Configuration) { fill(c, nil) }
-
-// fill prefers the first free one of the IDs that had lists for a made ID.
+// fill gives an ID to every bookkeeping element that has none. A taken one gets a number behind it.
+// It prefers the first free one of the IDs that had lists for a made ID.
 func fill(c *cib.Configuration, had map[string][]string) {
 	taken, next := Of(c), map[string]int{} // next: the first number that may be free
 	Visit(c, func(id *string, made string) {

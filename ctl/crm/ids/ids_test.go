@@ -10,7 +10,7 @@ import (
 func TestFill(t *testing.T) {
 	web := &cib.Resource{ID: "web", Kind: cib.KindPrimitive, Params: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "ip"}, {ID: "own", Name: "port"}}}}}
 	c := &cib.Configuration{Resources: []*cib.Resource{web, {ID: "web-instance_attributes", Kind: cib.KindPrimitive}}}
-	Fill(c)
+	fill(c, nil)
 	set := web.Params[0]
 	if set.ID != "web-instance_attributes-0" || set.Pairs[0].ID != "web-instance_attributes-0-ip" || set.Pairs[1].ID != "own" {
 		t.Errorf("made %+v", set)
