@@ -65,6 +65,14 @@ func TestAWebhookRevealsNoPartOfItsURL(t *testing.T) {
 	}
 }
 
+func TestAWebhookRevealsNoShortPath(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.Error(w, "no "+r.URL.Path, http.StatusNotFound) }))
+	defer s.Close()
+	if _, err := new(dispatcher).deliver(t.Context(), hook(s.URL+"/QZ", cib.FormatSlack), []Event{{Text: "one"}}, 0); err == nil || !strings.HasSuffix(err.Error(), "no "+cib.Mask) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestAnAlertAgentRevealsNoSecret(t *testing.T) {
 	if _, err := credential(); err != nil {
 		t.Skip(err)

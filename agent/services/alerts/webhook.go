@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/resources/host/output"
 )
 
@@ -176,6 +177,11 @@ func (w *dispatcher) post(ctx context.Context, to *Receiver, id string, text []b
 	}
 	if resp.StatusCode/100 != 2 {
 		answer := output.Hide(ctx, string(response), to.secrets...) // before it is cut
+		for _, credential := range []string{req.URL.RawQuery, req.URL.Path, to.Params["token"], to.Params["routing_key"]} {
+			if len(credential) > 1 { // the masker spares short values
+				answer = strings.ReplaceAll(answer, credential, cib.Mask)
+			}
+		}
 		return final, fmt.Errorf("%s returned %s", to.displayName(), strings.TrimSpace(resp.Status+" "+short(plain(answer), 200)))
 	}
 	return false, nil
