@@ -212,3 +212,33 @@ func (c *Constraint) Kind() ConstraintKind {
 	}
 	return ""
 }
+
+// Keyed is an object that has an ID in one of the lists of a configuration.
+type Keyed interface{ Key() string }
+
+// Key implements Keyed.
+func (s NVSet) Key() string { return s.ID }
+
+// Key implements Keyed.
+func (n *Node) Key() string { return n.ID }
+
+// Key implements Keyed.
+func (r *Resource) Key() string { return r.ID }
+
+// Key implements Keyed.
+func (c *Constraint) Key() string { return c.ID() }
+
+// Key implements Keyed.
+func (l FencingLevel) Key() string { return l.ID }
+
+// Key implements Keyed.
+func (t Tag) Key() string { return t.ID }
+
+// Key implements Keyed.
+func (t ACLTarget) Key() string { return t.ID }
+
+// Key implements Keyed.
+func (r ACLRole) Key() string { return r.ID }
+
+// Key implements Keyed.
+func (a Alert) Key() string { return a.ID }

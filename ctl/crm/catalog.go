@@ -56,16 +56,15 @@ type catalog struct {
 }
 
 func newCatalog(c *cib.Configuration) *catalog {
-	targetID := func(t cib.ACLTarget) string { return t.ID }
 	return &catalog{
-		templates:   newKeyed(&c.Templates, func(t *cib.Resource) string { return t.ID }),
+		templates:   newKeyed(&c.Templates, (*cib.Resource).Key),
 		constraints: newKeyed(&c.Constraints, (*cib.Constraint).ID),
 		nodes:       newKeyed(&c.Nodes, func(n *cib.Node) string { return n.Uname }),
-		tags:        newKeyed(&c.Tags, func(t cib.Tag) string { return t.ID }),
-		roles:       newKeyed(&c.ACLs.Roles, func(r cib.ACLRole) string { return r.ID }),
-		users:       newKeyed(&c.ACLs.Targets, targetID),
-		groups:      newKeyed(&c.ACLs.Groups, targetID),
-		alerts:      newKeyed(&c.Alerts, func(a cib.Alert) string { return a.ID }),
+		tags:        newKeyed(&c.Tags, cib.Tag.Key),
+		roles:       newKeyed(&c.ACLs.Roles, cib.ACLRole.Key),
+		users:       newKeyed(&c.ACLs.Targets, cib.ACLTarget.Key),
+		groups:      newKeyed(&c.ACLs.Groups, cib.ACLTarget.Key),
+		alerts:      newKeyed(&c.Alerts, cib.Alert.Key),
 	}
 }
 

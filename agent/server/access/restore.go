@@ -18,22 +18,19 @@ func (r Rights) Restore(c *cib.CIB, edited cib.Configuration) (cib.Configuration
 	}
 	full, seen, out := &c.Configuration, &read.Configuration, edited
 	var refused string
-	set := func(s cib.NVSet) string { return s.ID }
-	resource := func(x *cib.Resource) string { return x.ID }
-	target := func(t cib.ACLTarget) string { return t.ID }
-	out.Options = restore(&refused, full.Options, seen.Options, out.Options, set)
-	out.RscDefaults = restore(&refused, full.RscDefaults, seen.RscDefaults, out.RscDefaults, set)
-	out.OpDefaults = restore(&refused, full.OpDefaults, seen.OpDefaults, out.OpDefaults, set)
-	out.Nodes = restore(&refused, full.Nodes, seen.Nodes, out.Nodes, func(n *cib.Node) string { return n.ID })
-	out.Resources = restore(&refused, full.Resources, seen.Resources, out.Resources, resource)
-	out.Templates = restore(&refused, full.Templates, seen.Templates, out.Templates, resource)
-	out.Constraints = restore(&refused, full.Constraints, seen.Constraints, out.Constraints, (*cib.Constraint).ID)
-	out.Topology = restore(&refused, full.Topology, seen.Topology, out.Topology, func(l cib.FencingLevel) string { return l.ID })
-	out.Tags = restore(&refused, full.Tags, seen.Tags, out.Tags, func(t cib.Tag) string { return t.ID })
-	out.ACLs.Targets = restore(&refused, full.ACLs.Targets, seen.ACLs.Targets, out.ACLs.Targets, target)
-	out.ACLs.Groups = restore(&refused, full.ACLs.Groups, seen.ACLs.Groups, out.ACLs.Groups, target)
-	out.ACLs.Roles = restore(&refused, full.ACLs.Roles, seen.ACLs.Roles, out.ACLs.Roles, func(x cib.ACLRole) string { return x.ID })
-	out.Alerts = restore(&refused, full.Alerts, seen.Alerts, out.Alerts, func(a cib.Alert) string { return a.ID })
+	out.Options = restore(&refused, full.Options, seen.Options, out.Options)
+	out.RscDefaults = restore(&refused, full.RscDefaults, seen.RscDefaults, out.RscDefaults)
+	out.OpDefaults = restore(&refused, full.OpDefaults, seen.OpDefaults, out.OpDefaults)
+	out.Nodes = restore(&refused, full.Nodes, seen.Nodes, out.Nodes)
+	out.Resources = restore(&refused, full.Resources, seen.Resources, out.Resources)
+	out.Templates = restore(&refused, full.Templates, seen.Templates, out.Templates)
+	out.Constraints = restore(&refused, full.Constraints, seen.Constraints, out.Constraints)
+	out.Topology = restore(&refused, full.Topology, seen.Topology, out.Topology)
+	out.Tags = restore(&refused, full.Tags, seen.Tags, out.Tags)
+	out.ACLs.Targets = restore(&refused, full.ACLs.Targets, seen.ACLs.Targets, out.ACLs.Targets)
+	out.ACLs.Groups = restore(&refused, full.ACLs.Groups, seen.ACLs.Groups, out.ACLs.Groups)
+	out.ACLs.Roles = restore(&refused, full.ACLs.Roles, seen.ACLs.Roles, out.ACLs.Roles)
+	out.Alerts = restore(&refused, full.Alerts, seen.Alerts, out.Alerts)
 	if out.Comment == seen.Comment {
 		out.Comment = full.Comment
 	}
@@ -45,23 +42,23 @@ func (r Rights) Restore(c *cib.CIB, edited cib.Configuration) (cib.Configuration
 
 // restore is Restore for one list. A hidden object stays after its predecessor. refused is set to the ID of an object that was edited
 // although some of it is hidden.
-func restore[T any](refused *string, full, seen, edited []T, id func(T) string) []T {
+func restore[T cib.Keyed](refused *string, full, seen, edited []T) []T {
 	out := slices.Clone(edited)
 	shown := map[string][]byte{}
 	for _, x := range seen {
-		shown[id(x)] = encoded(x)
+		shown[x.Key()] = encoded(x)
 	}
 	place := 0
 	for _, x := range full {
-		was, visible := shown[id(x)]
-		at := slices.IndexFunc(out, func(o T) bool { return id(o) == id(x) })
+		was, visible := shown[x.Key()]
+		at := slices.IndexFunc(out, func(o T) bool { return o.Key() == x.Key() })
 		switch {
 		case !visible && at < 0:
 			out, at = slices.Insert(out, place, x), place
 		case visible && at >= 0 && bytes.Equal(was, encoded(out[at])):
 			out[at] = x
 		case !bytes.Equal(was, encoded(x)):
-			*refused = id(x)
+			*refused = x.Key()
 		}
 		if at >= 0 {
 			place = at + 1

@@ -26,14 +26,14 @@ func Load(base, file *cib.Configuration, replace bool) (*cib.Configuration, []st
 	out.RscDefaults = loadSets(base.RscDefaults, file.RscDefaults)
 	out.OpDefaults = loadSets(base.OpDefaults, file.OpDefaults)
 	out.Resources = loadResources(base.Resources, file.Resources)
-	out.Templates = loadByID(base.Templates, file.Templates, func(r *cib.Resource) string { return r.ID })
-	out.Constraints = loadByID(base.Constraints, file.Constraints, (*cib.Constraint).ID)
-	out.Topology = loadByID(base.Topology, file.Topology, func(l cib.FencingLevel) string { return l.ID })
-	out.Tags = loadByID(base.Tags, file.Tags, func(t cib.Tag) string { return t.ID })
-	out.ACLs.Roles = loadByID(base.ACLs.Roles, file.ACLs.Roles, func(r cib.ACLRole) string { return r.ID })
-	out.ACLs.Targets = loadByID(base.ACLs.Targets, file.ACLs.Targets, func(t cib.ACLTarget) string { return t.ID })
-	out.ACLs.Groups = loadByID(base.ACLs.Groups, file.ACLs.Groups, func(t cib.ACLTarget) string { return t.ID })
-	out.Alerts = loadByID(base.Alerts, file.Alerts, func(a cib.Alert) string { return a.ID })
+	out.Templates = loadByID(base.Templates, file.Templates)
+	out.Constraints = loadByID(base.Constraints, file.Constraints)
+	out.Topology = loadByID(base.Topology, file.Topology)
+	out.Tags = loadByID(base.Tags, file.Tags)
+	out.ACLs.Roles = loadByID(base.ACLs.Roles, file.ACLs.Roles)
+	out.ACLs.Targets = loadByID(base.ACLs.Targets, file.ACLs.Targets)
+	out.ACLs.Groups = loadByID(base.ACLs.Groups, file.ACLs.Groups)
+	out.Alerts = loadByID(base.Alerts, file.Alerts)
 	if file.Comment != "" {
 		out.Comment = file.Comment
 	}
@@ -42,10 +42,10 @@ func Load(base, file *cib.Configuration, replace bool) (*cib.Configuration, []st
 }
 
 // loadByID replaces in place what has the same ID, and appends the rest.
-func loadByID[T any](base, file []T, id func(T) string) []T {
+func loadByID[T cib.Keyed](base, file []T) []T {
 	out := slices.Clone(base)
 	for _, f := range file {
-		i := slices.IndexFunc(out, func(b T) bool { return id(b) == id(f) })
+		i := slices.IndexFunc(out, func(b T) bool { return b.Key() == f.Key() })
 		if i >= 0 {
 			out[i] = f
 			continue

@@ -29,15 +29,14 @@ func Merge(base, mine, theirs *cib.Configuration) (*cib.Configuration, []Conflic
 	out.OpDefaults = m.sets("op_defaults", base.OpDefaults, mine.OpDefaults, theirs.OpDefaults)
 	out.Nodes = m.nodes()
 	out.Resources = m.resources()
-	out.Templates = list3(m, "rsc_template", base.Templates, mine.Templates, theirs.Templates, resourceID, how[*cib.Resource]{})
+	out.Templates = list3(m, "rsc_template", base.Templates, mine.Templates, theirs.Templates, (*cib.Resource).Key, how[*cib.Resource]{})
 	out.Constraints = list3(m, "constraint", base.Constraints, mine.Constraints, theirs.Constraints, (*cib.Constraint).ID, how[*cib.Constraint]{})
 	out.Topology = m.topology()
-	out.Tags = list3(m, "tag", base.Tags, mine.Tags, theirs.Tags, func(t cib.Tag) string { return t.ID }, how[cib.Tag]{})
-	target := func(t cib.ACLTarget) string { return t.ID }
-	out.ACLs.Targets = list3(m, "acl_target", base.ACLs.Targets, mine.ACLs.Targets, theirs.ACLs.Targets, target, how[cib.ACLTarget]{})
-	out.ACLs.Groups = list3(m, "acl_group", base.ACLs.Groups, mine.ACLs.Groups, theirs.ACLs.Groups, target, how[cib.ACLTarget]{})
-	out.ACLs.Roles = list3(m, "role", base.ACLs.Roles, mine.ACLs.Roles, theirs.ACLs.Roles, func(r cib.ACLRole) string { return r.ID }, how[cib.ACLRole]{})
-	out.Alerts = list3(m, "alert", base.Alerts, mine.Alerts, theirs.Alerts, func(a cib.Alert) string { return a.ID }, how[cib.Alert]{})
+	out.Tags = list3(m, "tag", base.Tags, mine.Tags, theirs.Tags, cib.Tag.Key, how[cib.Tag]{})
+	out.ACLs.Targets = list3(m, "acl_target", base.ACLs.Targets, mine.ACLs.Targets, theirs.ACLs.Targets, cib.ACLTarget.Key, how[cib.ACLTarget]{})
+	out.ACLs.Groups = list3(m, "acl_group", base.ACLs.Groups, mine.ACLs.Groups, theirs.ACLs.Groups, cib.ACLTarget.Key, how[cib.ACLTarget]{})
+	out.ACLs.Roles = list3(m, "role", base.ACLs.Roles, mine.ACLs.Roles, theirs.ACLs.Roles, cib.ACLRole.Key, how[cib.ACLRole]{})
+	out.Alerts = list3(m, "alert", base.Alerts, mine.Alerts, theirs.Alerts, cib.Alert.Key, how[cib.Alert]{})
 	out.Comment = theirs.Comment
 	switch {
 	case theirs.Comment == base.Comment:
@@ -60,8 +59,6 @@ type merger struct {
 	conflicts          []Conflict
 	keys               []string // of the conflicts, as crm.Object has them; "" where Base, Mine and Theirs are set already
 }
-
-func resourceID(r *cib.Resource) string { return r.ID }
 
 // conflict notes one; key is that of the object's text.
 func (m *merger) conflict(key string, c Conflict) {
