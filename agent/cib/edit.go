@@ -116,3 +116,8 @@ func (c *Configuration) changeResource(id string, change func(*Resource) error) 
 	}
 	return &out, failed
 }
+
+// TransientChange sets a transient attribute of a node, or deletes it if value is nil.
+func TransientChange(nodeID, name string, value *string) Change {
+	return Change{SetTransient: &SetTransient{NodeID: nodeID, Name: name, Value: value}}
+}

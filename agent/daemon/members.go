@@ -48,9 +48,7 @@ func (n *node) registerMemberHandlers() {
 // handleLeave sets a node's shutdown attribute, so that the scheduler moves its resources away. It stays set until the node rejoins.
 func (n *node) handleLeave(ctx context.Context, from peer.Identity, _ nodeapi.None) (done, error) {
 	now := strconv.FormatInt(time.Now().Unix(), 10)
-	return done{}, n.commitHere(ctx, "a node requested to leave", cib.Change{
-		SetTransient: &cib.SetTransient{NodeID: from.ID, Name: "shutdown", Value: &now},
-	})
+	return done{}, n.commitHere(ctx, "a node requested to leave", cib.TransientChange(from.ID, "shutdown", &now))
 }
 
 func (n *node) handleForget(ctx context.Context, from peer.Identity, _ nodeapi.None) (done, error) {

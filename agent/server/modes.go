@@ -228,9 +228,7 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 		return nil, api.Errorf(api.CodeRefused, q.what, "%s has never joined, and a transient attribute exists only while its node is up", node.Uname).
 			WithHint("without --until-reboot the attribute is permanent: `paceline node attribute %s set %s VALUE`", cib.ShellWord(node.Uname), cib.ShellWord(r.Name))
 	}
-	return s.commitStatus(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), cib.Change{
-		SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: r.Name, Value: r.Value},
-	}), func(old *string) string {
+	return s.commitStatus(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), cib.TransientChange(ns.ID, r.Name, r.Value)), func(old *string) string {
 		switch {
 		case r.Value == nil && old == nil:
 			return ""

@@ -54,7 +54,7 @@ func modeChange(c *cib.CIB, node *cib.Node, attribute, value string, untilReboot
 		batch = append(batch, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: node.Uname, Name: attribute}})
 	}
 	if ns != nil && transientOf(ns, attribute) != nil {
-		batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: attribute}})
+		batch = append(batch, cib.TransientChange(ns.ID, attribute, nil))
 		transient = attribute + " ended"
 	}
 	return batch, transient

@@ -38,7 +38,7 @@ func withoutOverrides(before *cib.CIB, change cib.Change) (cib.Change, []string)
 				continue
 			}
 			// Also if there is none yet: the node may set it while this change is on its way.
-			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: state.ID, Name: name}})
+			batch = append(batch, cib.TransientChange(state.ID, name, nil))
 			if transientOf(state, name) != nil {
 				notes = append(notes, fmt.Sprintf("the transient attribute %s of remote node %s is removed, because it would override the permanent one", name, r.Name))
 			}

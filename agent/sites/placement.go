@@ -90,7 +90,7 @@ func unpromoted(plan *scheduler.Result, deps []settings.TicketDependency) []stri
 func withPromotionScores(c *cib.CIB, primitives []string) *cib.CIB {
 	for _, st := range c.Status.Nodes {
 		for _, id := range primitives {
-			if next, err := cib.Apply(c, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "master-" + id, Value: new("1")}}); err == nil {
+			if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+id, new("1"))); err == nil {
 				c = next
 			}
 		}

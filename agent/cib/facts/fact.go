@@ -53,7 +53,7 @@ func (f Fact[T]) Of(st *cib.NodeState) (value T) {
 
 // Clear returns the change that removes the fact from a node.
 func (f Fact[T]) Clear(nodeID string) cib.Change {
-	return cib.Change{SetTransient: &cib.SetTransient{NodeID: nodeID, Name: f.Name}}
+	return cib.TransientChange(nodeID, f.Name, nil)
 }
 
 // Set returns the change that records a value.

@@ -37,7 +37,7 @@ func ForgetAll(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Cha
 		for _, name := range transientNames(ns) {
 			res, ok := failAttribute(name)
 			if ok && (all || wanted[res] || wanted[BaseID(res)]) {
-				batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: name}})
+				batch = append(batch, cib.TransientChange(ns.ID, name, nil))
 			}
 		}
 	}
@@ -76,8 +76,8 @@ func SetFailcount(c *cib.CIB, resource *cib.Resource, id string, r api.Failcount
 	name := fmt.Sprintf("%s#%s_%d", id, op, ms)
 	value, last := cib.FormatScore(n), strconv.FormatInt(now.Unix(), 10)
 	batch := []cib.Change{
-		{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: "fail-count-" + name, Value: &value}},
-		{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: "last-failure-" + name, Value: &last}},
+		cib.TransientChange(ns.ID, "fail-count-"+name, &value),
+		cib.TransientChange(ns.ID, "last-failure-"+name, &last),
 	}
 	return batch, fmt.Sprintf("%s: fail count of %s on %s is %s", id, op, ns.Uname, value), nil
 }
@@ -96,7 +96,7 @@ func DropFailcounts(c *cib.CIB, id string, r api.FailcountRequest) (batch []cib.
 				continue
 			}
 			hit = true
-			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: name}})
+			batch = append(batch, cib.TransientChange(ns.ID, name, nil))
 		}
 		if hit {
 			where = append(where, ns.Uname)
@@ -137,7 +137,7 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 			if !ok || len(wanted) > 0 && !wanted[res] && !wanted[BaseID(res)] || slices.Contains(kept, res+" on "+ns.Uname) {
 				continue
 			}
-			batch = append(batch, cib.Change{SetTransient: &cib.SetTransient{NodeID: ns.ID, Name: name}})
+			batch = append(batch, cib.TransientChange(ns.ID, name, nil))
 			if !failed[[2]string{ns.Uname, res}] && strings.HasPrefix(name, "fail-count-") {
 				names = append(names, "fail count of "+res+" on "+ns.Uname)
 			}

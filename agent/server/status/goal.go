@@ -157,7 +157,7 @@ func withPromotionScores(c *cib.CIB, primitive string, nodes []string) *cib.CIB 
 		if !slices.Contains(nodes, st.Uname) {
 			continue
 		}
-		if next, err := cib.Apply(c, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "master-" + primitive, Value: new("1")}}); err == nil {
+		if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+primitive, new("1"))); err == nil {
 			c = next
 		}
 	}

@@ -63,7 +63,7 @@ func planChanges(c *cib.CIB, changes []api.AttributeChange, remotes ...string) p
 		now[k] = value
 		switch ch.Scope {
 		case api.ScopeTransient:
-			p.status = append(p.status, cib.Change{SetTransient: &cib.SetTransient{NodeID: node, Name: ch.Name, Value: value}})
+			p.status = append(p.status, cib.TransientChange(node, ch.Name, value))
 		case api.ScopePermanent:
 			p.configuration = append(p.configuration, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: ch.Node, Name: ch.Name, Value: value}})
 		default:

@@ -54,7 +54,7 @@ func localView(c *cib.CIB, id, boot string, attributes map[string]string) *cib.C
 			continue
 		}
 		st.InCCM, st.CRMD, st.Join = "true", "online", "member"
-		changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: id, Name: "shutdown"}}) // of an earlier daemon
+		changes = append(changes, cib.TransientChange(id, "shutdown", nil)) // of an earlier daemon
 		for _, name := range slices.Sorted(maps.Keys(attributes)) {
 			set := &cib.SetTransient{NodeID: id, Name: name}
 			if value := attributes[name]; value != "" {
@@ -153,7 +153,7 @@ func clearFailCounts(st *cib.NodeState) (changes []cib.Change) {
 	for _, set := range st.Attributes {
 		for _, p := range set.Pairs {
 			if strings.HasPrefix(p.Name, "fail-count-") || strings.HasPrefix(p.Name, "last-failure-") {
-				changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+				changes = append(changes, cib.TransientChange(st.ID, p.Name, nil))
 			}
 		}
 	}
