@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib/cibxml"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // reportBack is how far a report goes back if nobody says.
@@ -79,7 +79,7 @@ func runReport(in *invocation) error {
 		}
 	}
 	for _, name := range nodes {
-		if !slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.Name == name }) {
+		if extension.FindNode(st.Nodes, name) == nil {
 			return api.Errorf(api.CodeNotFound, "report", "there is no node %q", name).WithHint("run `paceline node list` to list nodes")
 		}
 	}

@@ -225,12 +225,8 @@ func (in *invocation) awaitNode(what string, d time.Duration, reply *serviceRepl
 
 // joined says whether a node is up and takes orders.
 func joined(st *api.Status, node string) bool {
-	for _, n := range st.Nodes {
-		if n.Name == node {
-			return n.Online && (n.Session || n.Role == api.RoleWitness) && n.State != api.NodePending
-		}
-	}
-	return false
+	n := extension.FindNode(st.Nodes, node)
+	return n != nil && n.Online && (n.Session || n.Role == api.RoleWitness) && n.State != api.NodePending
 }
 
 func (in *invocation) systemctl(verb string) error {

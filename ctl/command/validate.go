@@ -67,9 +67,8 @@ func runResourceTest(in *invocation) error {
 	}
 	var ids []string
 	for _, word := range in.args {
-		at := slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.Name == word })
 		switch {
-		case at < 0:
+		case extension.FindNode(st.Nodes, word) == nil:
 			ids = append(ids, word)
 		case word != st.Node:
 			return api.Errorf(api.CodeRefused, "test on "+word, "agents can only be tested on the local node, which is %s", st.Node).

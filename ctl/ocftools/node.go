@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/resources/extension"
 )
 
 // crmNode prints this node's identity and the membership.
@@ -133,12 +134,12 @@ func crmAdmin(c *call) error {
 			element("pacemakerd", "sys_from", "pacemakerd", "state", "running", "last_updated", s.Time.UTC().Format("2006-01-02 15:04:05Z")))
 	default:
 		value = c.nodeName(value)
-		at := slices.IndexFunc(s.Nodes, func(n api.Node) bool { return n.Name == value })
-		if at < 0 || !s.Nodes[at].Online {
+		n := extension.FindNode(s.Nodes, value)
+		if n == nil || !n.Online {
 			return fail(exitNoHost, "node %s is not online", value)
 		}
 		state := "S_NOT_DC"
-		if s.Nodes[at].Coordinator {
+		if n.Coordinator {
 			state = "S_IDLE"
 			if s.Transition.Running {
 				state = "S_TRANSITION_ENGINE"

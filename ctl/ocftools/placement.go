@@ -43,7 +43,7 @@ func (r *resourceCall) placeByConstraint(c *call, lifetime time.Duration) error 
 			return fail(exitUsage, "Resource '%s' not moved: active in %d locations; specify a node", id, len(active))
 		}
 		node, ban = active[0], true
-	} else if !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Name == node }) {
+	} else if extension.FindNode(s.Nodes, node) == nil {
 		return fail(exitNoSuch, "Node '%s' not found", node)
 	}
 	own, score := status.PreferPrefix+id, "INFINITY"

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // view is the cluster at one configuration revision.
@@ -27,8 +28,8 @@ const (
 )
 
 func (v view) node(name string) api.Node {
-	if i := slices.IndexFunc(v.Nodes, func(n api.Node) bool { return n.Name == name }); i >= 0 {
-		return v.Nodes[i]
+	if n := extension.FindNode(v.Nodes, name); n != nil {
+		return *n
 	}
 	return api.Node{Name: name}
 }

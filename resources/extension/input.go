@@ -92,6 +92,14 @@ func Transient(ns *cib.NodeState, name string) string {
 	return ""
 }
 
+// FindNode finds a node in a status; nil if there is none.
+func FindNode(nodes []api.Node, name string) *api.Node {
+	if i := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Name == name }); i >= 0 {
+		return &nodes[i]
+	}
+	return nil
+}
+
 // FindResource finds a resource in a status, at any depth; nil if there is none.
 func FindResource(rs []api.Resource, id string) *api.Resource {
 	for r := range Walk(rs...) {

@@ -7,18 +7,18 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // ExplainNode says in which state a node is, why and since when, what that means for resources, and what would change it.
 func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explanation {
 	x := explainer{Explanation: begun(snap)}
 	x.Node = name
-	at := slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.Name == name })
-	if at < 0 {
+	n := extension.FindNode(st.Nodes, name)
+	if n == nil {
 		x.Summary = []string{name + " is configured, but its state is unknown."}
 		return x.Explanation
 	}
-	n := st.Nodes[at]
 	text := fmt.Sprintf("%s is %s", name, n.State)
 	if !n.Since.IsZero() {
 		text += " since " + stamp(n.Since)
@@ -36,7 +36,7 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 	} else if !n.Session && n.Online {
 		x.Summary = append(x.Summary, "The coordinator has no session with it and cannot run operations on it.")
 	}
-	x.nodeFencing(n, st)
+	x.nodeFencing(*n, st)
 	if len(n.Resources) > 0 {
 		x.Summary = append(x.Summary, "Active resources: "+List(n.Resources)+".")
 	} else if n.Role != api.RoleWitness {

@@ -159,7 +159,7 @@ func unprotected(c *cib.CIB, live Live, st *api.Status) []string {
 	var seen []unfenceable
 	nodes := map[int][]string{}
 	for _, u := range unfenceables(c, live, st) {
-		if n := slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.Name == u.node }); st.Nodes[n].State == api.NodeOffline || st.Nodes[n].State == api.NodeLeft {
+		if n := extension.FindNode(st.Nodes, u.node); n.State == api.NodeOffline || n.State == api.NodeLeft {
 			continue
 		}
 		at := slices.IndexFunc(seen, func(t unfenceable) bool { return t.before == u.before && t.after == u.after })

@@ -38,8 +38,8 @@ func recloneTarget(st *api.Status, id, node string) (clone api.Resource, primiti
 	if i < 0 {
 		return clone, "", api.Errorf(api.CodeNotFound, what, "there is no resource %q", id).WithHint("run `paceline status` to list resources")
 	}
-	n := slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.Name == node })
-	if n < 0 {
+	n := extension.FindNode(st.Nodes, node)
+	if n == nil {
 		return clone, "", api.Errorf(api.CodeNotFound, what, "there is no node %q", node).WithHint("run `paceline status` to list nodes")
 	}
 	clone = st.Resources[i]
@@ -58,7 +58,7 @@ func recloneTarget(st *api.Status, id, node string) (clone api.Resource, primiti
 	switch {
 	case primitive == "":
 		return refuse("it is not a clone of ocf:paceline:postgres")
-	case !st.Nodes[n].Online:
+	case !n.Online:
 		return refuse("%s is not online", node)
 	}
 	return clone, primitive, nil
