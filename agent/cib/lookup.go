@@ -2,6 +2,7 @@ package cib
 
 import (
 	"iter"
+	"slices"
 	"sort"
 )
 
@@ -242,3 +243,13 @@ func (r ACLRole) Key() string { return r.ID }
 
 // Key implements Keyed.
 func (a Alert) Key() string { return a.ID }
+
+// Tickets lists the tickets that constraints name, each once, in the order of the constraints.
+func (c *Configuration) Tickets() (names []string) {
+	for _, k := range c.Constraints {
+		if k.Ticket != nil && !slices.Contains(names, k.Ticket.Ticket) {
+			names = append(names, k.Ticket.Ticket)
+		}
+	}
+	return names
+}

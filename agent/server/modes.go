@@ -338,12 +338,7 @@ func ticketText(t cib.TicketState) string {
 
 // ticketNames lists the tickets that constraints name or that have a state, sorted, each once.
 func ticketNames(c *cib.CIB) []string {
-	var out []string
-	for _, k := range c.Configuration.Constraints {
-		if k.Ticket != nil {
-			out = append(out, k.Ticket.Ticket)
-		}
-	}
+	out := c.Configuration.Tickets()
 	for _, t := range c.Status.OwnTickets() {
 		out = append(out, t.ID)
 	}

@@ -64,19 +64,14 @@ type TicketChange struct{ Ticket, Action string }
 // TicketChanges returns what gives the tickets in to the state that they have in from. A ticket that no constraint names has no effect,
 // and is left out.
 func TicketChanges(from, to *cib.CIB) []TicketChange {
-	var ids []string
-	for _, k := range from.Configuration.Constraints {
-		if k.Ticket != nil {
-			ids = append(ids, k.Ticket.Ticket)
-		}
-	}
+	ids := from.Configuration.Tickets()
 	slices.Sort(ids)
 	state := func(c *cib.CIB, id string) (granted, standby bool) {
 		t := settings.Ticket(c, id)
 		return t != nil && settings.True(t.Granted, false), t != nil && settings.True(t.Standby, false)
 	}
 	var out []TicketChange
-	for _, id := range slices.Compact(ids) {
+	for _, id := range ids {
 		granted, standby := state(from, id)
 		wasGranted, wasStandby := state(to, id)
 		if granted != wasGranted {

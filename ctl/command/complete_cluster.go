@@ -141,7 +141,7 @@ func (k *facts) named(ctx context.Context, a arg, last string) []shell.Candidate
 			out = append(out, shell.Candidate{Word: o.Name, Text: knownText(o)})
 		}
 	case argTicket:
-		for _, t := range tickets(k.configuration(ctx)) {
+		for _, t := range k.configuration(ctx).Tickets() {
 			out = append(out, shell.Candidate{Word: t, Text: "ticket"})
 		}
 	case argAgent:
@@ -160,19 +160,6 @@ func resourceText(r *cib.Resource) string {
 		return "@" + r.Template
 	}
 	return string(r.Kind)
-}
-
-// tickets lists the tickets that constraints name.
-func tickets(c *cib.Configuration) []string {
-	var out []string
-	seen := map[string]bool{}
-	for _, x := range c.Constraints {
-		if x.Ticket != nil && !seen[x.Ticket.Ticket] {
-			seen[x.Ticket.Ticket] = true
-			out = append(out, x.Ticket.Ticket)
-		}
-	}
-	return out
 }
 
 // agentCandidates offers agents' names part by part (class, provider, type), and types alone where a few letters are given.

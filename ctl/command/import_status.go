@@ -20,7 +20,7 @@ func omittedStatus(state *cib.CIB, here *cib.Configuration) (notes []string) {
 		return nil
 	}
 	for _, t := range state.Status.OwnTickets() {
-		used := slices.ContainsFunc(state.Configuration.Constraints, func(k *cib.Constraint) bool { return k.Ticket != nil && k.Ticket.Ticket == t.ID })
+		used := slices.Contains(state.Configuration.Tickets(), t.ID)
 		if !used || !settings.True(t.Granted, false) {
 			continue
 		}
