@@ -82,7 +82,7 @@ func (n member) BrowsersAuthority(context.Context) (string, error) {
 func (n member) IssueAccess(_ context.Context, expires time.Time) (text, hash string, err error) {
 	addresses := []string{net.JoinHostPort(n.file.Address, strconv.Itoa(n.file.PeerPort))}
 	for _, m := range n.View().Members {
-		a := net.JoinHostPort(m.Addr, strconv.Itoa(int(m.PeerPort)))
+		a := m.PeerAddress()
 		if m.Status == membership.Alive && !slices.Contains(addresses, a) && len(addresses) < accessAddresses {
 			addresses = append(addresses, a)
 		}

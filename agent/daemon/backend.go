@@ -153,7 +153,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		l.Transition = transitionOf(p)
 		l.Problems = unsafePlanProblems(p, time.Now())
 		for _, u := range p.Unseen {
-			l.Missing = append(l.Missing, status.Missing{Node: u.Node, Lost: u.Lost, Holds: u.Holds, Powered: u.Powered})
+			l.Missing = append(l.Missing, status.Missing(u))
 		}
 	}
 	l.GatherSamples, l.NodeSamples = n.overview.Samples, n.overview.NodeSamples

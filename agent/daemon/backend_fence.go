@@ -15,6 +15,7 @@ import (
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
+	"paceline/agent/server/status"
 	"paceline/fencing"
 	"paceline/fencing/bmc"
 	"paceline/fencing/manual"
@@ -116,10 +117,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 					(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device {
 					continue
 				}
-				return api.FenceReply{Schema: api.Schema, Event: api.FenceEvent{
-					Target: e.Target, Action: e.Action, Device: e.Device, Executor: e.Executor, Origin: e.Origin, OK: e.State == fencing.StateOK,
-					Detail: e.Detail, Started: time.UnixMilli(e.Started), Completed: time.UnixMilli(e.Completed),
-				}}, nil
+				return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
 			}
 		}
 		select {

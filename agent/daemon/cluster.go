@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/agent/network/membership"
@@ -48,8 +47,6 @@ func (n *node) gossipView() membership.View {
 	return n.view
 }
 
-func peerPort(m membership.Member) string { return net.JoinHostPort(m.Addr, strconv.Itoa(m.PeerPort)) }
-
 type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
@@ -65,7 +62,7 @@ func (n *node) Transport(name string) http.RoundTripper {
 			return nil, errors.New(name + " is unreachable")
 		}
 		r = r.Clone(r.Context())
-		r.URL.Scheme, r.URL.Host = "http", peerPort(m)
+		r.URL.Scheme, r.URL.Host = "http", m.PeerAddress()
 		if nodeapi.Kept(r) {
 			return n.kept.RoundTrip(r)
 		}

@@ -97,10 +97,7 @@ func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error
 		}
 	}
 	cancel()
-	d.mu.Lock()
-	n := d.node
-	d.mu.Unlock()
-	if n != nil {
+	if n := d.current(); n != nil {
 		n.stop()
 	}
 	d.wg.Wait()
@@ -173,7 +170,7 @@ func (d *Daemon) adopt(f config.File, key peer.Key, contacts []string) (*node, e
 		}
 	}
 	// A journal of another cluster would have this one's orders refused for their terms.
-	if err := d.forgetJournal(); err != nil {
+	if err := d.opt.forgetJournal(); err != nil {
 		return nil, err
 	}
 	if err := key.Save(d.opt.keyPath()); err != nil {
@@ -195,8 +192,6 @@ func (d *Daemon) adopt(f config.File, key peer.Key, contacts []string) (*node, e
 	return n, nil
 }
 
-func (d *Daemon) forgetJournal() error { return d.opt.forgetJournal() }
-
 // forgetJournal removes the operation log, and the secrets that its operations were given.
 func (o *Options) forgetJournal() error {
 	if err := os.RemoveAll(o.secretsPath()); err != nil {
@@ -216,7 +211,7 @@ func (o *Options) forgetJournal() error {
 
 // forgetCluster removes what belongs to a cluster, of a node that does not run: its configuration, key, log and journal.
 func (d *Daemon) forgetCluster() {
-	if err := d.forgetJournal(); err != nil {
+	if err := d.opt.forgetJournal(); err != nil {
 		d.log.Error("cannot remove the operation log after leaving the cluster", "err", err)
 	}
 	for _, p := range []string{

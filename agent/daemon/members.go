@@ -70,7 +70,7 @@ func (n *node) handleState(ctx context.Context, from peer.Identity, _ nodeapi.No
 	why := coordinator.KeptOut(c, view, from.ID)
 	if p, ok := n.leadership.Progress(ctx); ok && why == "" {
 		if m, heard := view.ByID(from.ID); heard && p.Trouble[m.Name] != "" {
-			why = fmt.Sprintf("it is unreachable at %s: %s", peerPort(m), p.Trouble[m.Name])
+			why = fmt.Sprintf("it is unreachable at %s: %s", m.PeerAddress(), p.Trouble[m.Name])
 		}
 	}
 	st := c.NodeState(from.ID)

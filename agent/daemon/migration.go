@@ -31,7 +31,7 @@ func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted fu
 	if !known || m.Status != membership.Alive {
 		return nil, fmt.Errorf("%s is unreachable", name)
 	}
-	c, err := n.peer.Dial(ctx, peerPort(m), protocol)
+	c, err := n.peer.Dial(ctx, m.PeerAddress(), protocol)
 	if err != nil {
 		return nil, err
 	}

@@ -435,7 +435,7 @@ func (n *node) watchViews() {
 			peers := map[string]string{}
 			for _, m := range v.Members {
 				if m.Status == membership.Alive {
-					peers[m.ID] = peerPort(m)
+					peers[m.ID] = m.PeerAddress()
 				}
 			}
 			n.mu.Lock()

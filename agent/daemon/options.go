@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -75,14 +76,8 @@ type network interface {
 }
 
 func (o *Options) complete() {
-	for _, d := range []struct {
-		p   *string
-		def string
-	}{{&o.ConfigDir, ConfigDir}, {&o.DataDir, DataDir}, {&o.RunDir, RunDir}, {&o.Version, "devel"}} {
-		if *d.p == "" {
-			*d.p = d.def
-		}
-	}
+	o.ConfigDir, o.DataDir, o.RunDir = cmp.Or(o.ConfigDir, ConfigDir), cmp.Or(o.DataDir, DataDir), cmp.Or(o.RunDir, RunDir)
+	o.Version = cmp.Or(o.Version, "devel")
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -45,7 +45,7 @@ func (d *Daemon) becomeRemote(req api.JoinRequest) (api.JoinReply, error) {
 		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err)
 	}
 	if creds.Elsewhere {
-		if err := d.forgetJournal(); err != nil { // its terms have nothing to do with those of the new cluster
+		if err := d.opt.forgetJournal(); err != nil { // its terms have nothing to do with those of the new cluster
 			return api.JoinReply{}, err
 		}
 	}

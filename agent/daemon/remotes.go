@@ -65,7 +65,7 @@ func (n *node) startRemotes() {
 func (n *node) dialRemoteAddress(ctx context.Context, address string) (net.Conn, error) {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		if m, member := n.View().Member(host); member {
-			host, _, _ = net.SplitHostPort(peerPort(m))
+			host, _, _ = net.SplitHostPort(m.PeerAddress())
 			address = net.JoinHostPort(host, port)
 		}
 	}
@@ -90,7 +90,7 @@ func (n *node) relayRemotes() {
 
 // mayRelay allows only a remote node of this cluster, or a member's peer port, as the target.
 func (n *node) mayRelay(name, address string) error {
-	if m, member := n.View().Member(name); member && peerPort(m) == address || n.remotes.Holds(name, address) {
+	if m, member := n.View().Member(name); member && m.PeerAddress() == address || n.remotes.Holds(name, address) {
 		return nil
 	}
 	if c := n.State(); c != nil && slices.ContainsFunc(settings.RemoteNodes(c), func(r settings.RemoteNode) bool { return r.Name == name && r.Address == address }) {
@@ -152,7 +152,7 @@ func (n *node) reachRemote(ctx context.Context, r settings.RemoteNode, alpn stri
 
 // dialThrough connects to an address through another member, which gets half of the failure detection time to reach it.
 func (n *node) dialThrough(ctx context.Context, m membership.Member, name, address string) (net.Conn, error) {
-	c, err := n.peer.Dial(ctx, peerPort(m), peer.ALPNRelay)
+	c, err := n.peer.Dial(ctx, m.PeerAddress(), peer.ALPNRelay)
 	if err != nil {
 		return nil, err
 	}
@@ -260,7 +260,7 @@ func (n *node) outfit() guest.Provisioner {
 // direct path is broken another member relays it. A voter also needs the log, which is not relayed.
 func (n *node) dialOrRelay(ctx context.Context, address string) (c net.Conn, relayed bool, err error) {
 	members := n.View().Members
-	at := slices.IndexFunc(members, func(m membership.Member) bool { return m.Status == membership.Alive && peerPort(m) == address })
+	at := slices.IndexFunc(members, func(m membership.Member) bool { return m.Status == membership.Alive && m.PeerAddress() == address })
 	if at < 0 || slices.Contains(n.leadership.Voters(), members[at].ID) {
 		c, err = n.peer.NetDial(ctx, address)
 		return c, false, err

@@ -54,7 +54,7 @@ func (n *node) notifyRemoved() {
 			again = time.After(removedPause)
 			if n.Leads() {
 				ctx, cancel := context.WithTimeout(n.ctx, nodeapi.Timeout)
-				_, err := removedCall.Over(ctx, n.PeerPort(), peerPort(m), m.ID)
+				_, err := removedCall.Over(ctx, n.PeerPort(), m.PeerAddress(), m.ID)
 				cancel()
 				n.log.Debug("a removed node is running, and was notified", "node", m.Name, "id", m.ID, "err", err)
 			}

@@ -98,7 +98,7 @@ func (n siteNode) Migrating(ctx context.Context) (ids []string, planned bool) {
 func (n siteNode) Addresses() []string {
 	out := n.addressesWithPort(n.file.PeerPort)
 	for _, m := range n.View().Members {
-		if at := peerPort(m); m.ID != n.id.ID && m.Status != membership.Left && !slices.Contains(out, at) {
+		if at := m.PeerAddress(); m.ID != n.id.ID && m.Status != membership.Left && !slices.Contains(out, at) {
 			out = append(out, at)
 		}
 	}

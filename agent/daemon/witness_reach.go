@@ -56,7 +56,7 @@ func (n *node) checkWitnesses(r *witnessReach) {
 			found = append(found, api.Problem{
 				Name: "witness-lost", Severity: api.SeverityWarning, Object: m.Name, Since: since,
 				What: fmt.Sprintf("%s cannot reach witness %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
-				Hint: fmt.Sprintf("check the route and the firewalls from %s to %s", n.file.Node, peerPort(m)),
+				Hint: fmt.Sprintf("check the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
 			})
 		}
 		r.mu.Lock()

@@ -117,7 +117,7 @@ func (s *handler) auditCluster(ctx context.Context, q *request) (any, error) {
 		})
 	}
 	for _, r := range rep.Rules {
-		reply.Rules = append(reply.Rules, api.AuditRule{Name: r.Name, Says: r.Says, Judged: r.Judged, Unseen: r.Unseen})
+		reply.Rules = append(reply.Rules, api.AuditRule(r))
 	}
 	for _, f := range rep.Findings {
 		reply.Violations = append(reply.Violations, api.AuditFinding{Rule: f.Rule, Time: moment(f.Fact.At), Node: f.Fact.Node, Detail: f.Detail})

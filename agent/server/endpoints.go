@@ -48,26 +48,26 @@ var endpoints = []endpoint{
 	{method: "GET", path: "/v1/checkup", limit: api.RequestMax, what: says("check the cluster"), answer: (*handler).checkup},
 
 	{method: "POST", path: "/v1/configuration", limit: api.RequestMax, what: says("change the configuration"), answer: (*handler).change},
-	{method: "POST", path: "/v1/nodes/{node}/standby", limit: api.RequestMax, what: onNode("standby"), answer: nodeMode("standby", "on")},
-	{method: "POST", path: "/v1/nodes/{node}/online", limit: api.RequestMax, what: onNode("online"), answer: nodeMode("standby", "")},
-	{method: "POST", path: "/v1/nodes/{node}/maintenance", limit: api.RequestMax, what: onNode("maintenance"), answer: nodeMode("maintenance", "true")},
-	{method: "POST", path: "/v1/nodes/{node}/ready", limit: api.RequestMax, what: onNode("ready"), answer: nodeMode("maintenance", "")},
-	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: onNode("fence"), answer: (*handler).fence, elseHere: endsNode},
-	{method: "POST", path: "/v1/resources/{resource}/start", limit: api.RequestMax, what: onResource("start"), answer: (*handler).start},
-	{method: "POST", path: "/v1/resources/{resource}/stop", limit: api.RequestMax, what: onResource("stop"), answer: (*handler).stop},
-	{method: "POST", path: "/v1/resources/{resource}/restart", limit: api.WaitDefault, what: onResource("restart"), answer: (*handler).restart},
-	{method: "POST", path: "/v1/resources/{resource}/move", limit: api.WaitDefault, what: onResource("move"), answer: (*handler).move},
-	{method: "POST", path: "/v1/resources/{resource}/clear", limit: api.RequestMax, what: onResource("clear"), answer: (*handler).clear},
-	{method: "POST", path: "/v1/resources/{resource}/promote", limit: api.RequestMax, what: onResource("promote"), answer: (*handler).promote},
-	{method: "POST", path: "/v1/resources/{resource}/demote", limit: api.RequestMax, what: onResource("demote"), answer: (*handler).demote},
-	{method: "POST", path: "/v1/resources/{resource}/ban", limit: api.RequestMax, what: onResource("ban"), answer: (*handler).ban},
-	{method: "POST", path: "/v1/resources/{resource}/manage", limit: api.RequestMax, what: onResource("manage"), answer: (*handler).manage},
-	{method: "POST", path: "/v1/resources/{resource}/unmanage", limit: api.RequestMax, what: onResource("unmanage"), answer: (*handler).unmanage},
-	{method: "POST", path: "/v1/resources/{resource}/maintenance", limit: api.RequestMax, what: onResource("maintenance of"), answer: (*handler).maintain},
-	{method: "POST", path: "/v1/resources/{resource}/value", limit: api.RequestMax, what: onResource("change"), answer: (*handler).resourceValue},
-	{method: "POST", path: "/v1/resources/{resource}/failcount", limit: api.RequestMax, what: onResource("fail count of"), answer: (*handler).failcount},
-	{method: "POST", path: "/v1/nodes/{node}/value", limit: api.RequestMax, what: onNode("change"), answer: (*handler).nodeValue},
-	{method: "POST", path: "/v1/resources/{resource}/purge", limit: api.RequestMax, what: onResource("purge"), answer: (*handler).purge},
+	{method: "POST", path: "/v1/nodes/{node}/standby", limit: api.RequestMax, what: on("standby", "node"), answer: nodeMode("standby", "on")},
+	{method: "POST", path: "/v1/nodes/{node}/online", limit: api.RequestMax, what: on("online", "node"), answer: nodeMode("standby", "")},
+	{method: "POST", path: "/v1/nodes/{node}/maintenance", limit: api.RequestMax, what: on("maintenance", "node"), answer: nodeMode("maintenance", "true")},
+	{method: "POST", path: "/v1/nodes/{node}/ready", limit: api.RequestMax, what: on("ready", "node"), answer: nodeMode("maintenance", "")},
+	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: on("fence", "node"), answer: (*handler).fence, elseHere: endsNode},
+	{method: "POST", path: "/v1/resources/{resource}/start", limit: api.RequestMax, what: on("start", "resource"), answer: (*handler).start},
+	{method: "POST", path: "/v1/resources/{resource}/stop", limit: api.RequestMax, what: on("stop", "resource"), answer: (*handler).stop},
+	{method: "POST", path: "/v1/resources/{resource}/restart", limit: api.WaitDefault, what: on("restart", "resource"), answer: (*handler).restart},
+	{method: "POST", path: "/v1/resources/{resource}/move", limit: api.WaitDefault, what: on("move", "resource"), answer: (*handler).move},
+	{method: "POST", path: "/v1/resources/{resource}/clear", limit: api.RequestMax, what: on("clear", "resource"), answer: (*handler).clear},
+	{method: "POST", path: "/v1/resources/{resource}/promote", limit: api.RequestMax, what: on("promote", "resource"), answer: (*handler).promote},
+	{method: "POST", path: "/v1/resources/{resource}/demote", limit: api.RequestMax, what: on("demote", "resource"), answer: (*handler).demote},
+	{method: "POST", path: "/v1/resources/{resource}/ban", limit: api.RequestMax, what: on("ban", "resource"), answer: (*handler).ban},
+	{method: "POST", path: "/v1/resources/{resource}/manage", limit: api.RequestMax, what: on("manage", "resource"), answer: (*handler).manage},
+	{method: "POST", path: "/v1/resources/{resource}/unmanage", limit: api.RequestMax, what: on("unmanage", "resource"), answer: (*handler).unmanage},
+	{method: "POST", path: "/v1/resources/{resource}/maintenance", limit: api.RequestMax, what: on("maintenance of", "resource"), answer: (*handler).maintain},
+	{method: "POST", path: "/v1/resources/{resource}/value", limit: api.RequestMax, what: on("change", "resource"), answer: (*handler).resourceValue},
+	{method: "POST", path: "/v1/resources/{resource}/failcount", limit: api.RequestMax, what: on("fail count of", "resource"), answer: (*handler).failcount},
+	{method: "POST", path: "/v1/nodes/{node}/value", limit: api.RequestMax, what: on("change", "node"), answer: (*handler).nodeValue},
+	{method: "POST", path: "/v1/resources/{resource}/purge", limit: api.RequestMax, what: on("purge", "resource"), answer: (*handler).purge},
 	{method: "POST", path: "/v1/tickets/{ticket}", limit: api.RequestMax, what: onTicket, answer: (*handler).ticket},
 	{method: "GET", path: "/v1/sites", alone: true, limit: api.RequestMax, what: says("read the site status"), answer: (*handler).sites},
 	{method: "POST", path: "/v1/sites/join", alone: true, limit: api.RequestMax, what: says("join the sites"), right: rightLocal, answer: (*handler).becomeSite},
@@ -75,12 +75,12 @@ var endpoints = []endpoint{
 	{method: "POST", path: "/v1/sites/leave", alone: true, limit: api.RequestMax, what: says("leave the sites"), right: rightLocal, answer: (*handler).leaveSites},
 	{method: "POST", path: "/v1/sites/tickets/{ticket}", limit: api.WaitMax, what: func(q *request) string { return "assign ticket " + q.PathValue("ticket") }, right: rightWriteAll, despiteExceptions: true, answer: (*handler).siteTicket},
 	{method: "POST", path: "/v1/alerts/{alert}/test", limit: api.RequestMax, what: onAlert, right: rightWriteAll, answer: (*handler).testAlert},
-	{method: "GET", path: "/v1/jobs/{job}", limit: api.RequestMax, what: onJob("show"), answer: (*handler).job},
-	{method: "POST", path: "/v1/jobs/{job}/run", limit: api.RequestMax, what: onJob("run"), answer: (*handler).runJob},
-	{method: "GET", path: "/v1/jobs/{job}/log", where: here, limit: api.RequestMax, what: onJob("read the log of"), right: rightReadAll, answer: (*handler).jobLog},
-	{method: "GET", path: "/v1/resources/{resource}/logs", where: hereIfState, limit: api.RequestMax, what: onResource("read the log of"), right: rightReadAll, answer: (*handler).logs},
-	{method: "GET", path: "/v1/resources/{resource}/console", where: here, stream: true, lasts: true, what: onResource("show the console of"), right: rightWriteAll, answer: (*handler).console},
-	{method: "POST", path: "/v1/resources/{resource}/console", where: here, stream: true, quiet: true, what: onResource("type on the console of"), right: rightWriteAll, answer: (*handler).typeOnConsole},
+	{method: "GET", path: "/v1/jobs/{job}", limit: api.RequestMax, what: on("show", "job"), answer: (*handler).job},
+	{method: "POST", path: "/v1/jobs/{job}/run", limit: api.RequestMax, what: on("run", "job"), answer: (*handler).runJob},
+	{method: "GET", path: "/v1/jobs/{job}/log", where: here, limit: api.RequestMax, what: on("read the log of", "job"), right: rightReadAll, answer: (*handler).jobLog},
+	{method: "GET", path: "/v1/resources/{resource}/logs", where: hereIfState, limit: api.RequestMax, what: on("read the log of", "resource"), right: rightReadAll, answer: (*handler).logs},
+	{method: "GET", path: "/v1/resources/{resource}/console", where: here, stream: true, lasts: true, what: on("show the console of", "resource"), right: rightWriteAll, answer: (*handler).console},
+	{method: "POST", path: "/v1/resources/{resource}/console", where: here, stream: true, quiet: true, what: on("type on the console of", "resource"), right: rightWriteAll, answer: (*handler).typeOnConsole},
 	{method: "POST", path: "/v1/refresh", limit: api.RequestMax, what: says("refresh"), answer: (*handler).refresh},
 	{method: "POST", path: "/v1/cleanup", limit: api.RequestMax, what: says("clean up"), answer: (*handler).cleanup},
 
@@ -103,7 +103,7 @@ var endpoints = []endpoint{
 	{method: "POST", path: "/v1/cluster/key/rotate", limit: api.LeaveMax, what: says("rotate the cluster key"), right: rightLocal, despiteExceptions: true, answer: (*handler).rotateKey},
 	{method: "POST", path: "/v1/cluster/key/renew", where: here, limit: api.LeaveMax, what: says("renew the cluster key"), right: rightLocal, answer: (*handler).renewKey},
 	{method: "POST", path: "/v1/cluster/backup", limit: api.RequestMax, what: says("back up the cluster"), right: rightLocal, answer: (*handler).backup},
-	{method: "POST", path: "/v1/nodes/{node}/files", limit: api.RequestMax, what: onNode("restore the files of"), right: rightLocal, answer: (*handler).restoreFiles},
+	{method: "POST", path: "/v1/nodes/{node}/files", limit: api.RequestMax, what: on("restore the files of", "node"), right: rightLocal, answer: (*handler).restoreFiles},
 	{method: "POST", path: "/v1/disks", where: here, alone: true, limit: api.FenceMax, what: says("access shared disks"), right: rightLocal, answer: (*handler).disks},
 	{method: "POST", path: "/v1/cluster/force-quorum", where: here, limit: api.LeaveMax, what: says("force quorum"), right: rightLocal, answer: (*handler).forceQuorum},
 }
@@ -114,12 +114,9 @@ func about(verb, parameter string) func(*request) string {
 	return func(q *request) string { return verb + " " + q.URL.Query().Get(parameter) }
 }
 
-func onNode(verb string) func(*request) string {
-	return func(q *request) string { return verb + " node " + q.PathValue("node") }
-}
-
-func onResource(verb string) func(*request) string {
-	return func(q *request) string { return verb + " resource " + q.PathValue("resource") }
+// on describes a request about the object that its path names under kind.
+func on(verb, kind string) func(*request) string {
+	return func(q *request) string { return verb + " " + kind + " " + q.PathValue(kind) }
 }
 
 func onTicket(q *request) string {
@@ -302,14 +299,10 @@ func (s *handler) leave(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	r.Node = cmp.Or(r.Node, l.Node)
-	if another := q.who.forwarded != "" || r.Node != l.Node; another {
-		for _, m := range l.Members {
-			if m.Name == r.Node && m.State == status.MemberAlive {
-				return nil, api.Errorf(api.CodeRefused, "remove node "+r.Node,
-					"it is online: a running node must leave by its own request, so that its resources move away first").
-					WithHint("on %s: paceline cluster leave", r.Node)
-			}
-		}
+	if another := q.who.forwarded != "" || r.Node != l.Node; another && isAlive(l, r.Node) {
+		return nil, api.Errorf(api.CodeRefused, "remove node "+r.Node,
+			"it is online: a running node must leave by its own request, so that its resources move away first").
+			WithHint("on %s: paceline cluster leave", r.Node)
 	}
 	var guard error
 	if !r.Yes {

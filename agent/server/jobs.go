@@ -15,10 +15,6 @@ type Jobs interface {
 	JobLog(ctx context.Context, job, log string) (string, error)
 }
 
-func onJob(verb string) func(*request) string {
-	return func(q *request) string { return verb + " job " + q.PathValue("job") }
-}
-
 func (s *handler) findJob(ctx context.Context, q *request) (*api.JobReply, error) {
 	snap, err := s.State.Snapshot(ctx)
 	if err != nil {

@@ -225,7 +225,7 @@ func fencingOf(c *cib.CIB, live Live, nodes []api.Node) api.Fencing {
 	f.Pills, f.Tested = pillsOf(c, f.Devices, nodes), tests(c, nodes)
 	for _, e := range slices.Backward(c.Status.Fencing) {
 		if e.State != "pending" && len(f.Last) < FenceLast {
-			f.Last = append(f.Last, fenceEvent(e))
+			f.Last = append(f.Last, FenceEventOf(e))
 		}
 	}
 	for _, b := range blockedFencings(live, nodes, f) {
@@ -286,7 +286,8 @@ func blockedFencings(live Live, nodes []api.Node, f api.Fencing) []blockedFencin
 	return out
 }
 
-func fenceEvent(e *cib.FenceEvent) api.FenceEvent {
+// FenceEventOf converts a recorded fencing for the API.
+func FenceEventOf(e *cib.FenceEvent) api.FenceEvent {
 	out := api.FenceEvent{
 		Target: e.Target, Action: e.Action, Device: e.Device, Executor: e.Executor, Origin: e.Origin,
 		OK: e.State == "ok", Detail: e.Detail, Started: time.UnixMilli(e.Started),
