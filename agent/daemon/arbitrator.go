@@ -93,6 +93,7 @@ func (c candidate) SiteTicket(context.Context, string, api.SiteTicketRequest) er
 // arbitratorDaemon is the daemon of an arbitrator: one port, one file, and a control socket.
 type arbitratorDaemon struct {
 	candidate
+	outsider
 	opt  *Options
 	part *sites.Arbitrator
 	name string
@@ -111,6 +112,7 @@ func RunArbitrator(ctx context.Context, opt Options, leave, restart <-chan struc
 		return err
 	}
 	a := &arbitratorDaemon{opt: &opt, name: cfg.File.Identity().Name, left: make(chan struct{})}
+	a.outsider = a.refuse
 	if a.part, err = sites.NewArbitrator(cfg); err != nil {
 		return err
 	}
@@ -148,9 +150,6 @@ func (a *arbitratorDaemon) Live(context.Context) (status.Live, error) {
 	return status.Live{Node: a.name, Version: a.opt.Version, Arbitrates: true}, nil
 }
 
-// Changed never signals: no request waits for an arbitrator's state.
-func (a *arbitratorDaemon) Changed(context.Context) <-chan struct{} { return make(chan struct{}) }
-
 func (a *arbitratorDaemon) Sites(context.Context) *api.Sites {
 	select {
 	case <-a.left:
@@ -177,16 +176,4 @@ func (a *arbitratorDaemon) LeaveSites(ctx context.Context, r api.SiteLeaveReques
 
 func (a *arbitratorDaemon) refuse(what string) error {
 	return api.Errorf(api.CodeRefused, what, "this machine is the site arbitrator %s", a.name).WithHint("run `paceline site leave` to end its role as an arbitrator")
-}
-
-func (a *arbitratorDaemon) Init(context.Context, api.InitRequest) (api.InitReply, error) {
-	return api.InitReply{}, a.refuse("cluster init")
-}
-
-func (a *arbitratorDaemon) Join(context.Context, api.JoinRequest) (api.JoinReply, error) {
-	return api.JoinReply{}, a.refuse("cluster join")
-}
-
-func (a *arbitratorDaemon) Disks(context.Context, api.DisksRequest) (api.DisksReply, error) {
-	return api.DisksReply{}, a.refuse("manage SBD devices")
 }

@@ -303,3 +303,21 @@ func (n member) Token(ctx context.Context, req api.TokenRequest) (api.TokenReply
 func (n member) Leave(ctx context.Context, req api.LeaveRequest) (api.LeaveReply, error) {
 	return n.d.leave(ctx, req)
 }
+
+// outsider refuses what only a machine that is, or may become, a member can do. It returns the refusal of an action.
+type outsider func(what string) error
+
+// Changed never signals: no request waits for the local state of an arbitrator or a remote node.
+func (outsider) Changed(context.Context) <-chan struct{} { return make(chan struct{}) }
+
+func (refuse outsider) Init(context.Context, api.InitRequest) (api.InitReply, error) {
+	return api.InitReply{}, refuse("cluster init")
+}
+
+func (refuse outsider) Join(context.Context, api.JoinRequest) (api.JoinReply, error) {
+	return api.JoinReply{}, refuse("cluster join")
+}
+
+func (refuse outsider) Disks(context.Context, api.DisksRequest) (api.DisksReply, error) {
+	return api.DisksReply{}, refuse("manage SBD devices")
+}

@@ -8,7 +8,6 @@ import (
 	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/jobs"
 	"paceline/agent/server/status"
-	"paceline/agent/services/diagnostics"
 )
 
 // RunJob asks the local coordinator to start a run of a job, and returns when that is committed.
@@ -36,8 +35,4 @@ func (n member) RunJob(ctx context.Context, job, user string) (api.JobRun, error
 		return api.JobRun{}, api.Errorf(api.CodeTimeout, "run job "+job, "the request was not committed in time").
 			WithHint("`paceline job history %s` shows whether it is running", job)
 	}
-}
-
-func (n member) JobLog(_ context.Context, job, log string) (string, error) {
-	return diagnostics.JobLog(n.source(), job, log)
 }

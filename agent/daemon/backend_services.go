@@ -79,15 +79,22 @@ func (n *node) source() diagnostics.Source {
 	return s
 }
 
-func (n member) Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error) {
-	return diagnostics.Report(ctx, n.source(), span), nil
-}
-
-func (n member) Traces(_ context.Context, resource, file string) ([]api.TraceFile, error) {
-	return diagnostics.Traces(n.source(), resource, file)
-}
-
 // AuditPart returns this node's operation log and committed configurations.
 func (n member) AuditPart(context.Context) (*invariants.Part, error) {
 	return diagnostics.Facts(n.source(), n.exec, n.store)
+}
+
+// records serves the diagnostics that members and remote nodes have in common. It returns their current input.
+type records func() diagnostics.Source
+
+func (source records) Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error) {
+	return diagnostics.Report(ctx, source(), span), nil
+}
+
+func (source records) Traces(_ context.Context, resource, file string) ([]api.TraceFile, error) {
+	return diagnostics.Traces(source(), resource, file)
+}
+
+func (source records) JobLog(_ context.Context, job, log string) (string, error) {
+	return diagnostics.JobLog(source(), job, log)
 }

@@ -49,12 +49,13 @@ import (
 	connection "paceline/resources/agents/remote"
 	"paceline/resources/builtin"
 	"paceline/resources/extension"
-	"paceline/resources/host/cgroup"
 	"paceline/resources/host/watch"
 )
 
 // node is this machine as a member of its cluster.
 type node struct {
+	records
+
 	d       *Daemon
 	id      identity // who this machine is in this cluster: it gets another one when it leaves
 	vitals  settings.Vitals
@@ -124,6 +125,7 @@ func startNode(d *Daemon, f config.File, ring peer.Ring, contacts []string, late
 		return nil, err
 	}
 	n := &node{d: d, id: d.id, file: f, profile: p, log: d.log}
+	n.records = n.source
 	n.ctx, n.cancel = context.WithCancel(d.ctx)
 	if err := n.start(ring, contacts, late); err != nil {
 		n.stop()
@@ -296,12 +298,9 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 	})
 	n.registry = opt.Registry
 	if n.registry == nil {
-		n.registry = builtin.Registry(builtin.Config{
-			StateDir: opt.RunDir, Tools: opt.linkTools(n.log), Socket: opt.socketPath(), Variables: opt.agentEnvironment,
-			Cgroup: cgroup.Own(), TraceDir: opt.traceDir(), Host: agentHost{n.overview, n.attributes.Ledger(), n}, Logger: n.log,
-			Guests:  n.outfit(),
-			JobLogs: opt.jobLogs(), Output: opt.outputStore(),
-		})
+		c := opt.agentConfig()
+		c.Host, c.Guests = agentHost{n.overview, n.attributes.Ledger(), n}, n.outfit()
+		n.registry = builtin.Registry(c)
 	}
 	n.logs = diagnostics.NewLogs(n.registry, n.secrets.Lookup)
 	n.devices = fencer

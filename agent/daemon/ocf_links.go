@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"paceline/agent/sys/envfile"
+	"paceline/resources/builtin"
+	"paceline/resources/host/cgroup"
 	"paceline/resources/ocf"
 )
 
@@ -50,4 +52,12 @@ func (o *Options) agentEnvironment() map[string]string {
 		o.Logger.Error("an agent runs without its environment variables", "err", err)
 	}
 	return envfile.Parse(text)
+}
+
+// agentConfig returns the settings that the agents of members and of remote nodes have in common. It links the tools.
+func (o *Options) agentConfig() builtin.Config {
+	return builtin.Config{
+		StateDir: o.RunDir, Tools: o.linkTools(o.Logger), Socket: o.socketPath(), Cgroup: cgroup.Own(), TraceDir: o.traceDir(),
+		JobLogs: o.jobLogs(), Output: o.outputStore(), Variables: o.agentEnvironment, Logger: o.Logger,
+	}
 }

@@ -14,7 +14,7 @@ import (
 // serveSocket serves a remote node's control socket. Requests about the cluster are forwarded to a member.
 func (n *remoteNode) serveSocket(ctx context.Context) error {
 	s := server.New(server.Config{
-		Daemon: remoteBackend{n}, Cluster: func() *server.Cluster { return nil }, Through: n.server.Transport(), Group: n.opt.Group, Logger: n.opt.Logger,
+		Daemon: n.backend(), Cluster: func() *server.Cluster { return nil }, Through: n.server.Transport(), Group: n.opt.Group, Logger: n.opt.Logger,
 	})
 	l, err := s.ListenUnix(n.opt.socketPath())
 	if err != nil {
@@ -29,7 +29,13 @@ func (n *remoteNode) serveSocket(ctx context.Context) error {
 }
 
 // remoteBackend serves the requests that a remote node can handle locally.
-type remoteBackend struct{ n *remoteNode }
+type remoteBackend struct {
+	records
+	outsider
+	n *remoteNode
+}
+
+func (n *remoteNode) backend() remoteBackend { return remoteBackend{n.source, n.refuse, n} }
 
 func (b remoteBackend) Live(context.Context) (status.Live, error) {
 	now, tie := b.n.creds.Now(), b.n.exec.Status()
@@ -40,23 +46,16 @@ func (b remoteBackend) Live(context.Context) (status.Live, error) {
 	return l, nil
 }
 
-// Changed never signals: no request waits for a remote node's local state.
-func (remoteBackend) Changed(context.Context) <-chan struct{} { return make(chan struct{}) }
-
-func (b remoteBackend) refuse(what string) error {
-	return api.Errorf(api.CodeRefused, what, "this machine is remote node %s of cluster %s", b.n.creds.Now().Node, b.n.creds.Now().Cluster).
+func (n *remoteNode) refuse(what string) error {
+	return api.Errorf(api.CodeRefused, what, "this machine is remote node %s of cluster %s", n.creds.Now().Node, n.creds.Now().Cluster).
 		WithHint("run the command on a cluster node")
-}
-
-func (b remoteBackend) Init(context.Context, api.InitRequest) (api.InitReply, error) {
-	return api.InitReply{}, b.refuse("cluster init")
 }
 
 // Join accepts a new token while the node is disconnected and idle, as after a restore of its cluster.
 func (b remoteBackend) Join(_ context.Context, req api.JoinRequest) (api.JoinReply, error) {
 	t, err := peer.ParseRemoteToken(req.Token)
 	if err != nil || b.n.exec.Status().Connected {
-		return api.JoinReply{}, b.refuse("cluster join")
+		return api.JoinReply{}, b.n.refuse("cluster join")
 	}
 	if len(b.n.exec.Inventory()) > 0 {
 		return api.JoinReply{}, api.Errorf(api.CodeRefused, "cluster join", "this remote node still runs resources").
@@ -66,31 +65,15 @@ func (b remoteBackend) Join(_ context.Context, req api.JoinRequest) (api.JoinRep
 	return api.JoinReply{Node: t.Node, Address: ":" + t.Port, Role: api.RoleRemote}, nil
 }
 
-func (b remoteBackend) Disks(context.Context, api.DisksRequest) (api.DisksReply, error) {
-	return api.DisksReply{}, b.refuse("manage SBD devices")
-}
-
 // source is the input of this node's diagnostics. Without a configuration, the secrets come from the operations that it was sent.
-func (b remoteBackend) source() diagnostics.Source {
-	opt := &b.n.opt
+func (n *remoteNode) source() diagnostics.Source {
+	opt := &n.opt
 	return diagnostics.Source{
-		Node: b.n.creds.Now().Node, Version: opt.Version, DataDir: opt.DataDir, TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(),
-		Secrets: diagnostics.OrderedSecrets(opt.DataDir), Given: b.n.exec.Given(),
+		Node: n.creds.Now().Node, Version: opt.Version, DataDir: opt.DataDir, TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(),
+		Secrets: diagnostics.OrderedSecrets(opt.DataDir), Given: n.exec.Given(),
 	}
 }
 
-func (b remoteBackend) Report(ctx context.Context, span api.ReportSpan) ([]api.ReportFile, error) {
-	return diagnostics.Report(ctx, b.source(), span), nil
-}
-
 func (b remoteBackend) AuditPart(context.Context) (*invariants.Part, error) {
-	return diagnostics.Facts(b.source(), b.n.exec, nil)
-}
-
-func (b remoteBackend) Traces(_ context.Context, resource, file string) ([]api.TraceFile, error) {
-	return diagnostics.Traces(b.source(), resource, file)
-}
-
-func (b remoteBackend) JobLog(_ context.Context, job, log string) (string, error) {
-	return diagnostics.JobLog(b.source(), job, log)
+	return diagnostics.Facts(b.n.source(), b.n.exec, nil)
 }

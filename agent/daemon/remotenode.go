@@ -23,7 +23,6 @@ import (
 	"paceline/agent/services/units"
 	"paceline/resources"
 	"paceline/resources/builtin"
-	"paceline/resources/host/cgroup"
 )
 
 // RemoteOptions are the additional options of a remote node's daemon.
@@ -143,7 +142,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	}
 	n.server = remote.NewServer(remote.ServerConfig{
 		Credentials: n.creds, Listener: l, Release: n.opt.Version, Boot: id.Boot, Incarnation: id.Incarnation, Logger: n.opt.Logger,
-		Answer: server.RecordsHandler(name, remoteBackend{n}),
+		Answer: server.RecordsHandler(name, n.backend()),
 		Execute: func(ctx context.Context, c net.Conn) {
 			n.reachedAt(c.LocalAddr())
 			if err := n.exec.Serve(ctx, c); err != nil && ctx.Err() == nil {
@@ -181,12 +180,9 @@ func (n *remoteNode) askSecret(ctx context.Context, name string) (string, error)
 }
 
 func (n *remoteNode) agents() *resources.Registry {
-	opt := &n.opt
-	return builtin.Registry(builtin.Config{
-		StateDir: opt.RunDir, Tools: opt.linkTools(opt.Logger), Socket: opt.socketPath(), Cgroup: cgroup.Own(), TraceDir: opt.traceDir(),
-		JobLogs: opt.jobLogs(), Output: opt.outputStore(), Variables: opt.agentEnvironment, Logger: opt.Logger,
-		ClusterName: func() string { return n.creds.Now().Cluster },
-	})
+	c := n.opt.agentConfig()
+	c.ClusterName = func() string { return n.creds.Now().Cluster }
+	return builtin.Registry(c)
 }
 
 // listen defaults to the port in the credentials.
