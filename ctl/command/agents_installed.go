@@ -68,7 +68,7 @@ func (in *invocation) knownAgents(s *draft.Session) error {
 // paramsOf returns the parameters of a primitive and its template.
 func paramsOf(c *cib.Configuration, id string) []cib.NVPair {
 	k := newChecker(c, nil)
-	return k.sets(c.Resource(id), func(r *cib.Resource) []cib.NVSet { return r.Params })
+	return k.params(c.Resource(id))
 }
 
 // hasAgent tells whether the node has an agent. Of systemd's units no list can name all, so it is asked for one.

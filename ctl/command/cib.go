@@ -54,7 +54,7 @@ func runCIBNew(in *invocation) error {
 		}
 		s = draft.New(base.Revision, base.Configuration)
 	}
-	if err := d.write(name, s, time.Now()); err != nil {
+	if err := d.write(name, s); err != nil {
 		return err
 	}
 	if err := d.use(name); err != nil {
@@ -107,10 +107,8 @@ func runCIBImport(in *invocation) error {
 		return err
 	}
 	s := draft.New(base.Revision, base.Configuration)
-	for _, n := range append(notes, s.Load(conf, true)...) {
-		fmt.Fprintln(in.Err, "note: "+n)
-	}
-	if err := d.write(name, s, time.Now()); err != nil {
+	in.printNotes(append(notes, s.Load(conf, true)...))
+	if err := d.write(name, s); err != nil {
 		return err
 	}
 	if err := d.use(name); err != nil {
@@ -274,7 +272,7 @@ func runCIBCommit(in *invocation) error {
 	if err := in.commitSession(s, "shadow copy "+name); err != nil || in.isDryRun() {
 		return err
 	}
-	if err := d.write(name, s, time.Now()); err != nil {
+	if err := d.write(name, s); err != nil {
 		return err
 	}
 	if d.used() == name {
@@ -312,7 +310,7 @@ func resetShadow(in *invocation, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.write(name, draft.New(base.Revision, base.Configuration), time.Now()); err != nil {
+	if err := d.write(name, draft.New(base.Revision, base.Configuration)); err != nil {
 		return err
 	}
 	in.printf("reset %s to revision %d\n", name, base.Revision)

@@ -36,12 +36,12 @@ type facts struct {
 // forget drops what a command may have changed.
 func (k *facts) forget() { k.status, k.config = nil, nil }
 
-func ask[T any](ctx context.Context, k *facts, limit time.Duration, question func(context.Context, *api.Client) (T, error)) (T, bool) {
+func ask[T any](ctx context.Context, k *facts, limit time.Duration, question func(*api.Client, context.Context) (T, error)) (T, bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	client := k.streams.client()
 	defer client.Close()
-	v, err := question(ctx, client)
+	v, err := question(client, ctx)
 	return v, err == nil
 }
 
@@ -56,7 +56,7 @@ func (k *facts) age() {
 func (k *facts) statusNow(ctx context.Context) *api.Status {
 	k.age()
 	if k.status == nil {
-		st, ok := ask(ctx, k, completeWait, func(ctx context.Context, c *api.Client) (*api.Status, error) { return c.Status(ctx) })
+		st, ok := ask(ctx, k, completeWait, (*api.Client).Status)
 		if !ok {
 			return &api.Status{}
 		}
@@ -72,7 +72,7 @@ func (k *facts) configuration(ctx context.Context) *cib.Configuration {
 	}
 	k.age()
 	if k.config == nil {
-		r, ok := ask(ctx, k, completeWait, func(ctx context.Context, c *api.Client) (*api.ConfigurationReply, error) {
+		r, ok := ask(ctx, k, completeWait, func(c *api.Client, ctx context.Context) (*api.ConfigurationReply, error) {
 			return c.Configuration(ctx, 0)
 		})
 		if !ok {
@@ -85,7 +85,7 @@ func (k *facts) configuration(ctx context.Context) *cib.Configuration {
 
 func (k *facts) agentNames(ctx context.Context) []string {
 	if k.agents == nil {
-		if r, ok := ask(ctx, k, completeWait, func(ctx context.Context, c *api.Client) (*api.AgentsReply, error) { return c.Agents(ctx) }); ok {
+		if r, ok := ask(ctx, k, completeWait, (*api.Client).Agents); ok {
 			k.agents = r.Agents
 		}
 	}
@@ -97,7 +97,7 @@ func (k *facts) agent(ctx context.Context, name string) *api.Agent {
 	if a := k.meta[name]; a != nil {
 		return a
 	}
-	r, ok := ask(ctx, k, metaWait, func(ctx context.Context, c *api.Client) (*api.AgentReply, error) { return c.Agent(ctx, name) })
+	r, ok := ask(ctx, k, metaWait, func(c *api.Client, ctx context.Context) (*api.AgentReply, error) { return c.Agent(ctx, name) })
 	if !ok {
 		return &api.Agent{}
 	}
@@ -113,11 +113,9 @@ func (k *facts) named(ctx context.Context, a arg, last string) []shell.Candidate
 	var out []shell.Candidate
 	switch a.kind {
 	case argChoice:
-		for _, v := range a.values {
-			out = append(out, shell.Candidate{Word: v})
-		}
+		return choices(a.values...)
 	case argRevision:
-		h, ok := ask(ctx, k, completeWait, func(ctx context.Context, c *api.Client) (*api.HistoryReply, error) {
+		h, ok := ask(ctx, k, completeWait, func(c *api.Client, ctx context.Context) (*api.HistoryReply, error) {
 			return c.History(ctx, api.HistoryDefault)
 		})
 		if !ok {

@@ -103,9 +103,7 @@ func runFmt(in *invocation) error {
 		if err != nil {
 			return mistakes(nameOf(file), err)
 		}
-		for _, n := range notes {
-			fmt.Fprintln(in.Err, "note: "+nameOf(file)+": "+n.String())
-		}
+		in.printNotes(remarks(nameOf(file), notes))
 		tidy := crm.Print(conf)
 		switch {
 		case in.c.Bool("check"):

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
@@ -64,7 +63,7 @@ func (in *invocation) session() (s *draft.Session, keep func() error, commit boo
 			fmt.Fprintf(in.Err, "note: using shadow copy %s, not the live cluster; run `paceline cib use live` to switch back\n", name)
 		}
 		s := draft.Restore(saved.Saved)
-		return s, func() error { return d.write(name, s, time.Now()) }, false, nil
+		return s, func() error { return d.write(name, s) }, false, nil
 	}
 	if s, err = in.editing(); err != nil || s != nil {
 		return s, func() error { in.desk.previewed = false; return nil }, false, err

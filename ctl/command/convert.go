@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"io"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
@@ -51,8 +50,7 @@ func runConvert(in *invocation) error {
 	case "json":
 		return in.writeJSON(conf)
 	}
-	_, err = io.WriteString(in.Out, crm.Print(conf))
-	return err
+	return printCRM(in.Out, conf)
 }
 
 // readConfiguration reads a configuration by itself, in either form, with what is worth knowing about it.
@@ -67,9 +65,5 @@ func readConfiguration(name string, text []byte) (*cib.Configuration, []string, 
 	if err != nil {
 		return nil, nil, mistakes(name, err)
 	}
-	var lines []string
-	for _, n := range notes {
-		lines = append(lines, name+": "+n.String())
-	}
-	return conf, lines, nil
+	return conf, remarks(name, notes), nil
 }

@@ -47,12 +47,8 @@ func applyFile(base *cib.Configuration, name string, text []byte, replace bool) 
 
 // keepMembers gives a configuration that was made of base the member nodes of base again, and puts all notes into words.
 func keepMembers(base, next *cib.Configuration, notes []crm.Note, name string) (*cib.Configuration, []string, error) {
-	var lines []string
-	for _, n := range notes {
-		lines = append(lines, name+": "+n.String())
-	}
 	out, more := draft.Members(base, next)
-	return out, append(lines, more...), nil
+	return out, append(remarks(name, notes), more...), nil
 }
 
 func isXML(text []byte) bool {
@@ -110,11 +106,7 @@ func parseState(name string, text []byte) (*cib.CIB, []string, error) {
 		}
 		state, warnings = &cib.CIB{Configuration: *conf}, more
 	}
-	var notes []string
-	for _, w := range warnings {
-		notes = append(notes, name+": "+w.String())
-	}
-	return state, notes, nil
+	return state, remarks(name, warnings), nil
 }
 
 // mistakes reports what is wrong with a text, each mistake with its place.
@@ -265,4 +257,12 @@ func runObject(word string, change func(*cib.Configuration, string) (*cib.Config
 			return keepMembers(base, next, notes, "the command line")
 		})
 	}
+}
+
+// remarks prefixes each note about a text with the name of that text.
+func remarks[T fmt.Stringer](name string, notes []T) (lines []string) {
+	for _, n := range notes {
+		lines = append(lines, name+": "+n.String())
+	}
+	return lines
 }

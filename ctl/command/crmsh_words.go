@@ -1,6 +1,9 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // foreign is a command of another cluster shell that there is nothing for here: why, and what serves instead.
 type foreign struct{ why, instead string }
@@ -60,12 +63,8 @@ func foreignWord(level, word string) (foreign, bool) {
 			return f, true
 		}
 	}
-	if level == "configure" {
-		for _, l := range foreignLevels {
-			if l == word {
-				return foreignCommands[l], true
-			}
-		}
+	if level == "configure" && slices.Contains(foreignLevels, word) {
+		return foreignCommands[word], true
 	}
 	return foreign{}, false
 }

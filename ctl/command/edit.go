@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
@@ -184,12 +183,8 @@ func (in *invocation) openEditor(name string) error {
 func (in *invocation) again(err error) bool {
 	report(in.Streams, err)
 	fmt.Fprint(in.Err, "Edit again? [Y/n] ")
-	line, rerr := bufio.NewReader(in.In).ReadString('\n')
-	if rerr != nil && line == "" {
-		return false
-	}
-	answer := strings.ToLower(strings.TrimSpace(line))
-	return answer == "" || answer == "y" || answer == "yes"
+	answer, err := in.readAnswer()
+	return err == nil && (answer == "" || answer == "y" || answer == "yes")
 }
 
 // leave keeps the text of an edit that came to nothing in the user's state folder, and tells where.

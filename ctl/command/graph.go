@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"html"
 	"io"
-	"slices"
 	"strings"
 
 	"paceline/agent/cib"
@@ -335,7 +334,7 @@ func ends(a, b *box) (x1, y1, x2, y2 int) {
 		return x1, a.y, x2, b.y + b.h
 	}
 	y1, y2 = a.y+min(a.h, boxHeight)/2, b.y+min(b.h, boxHeight)/2
-	if slices.Max([]int{a.x, b.x}) == b.x {
+	if a.x <= b.x {
 		return a.x + a.w, y1, b.x, y2
 	}
 	return a.x, y1, b.x + b.w, y2

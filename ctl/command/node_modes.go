@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 var nodeClearstateCommand = command{
@@ -69,10 +70,7 @@ func runNodeList(in *invocation) error {
 		return err
 	}
 	if in.json() {
-		return in.writeJSON(struct {
-			Schema int        `json:"schema"`
-			Nodes  []api.Node `json:"nodes"`
-		}{api.Schema, st.Nodes})
+		return in.writeNodesJSON(st.Nodes)
 	}
 	for _, n := range st.Nodes {
 		in.printf("%s\n", n.Name)
@@ -102,15 +100,12 @@ func runNodeServer(in *invocation) error {
 		}
 	}
 	for _, want := range in.args {
-		if !slices.ContainsFunc(list, func(s server) bool { return s.Node == want }) {
+		if extension.FindNode(st.Nodes, want) == nil {
 			return api.Errorf(api.CodeNotFound, "find node "+want, "there is no node %q", want).WithHint("run `paceline node list` to list nodes")
 		}
 	}
 	if in.json() {
-		return in.writeJSON(struct {
-			Schema int      `json:"schema"`
-			Nodes  []server `json:"nodes"`
-		}{api.Schema, list})
+		return in.writeNodesJSON(list)
 	}
 	for _, s := range list {
 		in.printf("%s: %s\n", s.Node, render.OrDash(s.Address))

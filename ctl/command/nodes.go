@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 func nodeCommand(mode, short, long string) command {
@@ -137,15 +138,12 @@ func runNodeShow(in *invocation) error {
 		}
 	}
 	for _, want := range in.args {
-		if !slices.ContainsFunc(list, func(d nodeDetail) bool { return d.Name == want }) {
+		if extension.FindNode(st.Nodes, want) == nil {
 			return api.Errorf(api.CodeNotFound, "show node "+want, "there is no node %q", want).WithHint("run `paceline node show` to list nodes")
 		}
 	}
 	if in.json() {
-		return in.writeJSON(struct {
-			Schema int          `json:"schema"`
-			Nodes  []nodeDetail `json:"nodes"`
-		}{api.Schema, list})
+		return in.writeNodesJSON(list)
 	}
 	for _, d := range list {
 		in.printf("%s: %s, %s\n", d.Name, d.Role, render.StateText(d.Node))
@@ -179,4 +177,11 @@ func attributesOf(c *cib.CIB, node string) []namedValue {
 		add(ns.Attributes, true)
 	}
 	return out
+}
+
+func (in *invocation) writeNodesJSON(nodes any) error {
+	return in.writeJSON(struct {
+		Schema int `json:"schema"`
+		Nodes  any `json:"nodes"`
+	}{api.Schema, nodes})
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"paceline/agent/api"
 	"paceline/agent/sys/encoding"
 	"paceline/ctl/render"
 	"paceline/ctl/shell"
@@ -286,13 +287,9 @@ func (p *program) prompt(d *desk) string {
 }
 
 func nodeName(ctx context.Context, s Streams) string {
-	ctx, cancel := context.WithTimeout(ctx, promptWait)
-	defer cancel()
-	client := s.client()
-	defer client.Close()
-	h, err := client.Health(ctx)
+	h, ok := ask(ctx, &facts{streams: s}, promptWait, (*api.Client).Health)
 	switch {
-	case err != nil:
+	case !ok:
 		return "no daemon"
 	case h.Cluster == "":
 		return "no cluster"
@@ -302,13 +299,9 @@ func nodeName(ctx context.Context, s Streams) string {
 
 // openHistory opens the person's history file; without a home there is none.
 func openHistory(s Streams) (*shell.History, []string, error) {
-	dir := s.Getenv("XDG_STATE_HOME")
-	if dir == "" {
-		home := s.Getenv("HOME")
-		if home == "" {
-			return nil, nil, nil
-		}
-		dir = filepath.Join(home, ".local", "state")
+	state, err := s.shadows()
+	if err != nil {
+		return nil, nil, nil // without a home directory no history is kept
 	}
-	return shell.OpenHistory(filepath.Join(dir, "paceline", "history"))
+	return shell.OpenHistory(filepath.Join(state.dir, "history"))
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,12 +48,7 @@ func runAgentTest(in *invocation) error {
 }
 
 // ocfRoot is where OCF agents are installed.
-func (in *invocation) ocfRoot() string {
-	if root := in.Getenv("OCF_ROOT"); root != "" {
-		return root
-	}
-	return "/usr/lib/ocf"
-}
+func (in *invocation) ocfRoot() string { return cmp.Or(in.Getenv("OCF_ROOT"), "/usr/lib/ocf") }
 
 // testAgent runs an agent in all the ways that a cluster does, and tells what is wrong with it.
 func (in *invocation) testAgent(name string, params map[string]string) error {

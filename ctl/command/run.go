@@ -292,12 +292,17 @@ func (in *invocation) announceOperator() {
 // agrees asks the person at the terminal. The error says that there was no answer.
 func (in *invocation) agrees(question string) (bool, error) {
 	fmt.Fprintf(in.Err, "%s [y/N] ", question)
-	line, err := bufio.NewReader(in.In).ReadString('\n')
-	if err != nil && line == "" {
-		return false, err
+	answer, err := in.readAnswer()
+	return answer == "y" || answer == "yes", err
+}
+
+// readAnswer reads the answer to a question, in lower case.
+func (s Streams) readAnswer() (string, error) {
+	line, err := bufio.NewReader(s.In).ReadString('\n')
+	if line == "" {
+		return "", err
 	}
-	answer := strings.ToLower(strings.TrimSpace(line))
-	return answer == "y" || answer == "yes", nil
+	return strings.ToLower(strings.TrimSpace(line)), nil
 }
 
 // colour reports whether output may be coloured.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -49,9 +50,7 @@ func choose(c, base *cib.Configuration, words []string) (*selection, error) {
 		}
 		switch {
 		case s.all || !and:
-			for k := range found {
-				s.keys[k] = true
-			}
+			maps.Copy(s.keys, found)
 		default:
 			for k := range s.keys {
 				if !found[k] {
@@ -193,10 +192,7 @@ func (s *selection) part(c *cib.Configuration) (*cib.Configuration, error) {
 }
 
 func withMembers(c *cib.Configuration, keys map[string]bool) map[string]bool {
-	out := map[string]bool{}
-	for k := range keys {
-		out[k] = true
-	}
+	out := maps.Clone(keys)
 	for r, parent := range c.Walk() { // parents come first
 		if parent != nil && out[parent.ID] {
 			out[r.ID] = true

@@ -90,7 +90,7 @@ func (d shadows) read(name string) (*shadow, error) {
 	return out, nil
 }
 
-func (d shadows) write(name string, s *draft.Session, now time.Time) error {
+func (d shadows) write(name string, s *draft.Session) error {
 	file, err := d.file(name)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (d shadows) write(name string, s *draft.Session, now time.Time) error {
 	if !slices.Contains(names, name) && len(names) >= shadowsMax {
 		return api.Errorf(api.CodeRefused, "create shadow copy "+name, "the limit of %d shadow copies is reached", len(names)).WithHint("delete one with `paceline cib delete NAME`")
 	}
-	copied := shadow{Schema: api.Schema, Changed: now.UTC(), Saved: s.Save()}
+	copied := shadow{Schema: api.Schema, Changed: time.Now().UTC(), Saved: s.Save()}
 	text, err := json.Marshal(copied)
 	if err == nil && len(text) > shadowBytesMax { // rather without the steps that undo takes back
 		copied.Past = nil

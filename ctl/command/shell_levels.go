@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -195,11 +194,11 @@ func (p *program) leave(ctx context.Context, s Streams) error {
 	}
 	if s.Terminal {
 		fmt.Fprintf(s.Err, "%s not committed. Commit now? [y]es, [n]o (discard), [c]ancel: ", changesWaiting(d))
-		answer, err := bufio.NewReader(s.In).ReadString('\n')
-		if err != nil && answer == "" {
+		answer, err := s.readAnswer()
+		if err != nil {
 			answer = "n"
 		}
-		switch strings.ToLower(strings.TrimSpace(answer)) {
+		switch answer {
 		case "y", "yes":
 		case "n", "no":
 			d.session = nil

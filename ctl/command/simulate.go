@@ -246,9 +246,7 @@ func (in *invocation) decodeState(source, text string) *cib.CIB {
 	if err != nil {
 		return nil
 	}
-	for _, w := range warnings {
-		fmt.Fprintf(in.Err, "note: %s: %s\n", nameOf(source), w)
-	}
+	in.printNotes(remarks(nameOf(source), warnings))
 	return in.stateless(source, state)
 }
 

@@ -95,7 +95,7 @@ func runResourceTest(in *invocation) error {
 		}
 		params := map[string]string{}
 		k := newChecker(c, nil)
-		for _, pair := range k.sets(r, func(r *cib.Resource) []cib.NVSet { return r.Params }) {
+		for _, pair := range k.params(r) {
 			if name, value, ok := k.index.Pair(&pair); ok && name != "" {
 				if _, have := params[name]; !have {
 					params[name] = value

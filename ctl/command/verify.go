@@ -205,17 +205,16 @@ func (k *checker) add(name, severity string, r *cib.Resource, attribute, what, h
 	})
 }
 
-// sets lists the parameters, or what of returns, of a primitive and its template, references followed.
-func (k *checker) sets(r *cib.Resource, of func(*cib.Resource) []cib.NVSet) []cib.NVPair {
+// params returns the parameters of a resource, then those of its template.
+func (k *checker) params(r *cib.Resource) []cib.NVPair {
 	var out []cib.NVPair
 	sources := []*cib.Resource{r}
 	if t := k.index.Templates[r.Template]; t != nil {
 		sources = append(sources, t)
 	}
 	for _, source := range sources {
-		list := of(source)
-		for i := range list {
-			if s := k.index.Set(&list[i]); s != nil {
+		for i := range source.Params {
+			if s := k.index.Set(&source.Params[i]); s != nil {
 				out = append(out, s.Pairs...)
 			}
 		}
@@ -227,7 +226,7 @@ func (k *checker) primitive(r *cib.Resource) {
 	name := agentOf(k.c, r)
 	a, asked := k.agents[name]
 	if p, is := gluePluginOf(name); is && a == nil {
-		k.add("unknown-agent", api.SeverityError, r, "", p.problem(name), p.hint(k.sets(r, func(r *cib.Resource) []cib.NVSet { return r.Params })))
+		k.add("unknown-agent", api.SeverityError, r, "", p.problem(name), p.hint(k.params(r)))
 		return
 	}
 	k.verifyExtensions(r)
@@ -258,7 +257,7 @@ func (k *checker) parameters(r *cib.Resource, a *api.Agent) {
 		known[p.Name] = p
 	}
 	given := map[string]bool{}
-	for i, pair := range k.sets(r, func(r *cib.Resource) []cib.NVSet { return r.Params }) {
+	for i, pair := range k.params(r) {
 		name, value, ok := k.index.Pair(&pair)
 		if name == "" || !ok {
 			continue
@@ -304,7 +303,7 @@ func replacedBy(p api.AgentParameter) string {
 func (k *checker) deviceParameter(r *cib.Resource, name string) bool {
 	table := cib.DeviceParameters()
 	if p, ok := cib.Find(table, name); ok {
-		for _, pair := range k.sets(r, func(r *cib.Resource) []cib.NVSet { return r.Params }) {
+		for _, pair := range k.params(r) {
 			if pair.Name != name {
 				continue
 			}
