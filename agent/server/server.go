@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -102,7 +103,7 @@ func (s *Server) member() (*Cluster, error) {
 type endpoint struct {
 	method, path string
 	where        where
-	limit        time.Duration // of one request; the wait that it asks for is added
+	limit        time.Duration // of one request, api.RequestMax if 0; the wait that it asks for is added
 	what         func(q *request) string
 	answer       func(s *handler, ctx context.Context, q *request) (any, error)
 	stream       bool // answer writes to q.w itself
@@ -218,7 +219,7 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 	}
 	if !e.stream {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, e.limit+q.wait())
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(e.limit, api.RequestMax)+q.wait())
 		defer cancel()
 	}
 	if e.where == here || s.Cluster == nil || e.where == hereIfOwn && s.own(ctx, q) || e.where == hereIfState && s.hasState(ctx) {
