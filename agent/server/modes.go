@@ -228,17 +228,14 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 		return nil, api.Errorf(api.CodeRefused, q.what, "%s has never joined, and a transient attribute exists only while its node is up", node.Uname).
 			WithHint("without --until-reboot the attribute is permanent: `paceline node attribute %s set %s VALUE`", cib.ShellWord(node.Uname), cib.ShellWord(r.Name))
 	}
-	return s.commitStatus(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), cib.TransientChange(ns.ID, r.Name, r.Value)), func(old *string) string {
-		switch {
-		case r.Value == nil && old == nil:
-			return ""
-		case r.Value == nil:
-			return fmt.Sprintf("node %s: attribute %s=%s removed (until reboot)", node.Uname, r.Name, *old)
-		case old != nil && *old == *r.Value:
-			return ""
-		}
-		return fmt.Sprintf("node %s: attribute %s=%s (until reboot)", node.Uname, r.Name, *r.Value)
-	}, transientOf(ns, r.Name))
+	var text string
+	switch old := transientOf(ns, r.Name); {
+	case r.Value == nil && old != nil:
+		text = fmt.Sprintf("node %s: attribute %s=%s removed (until reboot)", node.Uname, r.Name, *old)
+	case r.Value != nil && (old == nil || *old != *r.Value):
+		text = fmt.Sprintf("node %s: attribute %s=%s (until reboot)", node.Uname, r.Name, *r.Value)
+	}
+	return s.commitStatus(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), cib.TransientChange(ns.ID, r.Name, r.Value)), text)
 }
 
 func transientOf(ns *cib.NodeState, name string) *string {
@@ -250,10 +247,8 @@ func transientOf(ns *cib.NodeState, name string) *string {
 	return nil
 }
 
-// commitStatus commits a change of the status that a person asked for; say puts it in words, and says nothing if it changes
-// nothing.
-func (s *handler) commitStatus(ctx context.Context, q *request, e edit, say func(old *string) string, old *string) (*api.ChangeReply, error) {
-	text := say(old)
+// commitStatus commits a change of the status that a person asked for; text describes it, and is empty if it changes nothing.
+func (s *handler) commitStatus(ctx context.Context, q *request, e edit, text string) (*api.ChangeReply, error) {
 	e.statusOnly = true
 	if text == "" {
 		e.change = cib.Change{}
@@ -318,7 +313,7 @@ func (s *handler) ticket(ctx context.Context, q *request) (any, error) {
 		text = ""
 	}
 	e := edit{change: cib.Change{SetTicket: set}, message: cmp.Or(r.Message, q.what), dryRun: r.DryRun, yes: r.Yes, wait: time.Duration(r.Wait)}
-	reply, err := s.commitStatus(ctx, q, e, func(*string) string { return text }, nil)
+	reply, err := s.commitStatus(ctx, q, e, text)
 	if err == nil && r.Action == "grant" && text != "" {
 		reply.Notes = append(reply.Notes, "granted manually: make sure that no other site holds it, because nothing checks this")
 	}

@@ -35,7 +35,7 @@ func nodeMode(attribute, value string) func(*handler, context.Context, *request)
 		if transient == "" {
 			return s.commit(ctx, q, e)
 		}
-		return s.commitStatus(ctx, q, e, func(*string) string { return "node " + node.Uname + ": " + transient }, nil)
+		return s.commitStatus(ctx, q, e, "node "+node.Uname+": "+transient)
 	}
 }
 
@@ -45,8 +45,7 @@ func modeChange(c *cib.CIB, node *cib.Node, attribute, value string, untilReboot
 	ns := c.NodeState(node.ID)
 	switch {
 	case value != "" && untilReboot && ns != nil:
-		set := cib.SetTransient{NodeID: ns.ID, Name: attribute, Value: &value}
-		return []cib.Change{{SetTransient: &set}}, attribute + " until it leaves or reboots"
+		return []cib.Change{cib.TransientChange(ns.ID, attribute, &value)}, attribute + " until it leaves or reboots"
 	case value != "":
 		return []cib.Change{{SetNodeAttr: &cib.SetNodeAttr{Node: node.Uname, Name: attribute, Value: &value}}}, ""
 	}

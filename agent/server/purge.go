@@ -55,7 +55,7 @@ func (s *handler) purge(ctx context.Context, q *request) (any, error) {
 	if sites := s.Sites.Sites(ctx); sites != nil {
 		text += purgeSitesText(sites.Members)
 	}
-	reply, err := s.commitStatus(ctx, q, e, func(*string) string { return text }, nil)
+	reply, err := s.commitStatus(ctx, q, e, text)
 	if err != nil {
 		return nil, err
 	}

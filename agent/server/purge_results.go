@@ -47,7 +47,7 @@ func collectPurgeResults(ctx context.Context, live status.Live, active []schedul
 
 // awaitPurge polls one node for its report.
 func awaitPurge(ctx context.Context, live status.Live, at api.PurgeResult, order purge.Done) (removed *int, message string) {
-	if live.NodeSamples == nil || !slices.ContainsFunc(live.Members, func(m status.Member) bool { return m.Name == at.Node && m.State == status.MemberAlive }) {
+	if live.NodeSamples == nil || !isAlive(live, at.Node) {
 		return nil, "no report: the node is unreachable"
 	}
 	const unfinished = "no report yet: the node is still searching its cache"

@@ -64,7 +64,7 @@ func (s *handler) failcount(ctx context.Context, q *request) (any, error) {
 		batch, text = status.DropFailcounts(snap.CIB, id, r)
 	}
 	e := edit{change: cib.Change{Batch: batch}, message: q.what, dryRun: r.DryRun, yes: r.Yes, wait: time.Duration(r.Wait)}
-	return s.commitStatus(ctx, q, e, func(*string) string { return text }, nil)
+	return s.commitStatus(ctx, q, e, text)
 }
 
 // statusEdit is the edit of a cleanup or a refresh.
