@@ -397,19 +397,16 @@ func (a *attributeCall) setDefault(root *etree.Element) error {
 	if conf == nil {
 		return fail(exitData, "the cluster has no configuration")
 	}
-	all := conf.SelectElement(a.kind)
-	if all == nil {
-		all = conf.CreateElement(a.kind)
-	}
+	all := child(conf, a.kind)
 	var into *etree.Element
 	for _, set := range all.SelectElements("meta_attributes") {
-		if a.set != "" && set.SelectAttrValue("id", "") != a.set || set.SelectElement("rule") != nil {
+		if a.set != "" && get(set, "id") != a.set || set.SelectElement("rule") != nil {
 			continue
 		}
 		into = cmp.Or(into, set)
 		for _, p := range set.SelectElements("nvpair") {
 			switch {
-			case p.SelectAttrValue("name", "") != a.name:
+			case get(p, "name") != a.name:
 			case a.command == "delete":
 				set.RemoveChild(p)
 			default:
@@ -425,7 +422,7 @@ func (a *attributeCall) setDefault(root *etree.Element) error {
 		into = all.CreateElement("meta_attributes")
 		into.CreateAttr("id", cmp.Or(a.set, a.kind+"-options"))
 	}
-	into.AddChild(element("nvpair", "id", into.SelectAttrValue("id", "")+"-"+a.name, "name", a.name, "value", a.update))
+	into.AddChild(element("nvpair", "id", get(into, "id")+"-"+a.name, "name", a.name, "value", a.update))
 	return nil
 }
 

@@ -202,7 +202,7 @@ func pathOf(e *etree.Element) string {
 	out := ""
 	for ; e != nil && e.Tag != ""; e = e.Parent() {
 		step := "/" + e.Tag
-		if id := e.SelectAttrValue("id", ""); id != "" {
+		if id := get(e, "id"); id != "" {
 			step += "[@id='" + id + "']"
 		}
 		out = step + out

@@ -136,9 +136,8 @@ func (a *cibCall) add(root, given *etree.Element) error {
 
 // matchingChild returns the child with the same tag and ID as e.
 func matchingChild(parent, e *etree.Element) *etree.Element {
-	id := e.SelectAttrValue("id", "")
 	for _, k := range parent.SelectElements(e.Tag) {
-		if k.SelectAttrValue("id", "") == id {
+		if sameObject(k, e) {
 			return k
 		}
 	}
@@ -172,7 +171,7 @@ func (a *cibCall) objects(root, given *etree.Element, fits func(there, given *et
 }
 
 func sameObject(there, given *etree.Element) bool {
-	return there.SelectAttrValue("id", "") == given.SelectAttrValue("id", "")
+	return get(there, "id") == get(given, "id")
 }
 
 // modify merges the given element into the existing object.
@@ -195,7 +194,7 @@ func (a *cibCall) modify(root, given *etree.Element) error {
 	case a.create:
 		return a.add(root, given)
 	}
-	return fail(exitNoSuch, "<%s> %s does not exist; use --allow-create to create it", given.Tag, given.SelectAttrValue("id", ""))
+	return fail(exitNoSuch, "<%s> %s does not exist; use --allow-create to create it", given.Tag, get(given, "id"))
 }
 
 func merge(there, given *etree.Element) {
@@ -226,7 +225,7 @@ func (a *cibCall) replace(root, given *etree.Element) error {
 		return err
 	}
 	if len(found) == 0 {
-		return fail(exitNoSuch, "<%s> %s does not exist", given.Tag, given.SelectAttrValue("id", ""))
+		return fail(exitNoSuch, "<%s> %s does not exist", given.Tag, get(given, "id"))
 	}
 	parent, at := found[0].Parent(), found[0].Index()
 	parent.RemoveChildAt(at)

@@ -262,11 +262,11 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 		if st := c.NodeState(n.ID); st != nil {
 			expected = st.Expected == "member"
 		}
-		running := 0
+		var running []*etree.Element
 		for _, r := range extension.Primitives(s.Resources...) {
 			for _, in := range r.Instances {
 				if in.Node == n.Name && in.Role != "Stopped" {
-					running++
+					running = append(running, m.instance(r, &in, r.ID, s))
 				}
 			}
 		}
@@ -274,14 +274,10 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 		e := element("node", "name", n.Name, "id", n.ID, "online", word(n.Online), "standby", is(api.NodeStandby), "standby_onfail", "false",
 			"maintenance", is(api.NodeMaintenance), "pending", is(api.NodePending), "unclean", is(api.NodeUnclean), "health", "green",
 			"feature_set", cmp.Or(c.Header.FeatureSet, "3.15.0"), "shutdown", is(api.NodeLeaving), "expected_up", word(expected),
-			"is_dc", word(n.Coordinator), "resources_running", fmt.Sprint(running), "type", kind)
+			"is_dc", word(n.Coordinator), "resources_running", fmt.Sprint(len(running)), "type", kind)
 		if m.byNode {
-			for _, r := range extension.Primitives(s.Resources...) {
-				for _, in := range r.Instances {
-					if in.Node == n.Name && in.Role != "Stopped" {
-						e.AddChild(m.instance(r, &in, r.ID, s))
-					}
-				}
+			for _, instance := range running {
+				e.AddChild(instance)
 			}
 		}
 		list.AddChild(e)

@@ -74,7 +74,6 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 			}
 		}
 		e = element("bundle", "id", r.ID, "type", runtime, "image", image, "unique", "false", "managed", word(r.Managed), "failed", word(r.Failed))
-		e = e.Copy()
 		for i, k := range r.Children {
 			replica := e.CreateElement("replica")
 			replica.CreateAttr("id", fmt.Sprint(i))

@@ -354,7 +354,7 @@ func (r *resourceCall) queryXML(c *call) error {
 	}
 	at := func(id string) *etree.Element {
 		for _, e := range root.FindElements("./configuration/resources//*") {
-			if e.SelectAttrValue("id", "") == id {
+			if get(e, "id") == id {
 				return e.Copy()
 			}
 		}
