@@ -64,7 +64,7 @@ const blockedPath = "21064"
 
 func (h agentHost) RequestFencing(ctx context.Context, term uint64, id string, due bool) error {
 	node, _ := h.n.View().ByID(id)
-	why, change := "its path for the DLM works again", cib.TransientChange(id, "terminate", nil)
+	why, change := "its path for the DLM is no longer known to be blocked", cib.TransientChange(id, "terminate", nil)
 	if due {
 		why, change.SetTransient.Value = "its path for the DLM (TCP port 21064) has been blocked for a minute", new(blockedPath)
 	}

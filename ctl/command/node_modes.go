@@ -70,7 +70,7 @@ func runNodeList(in *invocation) error {
 		return err
 	}
 	if in.json() {
-		return in.writeNodesJSON(st.Nodes)
+		return writeNodesJSON(in, st.Nodes)
 	}
 	for _, n := range st.Nodes {
 		in.printf("%s\n", n.Name)
@@ -105,7 +105,7 @@ func runNodeServer(in *invocation) error {
 		}
 	}
 	if in.json() {
-		return in.writeNodesJSON(list)
+		return writeNodesJSON(in, list)
 	}
 	for _, s := range list {
 		in.printf("%s: %s\n", s.Node, render.OrDash(s.Address))

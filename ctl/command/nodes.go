@@ -143,7 +143,7 @@ func runNodeShow(in *invocation) error {
 		}
 	}
 	if in.json() {
-		return in.writeNodesJSON(list)
+		return writeNodesJSON(in, list)
 	}
 	for _, d := range list {
 		in.printf("%s: %s, %s\n", d.Name, d.Role, render.StateText(d.Node))
@@ -179,9 +179,9 @@ func attributesOf(c *cib.CIB, node string) []namedValue {
 	return out
 }
 
-func (in *invocation) writeNodesJSON(nodes any) error {
+func writeNodesJSON[T any](in *invocation, nodes []T) error {
 	return in.writeJSON(struct {
 		Schema int `json:"schema"`
-		Nodes  any `json:"nodes"`
+		Nodes  []T `json:"nodes"`
 	}{api.Schema, nodes})
 }
