@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -82,6 +83,15 @@ func TestRedfishErrorWithSeveralMessages(t *testing.T) {
 	body := `{"error": {"@Message.ExtendedInfo": [{"Message": "It failed."}, {"Message": "The system is locked."}]}}`
 	if got := errorMessage([]byte(body)); got != `: "It failed. The system is locked."` {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestRedfishErrorThatIsNotJSON(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]string{"Update in progress\n": `: "Update in progress"`, strings.Repeat("<p>", 100): "", "": ""} {
+		if got := errorMessage([]byte(body)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 

@@ -229,7 +229,10 @@ func sameService(req *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// errorMessage returns the message of a Redfish error response, after a colon.
+// plainErrorMax is the size up to which an error response that is not JSON is quoted.
+const plainErrorMax = 200
+
+// errorMessage returns the message of an error response, after a colon.
 func errorMessage(body []byte) string {
 	var reply struct {
 		Error struct {
@@ -237,8 +240,8 @@ func errorMessage(body []byte) string {
 			Extended []struct{ Message, MessageID string } `json:"@Message.ExtendedInfo"`
 		}
 	}
-	if json.Unmarshal(body, &reply) != nil {
-		return ""
+	if json.Unmarshal(body, &reply) != nil && len(body) <= plainErrorMax { // a page is left out: a cut could split a password before it is masked
+		reply.Error.Message = strings.TrimSpace(string(body))
 	}
 	var details string
 	for _, e := range reply.Error.Extended {
