@@ -24,10 +24,21 @@ func TestSharedDiskNeedsConfirmation(t *testing.T) {
 	r := newReview(t)
 	const one = "primitive x ocf:paceline:vm params disk=\"/a /dev/san/data\"\n"
 	const two = one + "primitive y ocf:paceline:vm params disk=\"/b /dev/san/data\"\n"
+	withOptions := func(options string) string {
+		return one + `primitive y ocf:paceline:vm params disk=/b options="` + options + `"`
+	}
 	for _, c := range []struct{ old, next, want string }{
 		{one, two, "x and y would both write to the disk /dev/san/data"},
 		{one + "primitive y ocf:paceline:vm params disk=/b", two, "x and y would both write to the disk /dev/san/data"},
 		{one, one + "primitive y ocf:paceline:vm params disk=/dev//san/./data", "x and y would both write to the disk /dev/san/data"},
+		{one, one + "primitive m ocf:paceline:mount params device=/dev/san/data directory=/m", "x and m would both write to the disk /dev/san/data"},
+		{"", "primitive m ocf:paceline:mount params device=/dev/san/data directory=/m options=ro\n" + one, "m and x would both write"},
+		{one, one + "primitive m ocf:paceline:mount params device=/dev/san/other directory=/m", ""},
+		{one, withOptions("-smp 2 -drive if=virtio,file=/dev/san/data,format=raw"), "x and y would both write to the disk /dev/san/data"},
+		{one, withOptions("-drive file=/x,readonly=on --blockdev driver=raw,file.driver=host_device,file.filename=/dev/san/data"), "x and y would both write"},
+		{one, withOptions(`-blockdev '{\"driver\": \"file\", \"filename\": \"/dev/san/data\"}'`), "x and y would both write"},
+		{one, withOptions("-hdb /dev/san/data"), "x and y would both write"},
+		{one, withOptions("-drive media=cdrom,file=/a -drive file=/dev/san/data,readonly=on"), ""},
 		{two, two, ""},
 		{one, "primitive y ocf:paceline:vm params disk=\"/a /dev/san/data\"", ""},
 	} {

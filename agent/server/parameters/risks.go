@@ -66,12 +66,13 @@ func (r *Review) checkHere(ctx context.Context, _ peer.Identity, changes []chang
 
 // Risks implements status.ParameterReview.
 func (r *Review) Risks(ctx context.Context, preview status.Preview) []string {
-	var out []string
+	old, next := r.primitives(preview.Old), r.primitives(preview.Next)
+	out := diskConflicts(old, next)
 	for _, reviewer := range builtin.Runners[extension.DefinitionReviewer](r.registry) {
 		out = append(out, reviewer.Conflicts(r.definitions(reviewer, preview.Old), r.definitions(reviewer, preview.Next))...)
 	}
-	before, changes := byID(r.primitives(preview.Old)), map[string][]change{}
-	for _, p := range r.primitives(preview.Next) {
+	before, changes := byID(old), map[string][]change{}
+	for _, p := range next {
 		was, existed := before[p.id]
 		if !existed || p.sameParams(was) {
 			continue

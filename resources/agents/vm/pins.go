@@ -105,7 +105,7 @@ func slotsPin(was, d cluster.Definition) []cluster.Pin {
 // hasSeed reports whether a VM has a cloud-init disk.
 func hasSeed(params map[string]string) bool { return params["seed"] != "" || params["address"] != "" }
 
-// Conflicts describes the VMs to which a change gives the same identity, disk or address, as copying a VM's definition does.
+// Conflicts describes the VMs to which a change gives the same identity, UEFI variables or address, as copying a VM's definition does.
 func (*Runner) Conflicts(old, next []cluster.Definition) []string {
 	before := map[string]string{}
 	for _, d := range old {
@@ -139,9 +139,6 @@ func cloneConflicts(old, next []cluster.Definition) []string {
 // claims returns what a VM cannot share with another, each as the consequence of sharing it.
 func claims(d cluster.Definition) []string {
 	var out []string
-	for _, disk := range diskPaths(d.Params) { // nothing else keeps two VMs apart on a SAN: a lease is for one VM
-		out = append(out, "write to the disk "+disk+", which corrupts it")
-	}
 	if nvram := d.Params["nvram"]; nvram != "" {
 		out = append(out, "keep their UEFI variables in "+path.Clean(nvram))
 	}
@@ -162,7 +159,7 @@ func claims(d cluster.Definition) []string {
 	return out
 }
 
-// claimConflicts describes the disks and addresses that a change gives to a second VM.
+// claimConflicts describes the files and addresses that a change gives to a second VM.
 func claimConflicts(old, next []cluster.Definition) []string {
 	type use struct{ machine, claim string }
 	before := map[use]bool{}
