@@ -121,3 +121,16 @@ func TestOutputOfFailuresNeedsFullReadAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestALogFileWithSecretsNeedsFullWriteAccess(t *testing.T) {
+	c, s, _ := scene(t)
+	for _, params := range [][]string{{"env", "secret:file:/e", "log_file", "/l"}, {"env", "secret:file:/e"}, {"env", "A=1", "log_file", "/l"}} {
+		reconfigure(t, c, "", func(conf *cib.Configuration) { conf.Resources[0] = withParams(primitive("web"), params...) })
+		harmless := len(params) == 2 || params[1] == "A=1"
+		for who, shown := range map[string]bool{root: true, auditor: harmless, readToken: harmless} {
+			if _, body := call(t, s, who, "GET", "/v1/resources/web/logs?node=node1", ""); strings.Contains(body, `"lines"`) != shown {
+				t.Errorf("%v as %s: %s", params, who, body)
+			}
+		}
+	}
+}

@@ -15,6 +15,6 @@ const (
 	killLeast = 500 * time.Millisecond
 	// argumentsMax bounds the arguments of a command; the kernel would take more, a person would not.
 	argumentsMax = 1000
-	// logTail is how much of the log file is looked at when the command dies early.
-	logTail = 2048
+	// logLines is how much of the log file is looked at when the command dies early.
+	logLines = 20
 )

@@ -57,13 +57,20 @@ func (r *Runner) await(ctx context.Context, req resources.Request, s state) erro
 
 // Log returns the end of the command's log file, or of its collected output.
 func (r *Runner) Log(ctx context.Context, req resources.Request, q output.Query) (output.Page, error) {
+	s, known := load(r.file(req))
 	if file := req.Params["log_file"]; file != "" {
+		if q.Failure { // earlier runs may have had secrets that this node does not know
+			if !known {
+				return output.Page{}, nil
+			}
+			q.Cursor = s.LogCursor
+		}
 		return output.ReadFile(file, q)
 	}
 	if r.output == "" {
 		return output.Page{}, errors.New("the command's output is discarded: set log_file to keep it")
 	}
-	if s, known := load(r.file(req)); q.Failure && known && s.Pipe != "" {
+	if q.Failure && known && s.Pipe != "" {
 		if left, err := s.tree().Members(); err != nil || len(left) > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, outputWait)

@@ -182,11 +182,10 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		return resources.Errorf(resources.GenericError, "start %s: %v", s.path, err)
 	}
 	res = r.ready(ctx, s, id, told)
-	if res.Code != resources.OK && !id.Alive() {
-		end, _, _ := logfile.Tail(s.logFile, logTail) // a log that cannot be read adds nothing
-		res.Output = string(end)
-		if i := strings.LastIndexByte(strings.TrimSpace(res.Output), '\n'); s.logFile != "" && res.Output != "" {
-			res.Reason += "; last line of its log: " + strings.TrimSpace(res.Output)[i+1:]
+	if res.Code != resources.OK && !id.Alive() && s.logFile != "" {
+		page, _ := r.Log(ctx, req, output.Query{Lines: logLines, Failure: true}) // a log that cannot be read adds nothing
+		if res.Output = strings.Join(page.Lines, "\n"); res.Output != "" {
+			res.Reason += "; last line of its log: " + logfile.LastLine(res.Output)
 		}
 	}
 	return res
@@ -197,7 +196,8 @@ func (r *Runner) spawn(req resources.Request, s settings) (procfs.ID, error) {
 	group := r.groups.Make()
 	defer r.groups.Release(group)
 	st := state{Boot: native.BootID(), Command: s.path, Resource: req.Resource, Cgroup: group.Path(), Mark: fmt.Sprintf("%s%s#%d", Mark, r.file(req), time.Now().UnixNano())}
-	st.Pipe = r.pipeFor(req, s)
+	before, _ := output.ReadFile(s.logFile, output.Query{Failure: true}) // there may be no file
+	st.Pipe, st.LogCursor = r.pipeFor(req, s), before.Cursor
 	if err := st.save(r.file(req)); err != nil {
 		return procfs.ID{}, err
 	}

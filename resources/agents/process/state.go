@@ -21,9 +21,10 @@ type state struct {
 	Boot      string `json:"boot"` // of the kernel: pids and start times begin anew with it
 	Mark      string `json:"mark"` // in the environment of all that the command begins; of this start alone
 	Command   string `json:"command"`
-	Resource  string `json:"resource,omitempty"` // empty: that of the file's name
-	Cgroup    string `json:"cgroup,omitempty"`   // in which it began; empty: it has none of its own
-	Pipe      string `json:"pipe,omitempty"`     // through which its output is collected
+	Resource  string `json:"resource,omitempty"`   // empty: that of the file's name
+	Cgroup    string `json:"cgroup,omitempty"`     // in which it began; empty: it has none of its own
+	Pipe      string `json:"pipe,omitempty"`       // through which its output is collected
+	LogCursor string `json:"log_cursor,omitempty"` // where its output begins in log_file
 }
 
 // of says whether the state is one of the resource's: several may have been given the same file.

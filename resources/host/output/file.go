@@ -42,7 +42,9 @@ func ReadFile(path string, q Query) (Page, error) {
 		return Page{}, err
 	}
 	if !last.resumed && !last.cut {
-		if before, err := readChunk(rotated(path), from, PageMax-int64(len(last.data)), q); err == nil && before.end.inode != 0 {
+		before, err := readChunk(rotated(path), from, PageMax-int64(len(last.data)), q)
+		earlierRuns := q.Failure && q.Cursor != "" && !before.resumed // as in a copy that logrotate has made
+		if err == nil && before.end.inode != 0 && !earlierRuns {
 			last.data, last.resumed, last.cut = append(before.data, last.data...), before.resumed, before.cut
 			if last.end.inode == 0 {
 				last.end = before.end

@@ -1,0 +1,38 @@
+package process
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"paceline/resources/host/output"
+)
+
+// Earlier runs, on this node or another, may have logged secrets that this node cannot mask.
+func TestAFailureShowsOnlyItsOwnRun(t *testing.T) {
+	const earlier = "the password is QZ-earlier\n"
+	for script, want := range map[string]string{
+		"true":                             "",
+		"echo new":                         "new",
+		"mv log log.1; echo new":           "new",
+		"cp log log.1; :>log; echo new":    "new",
+		"echo a; mv log log.1; echo b>log": "a\nb",
+	} {
+		dir := t.TempDir()
+		r, log := New(Config{RunDir: dir}), filepath.Join(dir, "log")
+		if err := os.WriteFile(log, []byte(earlier), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		req := request("", "command", "sh", "args", "-c '"+script+"; exit 3'", "directory", dir, "ready_file", dir+"/ready", "log_file", log)
+		failure := output.Query{Lines: 10, Failure: true}
+		if page, err := r.Log(t.Context(), req, failure); err != nil || len(page.Lines) > 0 {
+			t.Errorf("before a start: got %q, %v", page.Lines, err)
+		}
+		res := run(t, r, req, "start", 1)
+		page, err := r.Log(t.Context(), req, failure)
+		if err != nil || strings.Join(page.Lines, "\n") != want || res.Output != want || strings.Contains(res.Reason, "QZ") {
+			t.Errorf("%s: got %+v, and the lines %q, %v", script, res, page.Lines, err)
+		}
+	}
+}
