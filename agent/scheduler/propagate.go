@@ -144,7 +144,7 @@ func (a *action) forces(other *action) bool {
 		return a.arrivalFor(other) != nil
 	}
 	for _, k := range a.rsc.instances() {
-		if k.active(false) && (task != taskDemote || instanceRole(k) == rolePromoted && !needsAny(k, taskPromote, nil)) {
+		if k.active(true) && (task != taskDemote || instanceRole(k) == rolePromoted && !needsAny(k, taskPromote, nil)) {
 			for _, b := range k.acting(task) {
 				if !b.need {
 					return false
