@@ -309,7 +309,7 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 	if c.score >= infinity {
 		w.keepOnly(r, instanceNodes(pri, c), c)
 		if c.priRole != roleUnknown {
-			preferFitter(r, pri, c)
+			w.preferFitter(r, pri, c)
 		}
 		return
 	}
@@ -322,10 +322,10 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 }
 
 // preferFitter has what must be with an instance in a role prefer the one that is better placed.
-func preferFitter(r, pri *rsc, c *colocation) {
+func (w *world) preferFitter(r, pri *rsc, c *colocation) {
 	for _, k := range pri.kids {
 		if n := nodeOf(k); n != nil && k.next == c.priRole {
-			r.addAt(n, max(0, firstLeaf(k).at(n)))
+			r.addAt(n, max(0, w.attraction(firstLeaf(k), firstLeaf(k).at(n))))
 		}
 	}
 }

@@ -374,8 +374,8 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 			at = hostOf(n) // what is with a promoted replica runs beside its container
 		}
 		have := w.bestMatching(src, at, c)
-		if have >= infinity && (!src.managed || w.pinned[src.id] != "") && len(src.running) == 1 && math.Abs(factor) < 1 {
-			have = src.ifManaged // being unmanaged or pinned does not attract an optional primary
+		if math.Abs(factor) < 1 { // the primary is optional
+			have = w.attraction(src, have)
 		}
 		if factor < 0 && have < 0 && (have > banned || !c.mandatory() || src.clone != nil || !w.allowedOnOne(src)) {
 			continue // what src avoids does not become attractive for what avoids src, unless src has nowhere else to go
@@ -390,6 +390,14 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 		work[n.idx] = sum
 	}
 	return work
+}
+
+// attraction returns what a score of r means to others. The INFINITY that it has for being unmanaged or pinned does not attract them.
+func (w *world) attraction(r *rsc, score int) int {
+	if score >= infinity && (!r.managed || w.pinned[r.id] != "") && len(r.running) == 1 {
+		return r.ifManaged
+	}
+	return score
 }
 
 // bestMatching is the best score that src has on a usable node of the same attribute value as n.
