@@ -64,7 +64,7 @@ const blockedPath = "21064"
 
 func (h agentHost) RequestFencing(ctx context.Context, term uint64, id string, due bool) error {
 	node, _ := h.n.View().ByID(id)
-	why, change := "its path for the DLM is no longer known to be blocked", cib.TransientChange(id, "terminate", nil)
+	why, change := "its path for the DLM works again, or the proof that it is blocked has expired and must be renewed", cib.TransientChange(id, "terminate", nil)
 	if due {
 		why, change.SetTransient.Value = "its path for the DLM (TCP port 21064) has been blocked for a minute", new(blockedPath)
 	}
@@ -74,7 +74,10 @@ func (h agentHost) RequestFencing(ctx context.Context, term uint64, id string, d
 }
 
 func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cluster.Member) {
-	s := settings.Of(&c.Configuration)
+	s, attempts := settings.Of(&c.Configuration), map[string]int64{}
+	for _, e := range c.Status.Fencing {
+		attempts[e.Target] = max(attempts[e.Target], e.Started)
+	}
 	for _, st := range c.Status.Nodes {
 		number, ok := c.Configuration.NodeNumber(st.ID)
 		if !ok {
@@ -86,7 +89,7 @@ func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cl
 		doomed := terminate == blockedPath
 		members = append(members, cluster.Member{
 			ID: st.ID, Number: number.Number, Address: address, Boot: st.Boot, Attribute: extension.Transient(st, attribute),
-			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "", Doomed: doomed,
+			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "", Doomed: doomed, LastAttempt: attempts[st.Uname],
 			Lost:        !known || seen.Status != membership.Alive || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
 			Coordinator: st.ID == c.Header.DCUUID, Maintenance: s.Maintenance() || s.NodeTrue(c.NodeByID(st.ID), st, "maintenance"),
 		})

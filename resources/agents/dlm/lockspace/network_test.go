@@ -122,7 +122,7 @@ func (w *world) survey() {
 		}
 	}
 	if w.broken == verdictsLast {
-		w.leader.survey.verdict = w.leader.survey.serial
+		w.leader.survey.verdict.serial = w.leader.survey.serial
 	}
 	victim, due := w.leader.Survey(w.now)
 	for _, m := range w.machines {

@@ -12,6 +12,8 @@ type outage struct {
 	fenced []*machine
 
 	deviceFails bool
+	planDelay   int // seconds before the coordinator acts on a request, as with transition-delay
+	due         int // seconds for which a request has stood
 }
 
 // simulateOutage runs one seed: an outage that is brief, ends at some time, or lasts.
@@ -62,11 +64,12 @@ func simulateOutage(seed uint64, broken defect) *world {
 		o.run(30, false)
 		o.expectNoneDue("after TCP has resumed")
 	default:
+		o.planDelay = 25 * int(seed/6%2)
 		o.run(20, false)
 		o.expectWaits()
 		o.run(w.rand.IntN(2)*w.rand.IntN(200), true)
 		o.calm()
-		o.run((90+int(rtoMax/time.Second))*split, false)
+		o.run((90+o.planDelay+int(rtoMax/time.Second))*split, false)
 		o.expectOneSide()
 	}
 	if w.violation == "" && broken == "" {
@@ -115,8 +118,15 @@ func (o *outage) run(seconds int, noisy bool) {
 			}
 		}
 		o.tick(time.Second)
+		if o.due++; !slices.ContainsFunc(o.machines, func(m *machine) bool { return m.doomed }) {
+			o.due = 0
+		}
 		for _, m := range o.machines {
-			if m.doomed && !o.deviceFails && (!noisy || o.rand.IntN(60) == 0) {
+			tried := m.doomed && o.due > o.planDelay
+			if tried {
+				o.commit(m, func(f *Facts) { f.LastAttempt = o.now.UnixMilli() })
+			}
+			if tried && !o.deviceFails && (!noisy || o.rand.IntN(60) == 0) {
 				o.fence(m, false)
 				o.fenced = append(o.fenced, m)
 			} else if m.pipe == nil || m.pipe.c != o.leader {

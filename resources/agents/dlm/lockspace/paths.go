@@ -18,7 +18,7 @@ const (
 	// recoverAfter is how many start a recovery, in which every kernel contacts the others. An idle path shows no fault until then, and an
 	// isolated node would look like its one busy peer.
 	recoverAfter = 6
-	// verdictLasts is after how many surveys a fencing that has not succeeded is withdrawn. Its proof is stale by then, and the count begins again.
+	// verdictLasts is after how many surveys a fencing is withdrawn, once an attempt has begun. Its proof is stale by then, and the count begins again.
 	verdictLasts = 4
 )
 
@@ -28,9 +28,15 @@ type path [2]string
 // survey is the last request for Paths.
 type survey struct {
 	serial  uint64
-	verdict uint64 // the serial at which a node last became due
+	verdict verdict
 	sent    time.Time
 	blocked map[path]int // how many consecutive surveys before it have found each path blocked
+}
+
+// verdict says when a node last became due.
+type verdict struct {
+	serial      uint64
+	lastAttempt int64 // of that node, before the verdict
 }
 
 // Survey evaluates the answers to the previous survey, and sends the next. It returns the ID of a node that is due to be fenced, or no longer
@@ -51,11 +57,12 @@ func (c *Coordinator) Survey(now time.Time) (victim string, due bool) {
 	}
 	if victim = c.victim(blocked); victim != "" {
 		clear(blocked)
-		due, c.survey.verdict = true, c.survey.serial
+		due, c.survey.verdict = true, verdict{c.survey.serial, c.facts[victim].LastAttempt}
 	}
 	working := !slices.ContainsFunc(c.sorted(), func(s *session) bool { return s.paths.Survey != c.survey.serial || len(s.paths.Unanswered) > 0 })
 	for id := range c.sessions { // the fence device may have failed until after a repair
-		if (working && c.survey.serial > 0 || c.survey.serial >= c.survey.verdict+verdictLasts) && c.facts[id].Doomed {
+		expired := c.survey.serial >= c.survey.verdict.serial+verdictLasts && c.facts[id].LastAttempt != c.survey.verdict.lastAttempt
+		if (working && c.survey.serial > 0 || expired) && c.facts[id].Doomed {
 			victim = max(victim, id)
 		}
 	}
