@@ -88,7 +88,7 @@ func TestRedfishErrorWithSeveralMessages(t *testing.T) {
 
 func TestRedfishErrorThatIsNotJSON(t *testing.T) {
 	t.Parallel()
-	for body, want := range map[string]string{"Update in progress\n": `: "Update in progress"`, strings.Repeat("<p>", 100): "", "": ""} {
+	for body, want := range map[string]string{"Update in progress\n": `: "Update in progress"`, `{"a":1}`: `: "{\"a\":1}"`, strings.Repeat("<p>", 100): "", "": ""} {
 		if got := errorMessage([]byte(body)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -210,7 +210,7 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 		}
 		return reply, err
 	}
-	err = fmt.Errorf("%s %s: %s%s", method, to.Path, resp.Status, errorMessage(reply))
+	err = fmt.Errorf("%s %s: %d %s%s", method, to.Path, resp.StatusCode, http.StatusText(resp.StatusCode), errorMessage(reply))
 	switch code := resp.StatusCode; {
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		return nil, fmt.Errorf("%w: %w", err, errLogin)
@@ -229,7 +229,7 @@ func sameService(req *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// plainErrorMax is the size up to which an error response that is not JSON is quoted.
+// plainErrorMax is the size up to which an error response without a Redfish message is quoted.
 const plainErrorMax = 200
 
 // errorMessage returns the message of an error response, after a colon.
@@ -240,14 +240,15 @@ func errorMessage(body []byte) string {
 			Extended []struct{ Message, MessageID string } `json:"@Message.ExtendedInfo"`
 		}
 	}
-	if json.Unmarshal(body, &reply) != nil && len(body) <= plainErrorMax { // a page is left out: a cut could split a password before it is masked
-		reply.Error.Message = strings.TrimSpace(string(body))
-	}
+	_ = json.Unmarshal(body, &reply) // any part that fits is of use
 	var details string
 	for _, e := range reply.Error.Extended {
 		details += " " + cmp.Or(e.Message, e.MessageID) // iLO sends only the ID
 	}
 	text := cmp.Or(strings.TrimSpace(details), reply.Error.Message)
+	if text == "" && len(body) <= plainErrorMax { // a page is left out: a cut could split a password before it is masked
+		text = strings.TrimSpace(string(body))
+	}
 	if text == "" {
 		return ""
 	}
