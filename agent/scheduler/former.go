@@ -37,7 +37,7 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	for _, r := range configured {
-		if r.agent != old.agent || !w.sameService(r, old, old.unanswered) {
+		if (r.agent != old.agent || !w.sameService(r, old, old.unanswered)) && !haveCommon(old.runsWith(old.unanswered).Disks, w.disksOf(r)) {
 			continue
 		}
 		for _, a := range r.acts {
@@ -53,85 +53,21 @@ func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 // service. The others start in the plan that follows its restart.
 func (w *world) awaitFormerDefinition(old *rsc) {
 	for _, n := range old.running {
-		disks := w.formerDisks(old, n)
-		stale := !old.managed && (old.changedOn[n] && !old.reloadOn[n] || slices.Contains(old.otherAgent, n))
-		if len(disks) == 0 && !stale {
+		if old.managed || (!old.changedOn[n] || old.reloadOn[n]) && !slices.Contains(old.otherAgent, n) {
 			continue
 		}
 		for _, r := range w.all {
 			if r.removed || !r.primitive() || r.base == old.base {
 				continue
 			}
-			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return !a.need })
-			switch {
-			case len(held) == 0:
-				continue
-			case haveCommon(disks, w.disksOf(r)):
-				r.formerWhy = diskInUseText(old, n)
-			case stale && w.takesOverDefinition(r, old, n):
-				r.formerWhy = fmt.Sprintf("%s still runs with the same parameters on %s, and is not restarted while it is unmanaged or in maintenance", old.id, n.name)
-			default:
-				continue
-			}
-			for _, a := range held {
-				a.block(r.formerWhy)
-			}
-		}
-	}
-}
-
-// holdForDisks blocks the start with which an active VM or mount would open a disk that another has lost in the configuration, but still has open.
-// It reports whether it blocked any. It runs after propagation, which decides what restarts and what migrates. A live migration opens no new disk.
-func (w *world) holdForDisks() (held bool) {
-	for _, holder := range w.all {
-		for _, n := range holder.running {
-			disks := w.formerDisks(holder, n)
-			for i := 0; len(disks) > 0 && i < len(w.actions); i++ {
-				if a := w.actions[i]; w.opensAnew(a, disks) && a.rsc.base != holder.base {
-					a.rsc.formerWhy, held = diskInUseText(holder, n), true
-					a.block(a.rsc.formerWhy)
+			for _, a := range duplicating(r, old, n) {
+				if a.need && w.takesOverDefinition(r, old, n) {
+					r.formerWhy = fmt.Sprintf("%s still runs with the same parameters on %s, and is not restarted while it is unmanaged or in maintenance", old.id, n.name)
+					a.block(r.formerWhy)
 				}
 			}
 		}
 	}
-	return held
-}
-
-// opensAnew reports whether an action starts an active primitive on a node where it does not have one of the disks open yet.
-func (w *world) opensAnew(a *action, disks []string) bool {
-	r := a.rsc
-	if a.task != taskStart || !a.done() || !r.primitive() || r.migrating || len(r.running) == 0 {
-		return false
-	}
-	wanted := w.disksOf(r)
-	if r.isRunningOn(a.node) {
-		wanted = withoutDisks(wanted, r.runsWith(a.node).Disks)
-	}
-	return haveCommon(disks, wanted)
-}
-
-func diskInUseText(holder *rsc, n *node) string {
-	if holder.removed {
-		return fmt.Sprintf("the removed resource %s still uses one of its disks on %s, and must stop first", holder.id, n.name)
-	}
-	return fmt.Sprintf("%s still uses one of its disks on %s, until it is restarted: run `paceline resource restart %[1]s`", holder.id, n.name)
-}
-
-// formerDisks returns the digests of the disks that a VM or a mount has open on n, but no longer has in the configuration.
-func (w *world) formerDisks(r *rsc, n *node) []string {
-	disks := r.runsWith(n).Disks
-	if len(disks) == 0 || r.removed {
-		return disks
-	}
-	return withoutDisks(disks, w.disksOf(r))
-}
-
-func (w *world) disksOf(r *rsc) []string {
-	return settings.Of(&w.cib.Configuration).DiskDigests(r.conf, r.agent)
-}
-
-func withoutDisks(disks, others []string) []string {
-	return slices.DeleteFunc(disks, func(d string) bool { return slices.Contains(others, d) })
 }
 
 // takesOverDefinition reports whether r, and no longer old, has the agent and parameters with which old was started on n.
@@ -146,22 +82,22 @@ func (w *world) takesOverDefinition(r, old *rsc, n *node) bool {
 	})
 }
 
-func haveCommon(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool { return slices.Contains(b, x) })
-}
-
 // duplicating lists the actions of r that would make a second copy of what old is on n. An anonymous clone may start on other nodes.
 func duplicating(r, old *rsc, n *node) []*action {
 	var out []*action
 	if !r.hasStarted() {
-		c := r.inClone()
-		spreads := c != nil && !c.clone.unique && c.clone.max > 1
-		out = slices.DeleteFunc(r.acting(taskStart), func(a *action) bool { return spreads && a.node != n })
+		out = slices.DeleteFunc(r.acting(taskStart), func(a *action) bool { return r.spreads() && a.node != n })
 	}
 	if old.role == rolePromoted && r.role != rolePromoted {
 		out = append(out, r.acting(taskPromote)...)
 	}
 	return out
+}
+
+// spreads reports whether r is an instance of an anonymous clone that runs on several nodes.
+func (r *rsc) spreads() bool {
+	c := r.inClone()
+	return c != nil && !c.clone.unique && c.clone.max > 1
 }
 
 // hasStarted reports whether r is active because it was started or found running, and not just because a probe failed.
@@ -179,8 +115,12 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 	})
 }
 
-// formerCopyText says why the cluster does not stop a removed resource, and what ends the wait for it.
 func (w *world) formerCopyText(old *rsc, n *node) string {
+	return fmt.Sprintf("the removed resource %s is still active on %s and appears to be the same service, so it must stop first: %s", old.id, n.name, w.removalRemedy(old, n))
+}
+
+// removalRemedy says what ends the wait for a removed resource that the cluster does not stop.
+func (w *world) removalRemedy(old *rsc, n *node) string {
 	remedy := "set is-managed=true in the resource defaults"
 	switch maintained := slices.IndexFunc(old.running, func(m *node) bool { return m.maintenance }); {
 	case old.leftOn != nil:
@@ -198,7 +138,7 @@ func (w *world) formerCopyText(old *rsc, n *node) string {
 	case old.maintenance:
 		remedy = "set maintenance=false in the resource defaults"
 	}
-	return fmt.Sprintf("the removed resource %s is still active on %s and appears to be the same service, so it must stop first: %s", old.id, n.name, remedy)
+	return remedy
 }
 
 // RemovedCopy is a removed resource that the cluster leaves active on a node, because it is unmanaged or cannot be stopped.
