@@ -52,11 +52,12 @@ func (s *handler) logs(ctx context.Context, q *request) (any, error) {
 	}
 	reply := &api.LogReply{Schema: api.Schema, Resource: at.Instance, Node: at.Node, Nodes: nonNil(at.Nodes)}
 	own := settings.Of(&snap.CIB.Configuration)
-	if slices.ContainsFunc(own.ParamVariants(at.Primitive), mayLogSecrets) && permit(q.may, endpoint{right: rightWriteAll}, q) != nil {
-		return nil, api.Errorf(api.CodeForbidden, q.what, "its log_file can hold earlier values of its secrets, which %s does not know and cannot mask", at.Node).
+	r := diagnostics.LogRequest{Resource: at.Instance, Agent: own.Agent(at.Primitive), Params: own.Params(at.Primitive), Query: output.Query{Lines: query.Lines}}
+	// The file outlasts reboots and definitions, and may move or be shared, while a node masks only what it has handed out since its boot.
+	if r.Agent.Type == "process" && r.Params["log_file"] != "" && permit(q.may, endpoint{right: rightWriteAll}, q) != nil {
+		return nil, api.Errorf(api.CodeForbidden, q.what, "the log_file of a process can hold secrets that %s does not know, and so cannot mask", at.Node).
 			WithHint("this requires full write access; without log_file, paceline masks the output before it stores it")
 	}
-	r := diagnostics.LogRequest{Resource: at.Instance, Agent: own.Agent(at.Primitive), Params: own.Params(at.Primitive), Query: output.Query{Lines: query.Lines}}
 	if node, cursor, _ := strings.Cut(query.Cursor, " "); node == at.Node { // a cursor is valid only on the node that issued it
 		r.Query.Cursor = cursor
 	}
@@ -71,12 +72,6 @@ func (s *handler) logs(ctx context.Context, q *request) (any, error) {
 	}
 	reply.Source, reply.Lines, reply.Skipped, reply.Cursor = page.Source, nonNil(page.Lines), page.Skipped, at.Node+" "+page.Cursor
 	return reply, nil
-}
-
-// mayLogSecrets reports whether a process is given secrets and writes its own log. That file outlasts reboots and may move with the
-// service, while a node masks only what it has handed out since its boot.
-func mayLogSecrets(params map[string]string) bool {
-	return params["log_file"] != "" && secret.Is(params["env"])
 }
 
 func parseLogQuery(q *request) (api.LogQuery, error) {

@@ -122,14 +122,18 @@ func TestOutputOfFailuresNeedsFullReadAccess(t *testing.T) {
 	}
 }
 
-func TestALogFileWithSecretsNeedsFullWriteAccess(t *testing.T) {
+func TestTheLogFileOfAProcessNeedsFullWriteAccess(t *testing.T) {
 	c, s, _ := scene(t)
-	for _, params := range [][]string{{"env", "secret:file:/e", "log_file", "/l"}, {"env", "secret:file:/e"}, {"env", "A=1", "log_file", "/l"}} {
-		reconfigure(t, c, "", func(conf *cib.Configuration) { conf.Resources[0] = withParams(primitive("web"), params...) })
-		harmless := len(params) == 2 || params[1] == "A=1"
-		for who, shown := range map[string]bool{root: true, auditor: harmless, readToken: harmless} {
+	for _, x := range []struct {
+		agent, parameter string
+		open             bool
+	}{{"process", "log_file", false}, {"process", "env", true}, {"postgres", "log_file", true}} {
+		web := withParams(primitive("web"), x.parameter, "/l")
+		web.Agent = cib.Agent{Class: "ocf", Provider: "paceline", Type: x.agent}
+		reconfigure(t, c, "", func(conf *cib.Configuration) { conf.Resources[0] = web })
+		for who, shown := range map[string]bool{root: true, auditor: x.open, readToken: x.open} {
 			if _, body := call(t, s, who, "GET", "/v1/resources/web/logs?node=node1", ""); strings.Contains(body, `"lines"`) != shown {
-				t.Errorf("%v as %s: %s", params, who, body)
+				t.Errorf("%v as %s: %s", x, who, body)
 			}
 		}
 	}
