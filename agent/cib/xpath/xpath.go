@@ -161,7 +161,8 @@ func LeadingName(text string) string {
 	for i := range len(text) {
 		c := text[i]
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_'
-		if !letter && (i == 0 || !(c >= '0' && c <= '9' || c == '-' || c == '.')) {
+		inner := i > 0 && (c >= '0' && c <= '9' || c == '-' || c == '.')
+		if !letter && !inner {
 			return text[:i]
 		}
 	}
