@@ -2,7 +2,9 @@ package process
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,4 +37,40 @@ func TestAFailureShowsOnlyItsOwnRun(t *testing.T) {
 			t.Errorf("%s: got %+v, and the lines %q, %v", script, res, page.Lines, err)
 		}
 	}
+}
+
+func TestAFailureShowsNothingIfTheStartOfItsRunIsUnknown(t *testing.T) {
+	dir := t.TempDir()
+	r := New(Config{RunDir: dir})
+	req := request("", "command", "sleep", "args", "1000", "pidfile", dir+"/pid", "log_file", dir+"/log")
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check := func(situation, file string, want int) {
+		t.Helper()
+		page, err := r.Log(t.Context(), request("", "log_file", filepath.Join(dir, file)), output.Query{Lines: 10, Failure: true})
+		if err != nil || len(page.Lines) != want {
+			t.Errorf("%s: got %q, %v", situation, page.Lines, err)
+		}
+	}
+	begin(t, r, req)
+	write("log", "this run\n")
+	write("other", "another run\n")
+	check("started by the cluster", "log", 1)
+	check("after a change of log_file", "other", 0)
+
+	started, _ := load(r.file(req))
+	if _, err := started.tree().Kill(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	byHand := exec.Command("sleep", "1000")
+	if err := byHand.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = byHand.Process.Kill(), byHand.Wait() })
+	write("pid", strconv.Itoa(byHand.Process.Pid))
+	run(t, r, req, "monitor", 0)
+	check("adopted", "log", 0)
 }

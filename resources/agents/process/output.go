@@ -60,7 +60,7 @@ func (r *Runner) Log(ctx context.Context, req resources.Request, q output.Query)
 	s, known := load(r.file(req))
 	if file := req.Params["log_file"]; file != "" {
 		if q.Failure { // earlier runs may have had secrets that this node does not know
-			if !known {
+			if s.LogFile != file || s.LogCursor == "" {
 				return output.Page{}, nil
 			}
 			q.Cursor = s.LogCursor

@@ -54,6 +54,7 @@ func (r *Runner) adopt(req resources.Request, old state) bool {
 		return false // another resource has it
 	}
 	old.ID, old.Boot, old.Resource, old.Mark = p.ID, native.BootID(), req.Resource, cmp.Or(old.Mark, Mark+r.file(req))
+	old.LogFile = "" // where its run began is unknown
 	if old.save(r.file(req)) != nil {
 		return false
 	}

@@ -197,7 +197,7 @@ func (r *Runner) spawn(req resources.Request, s settings) (procfs.ID, error) {
 	defer r.groups.Release(group)
 	st := state{Boot: native.BootID(), Command: s.path, Resource: req.Resource, Cgroup: group.Path(), Mark: fmt.Sprintf("%s%s#%d", Mark, r.file(req), time.Now().UnixNano())}
 	before, _ := output.ReadFile(s.logFile, output.Query{Failure: true}) // there may be no file
-	st.Pipe, st.LogCursor = r.pipeFor(req, s), before.Cursor
+	st.Pipe, st.LogFile, st.LogCursor = r.pipeFor(req, s), s.logFile, before.Cursor
 	if err := st.save(r.file(req)); err != nil {
 		return procfs.ID{}, err
 	}

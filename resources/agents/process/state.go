@@ -24,7 +24,8 @@ type state struct {
 	Resource  string `json:"resource,omitempty"`   // empty: that of the file's name
 	Cgroup    string `json:"cgroup,omitempty"`     // in which it began; empty: it has none of its own
 	Pipe      string `json:"pipe,omitempty"`       // through which its output is collected
-	LogCursor string `json:"log_cursor,omitempty"` // where its output begins in log_file
+	LogFile   string `json:"log_file,omitempty"`   // to which it writes; empty if that is unknown, as for an adopted process
+	LogCursor string `json:"log_cursor,omitempty"` // where its output begins there
 }
 
 // of says whether the state is one of the resource's: several may have been given the same file.
