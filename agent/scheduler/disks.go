@@ -3,22 +3,27 @@ package scheduler
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"paceline/agent/cib/settings"
 )
 
-// No start opens a disk that another VM or mount still has open, after it was removed or has lost that disk in the configuration.
+// No start opens a disk beside another VM or mount that still has it in a way that is no longer configured: that one was removed, has lost
+// the disk, or now opens it differently. The checks of a commit keep apart what is configured.
 
 // holdForDisks orders such a start after the stop of a removed resource, or else blocks it, and reports whether it blocked any. It runs after
 // propagation, which decides what restarts and what migrates.
 func (w *world) holdForDisks() (held bool) {
 	for _, holder := range w.all {
-		for _, n := range holder.running {
+		nodes := holder.running
+		if holder.unanswered != nil {
+			nodes = append(slices.Clip(nodes), holder.unanswered)
+		}
+		for _, n := range nodes {
 			disks, stop := w.formerDisks(holder, n), w.existing(holder, taskStop, n)
 			for i := 0; len(disks) > 0 && i < len(w.actions); i++ {
 				switch a := w.actions[i]; {
-				case !w.opensAnew(a, disks) || a.rsc.base == holder.base:
-				case holder.removed && a.rsc.agent == holder.agent && a.rsc.spreads() && a.node != n && !a.rsc.hasStarted(): // a renamed clone
+				case !w.opensAnew(a, disks) || a.rsc == holder:
 				case holder.removed && stop != nil && stop.done() && !a.rsc.hasStarted():
 					w.order(stop, a, needsFirst)
 				default:
@@ -39,13 +44,17 @@ func (w *world) opensAnew(a *action, disks []string) bool {
 	}
 	wanted := w.disksOf(r)
 	if r.isRunningOn(a.node) && r.hasStarted() {
-		wanted = withoutDisks(wanted, r.runsWith(a.node).Disks)
+		for _, own := range r.runsWith(a.node).Disks {
+			wanted = slices.DeleteFunc(wanted, func(d string) bool { return strings.HasPrefix(d, own) }) // exclusive access includes the others
+		}
 	}
-	return haveCommon(disks, wanted)
+	return settings.DisksConflict(disks, wanted)
 }
 
 func (w *world) diskInUseText(holder *rsc, n *node) string {
 	switch {
+	case n == holder.unanswered:
+		return holder.id + " may still use one of its disks: " + holder.unansweredText()
 	case !holder.removed:
 		return fmt.Sprintf("%s still uses one of its disks on %s, until it is restarted: run `paceline resource restart %[1]s`", holder.id, n.name)
 	case holder.managed:
@@ -60,17 +69,10 @@ func (w *world) formerDisks(r *rsc, n *node) []string {
 	if len(disks) == 0 || r.removed {
 		return disks
 	}
-	return withoutDisks(disks, w.disksOf(r))
+	configured := w.disksOf(r)
+	return slices.DeleteFunc(disks, func(d string) bool { return slices.Contains(configured, d) })
 }
 
 func (w *world) disksOf(r *rsc) []string {
 	return settings.Of(&w.cib.Configuration).DiskDigests(r.conf, r.agent)
-}
-
-func withoutDisks(disks, others []string) []string {
-	return slices.DeleteFunc(disks, func(d string) bool { return slices.Contains(others, d) })
-}
-
-func haveCommon(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool { return slices.Contains(b, x) })
 }

@@ -37,7 +37,7 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	for _, r := range configured {
-		if (r.agent != old.agent || !w.sameService(r, old, old.unanswered)) && !haveCommon(old.runsWith(old.unanswered).Disks, w.disksOf(r)) {
+		if r.agent != old.agent || !w.sameService(r, old, old.unanswered) {
 			continue
 		}
 		for _, a := range r.acts {
@@ -110,7 +110,7 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id {
 		return true
 	}
-	return haveCommon(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
+	return settings.DisksConflict(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
 		return k.interval == 0 && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
 	})
 }

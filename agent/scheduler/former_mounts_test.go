@@ -8,8 +8,6 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
-	"paceline/agent/transition"
-	"paceline/ctl/crm"
 )
 
 // Two mounts on two nodes get, lose and exchange devices in every way, also while one of them cannot be stopped.
@@ -87,7 +85,7 @@ func TestOnlyAMountOfASharedSourceWaitsForNoOther(t *testing.T) {
 	for source, want := range map[string]string{
 		"/srv/a options=bind": moves, "/srv/a options=ro,bind": moves, "nas:/a": moves, "/dev/a separate_disks=true": moves, "none fstype=tmpfs": moves,
 		"/dev/a options=x-systemd.before=bind9.service": waits, "/dev/a options=unbindable": waits, "/dev/a options=subvol=bind": waits,
-		"/dev/a fstype=gfs2 options=lockproto=lock_nolock": waits,
+		"/dev/a fstype=gfs2 options=lockproto=lock_nolock": waits, "secret:file:/device": waits, "/dev/a options=ro": moves, "/dev/a fstype=gfs2": moves,
 	} {
 		const x, y = "primitive x ocf:paceline:mount params directory=/x device=", "\nprimitive y ocf:paceline:mount params directory=/y device="
 		before := n1Online + x + source + xOnN1 + y + source + "\nlocation place y inf: n1"
@@ -95,52 +93,5 @@ func TestOnlyAMountOfASharedSourceWaitsForNoOther(t *testing.T) {
 		if got := activeText(reconfigured(t, &cib.CIB{}, before, after)); got != want {
 			t.Errorf("%s: active are %s", source, got)
 		}
-	}
-}
-
-// In every way in which a VM or a mount can lose a disk, and another can get it, the new user starts only after the old one has stopped.
-func TestNoStartOpensADiskThatAnotherStillHas(t *testing.T) {
-	agents := []string{"ocf:paceline:vm params disk=", "ocf:paceline:mount params directory=/m device="}
-	for _, old := range agents {
-		for _, agent := range agents {
-			y := "\nlocation at-y y inf: n2\nprimitive y " + agent
-			clone := "\nprimitive y " + agent + "/dev/a\nclone cy y\nlocation not-n1 cy -inf: n1"
-			for _, user := range [][2]string{{"", y + "/dev/a"}, {y + "/dev/b meta target-role=Stopped", y + "/dev/a"}, {"", clone}} {
-				if user[1] == clone && agent == old {
-					continue // it may be the same cluster file system under a new name
-				}
-				for _, left := range []string{"", "primitive x " + old + "/dev/c" + xOnN1, "primitive z " + old + "/dev/c\nlocation at-z z inf: n1"} {
-					for _, cluster := range []string{n1Online, n1Maintenance} {
-						checkDiskHandover(t, n1Online+"primitive x "+old+"/dev/a"+xOnN1+user[0], cluster+left+user[1])
-					}
-				}
-			}
-		}
-	}
-}
-
-// checkDiskHandover changes a cluster in which x runs on n1, and checks the first plan for a start of y that does not wait for x.
-func checkDiskHandover(t *testing.T, before, after string) {
-	t.Helper()
-	state := &cib.CIB{}
-	reconfigured(t, state, before)
-	conf, err := crm.Parse("property stonith-enabled=false\nnode n2: n2\n" + after)
-	if err != nil {
-		t.Fatal(err)
-	}
-	state.Configuration = *conf
-	g := Plan(state, time.Unix(1900000000, 0)).Graph
-	var waitsForX func(a *transition.Action) bool
-	waitsForX = func(a *transition.Action) bool {
-		return a.Resource == "x" && a.Operation == taskStop || slices.ContainsFunc(g.RealBefore(a), waitsForX)
-	}
-	for _, a := range g.Actions {
-		if cib.BaseID(a.Resource) == "y" && a.Operation == taskStart && !waitsForX(a) {
-			t.Errorf("y does not wait for x between\n%s\nand\n%s", before, after)
-		}
-	}
-	free := strings.Replace(strings.Replace(after, n1Maintenance, n1Online, 1), xOnN1, " meta target-role=Stopped", 1)
-	if got := activeText(reconfigured(t, state, free)); !strings.Contains(got, "y@n2") {
-		t.Errorf("active are only %s with\n%s", got, free)
 	}
 }

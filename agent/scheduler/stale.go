@@ -59,6 +59,10 @@ func (r *rsc) unconfirmed(task string) string {
 	if r.unanswered == nil || !r.roleIsVacant(task) {
 		return ""
 	}
+	return r.unansweredText()
+}
+
+func (r *rsc) unansweredText() string {
 	if n := r.unanswered; n.vanished {
 		return fmt.Sprintf("it may be active on %s, which was lost in maintenance: bring it back, or if it is off, run `paceline node fence %[1]s --confirmed`", n.name)
 	}

@@ -18,7 +18,7 @@ type Definition struct {
 	SparesNode bool
 	// UsesCapacity is set if the instance has utilization.
 	UsesCapacity bool
-	// Disks are the digests of the disks that a VM or a mount was started with.
+	// Disks are the settings.DiskDigests that a VM or a mount was started with.
 	Disks []string
 	// Origin is the resource that started the service, if a probe found it running after a rename.
 	Origin Ref

@@ -12,7 +12,7 @@ import (
 // VMAgent is the native agent for virtual machines.
 var VMAgent = cib.Agent{Class: "ocf", Provider: "paceline", Type: "vm"}
 
-// DiskParameters names the parameter with the disks that an agent opens exclusively.
+// DiskParameters names the parameter with the disks that an agent opens.
 var DiskParameters = map[cib.Agent]string{VMAgent: "disk", {Class: "ocf", Provider: "paceline", Type: "mount"}: "device"}
 
 // The parts of a VM's parameter options that add a disk.
@@ -22,11 +22,11 @@ var (
 	qemuOnlyReads = regexp.MustCompile(`read-?only"?[=:]\s*(?:on|true|yes)|media=cdrom|snapshot=on`)
 )
 
-// Disks returns the disks that a VM or a mount opens exclusively with any variant of its parameters, sorted. Symbolic links are not resolved,
+// Disks returns the disks that a VM or a mount opens with any variant of its parameters, sorted. Symbolic links are not resolved,
 // because they depend on the node.
 func Disks(agent cib.Agent, variants []map[string]string) (out []string) {
 	for _, params := range variants {
-		if name := DiskParameters[agent]; name != "" && (agent == VMAgent || !mayShare(params)) {
+		if name := DiskParameters[agent]; name != "" && accessOf(agent, params) != noDisk {
 			out = append(out, strings.Fields(params[name])...)
 		}
 		for _, option := range qemuOption.Split(params["options"], -1) {
@@ -42,22 +42,69 @@ func Disks(agent cib.Agent, variants []map[string]string) (out []string) {
 	return slices.Compact(out)
 }
 
-// DiskDigests returns a digest of each disk that a VM or a mount has on any node, sorted.
+// DiskDigests returns a digest of each disk that a VM or a mount has on any node, followed by its Access, sorted.
 func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) {
 	if DiskParameters[agent] == "" {
 		return nil
 	}
-	for _, disk := range Disks(agent, s.ParamVariants(r)) {
-		out = append(out, cib.ParametersDigest(map[string]string{"disk": disk}))
+	for _, params := range s.ParamVariants(r) {
+		for _, disk := range Disks(agent, []map[string]string{params}) {
+			out = append(out, cib.ParametersDigest(map[string]string{"disk": disk})+string(accessOf(agent, params)))
+		}
 	}
 	slices.Sort(out)
-	return out
+	return slices.Compact(out)
 }
 
-// mayShare reports whether a mount's parameters say that other nodes can use its source at the same time. In doubt it says no: a
-// read-only mount replays a writer's journal, and a cluster file system may be mounted without locks.
-func mayShare(params map[string]string) bool {
-	device := params["device"]
-	return device == "none" || device == "tmpfs" || strings.Contains(device, ":/") || True(params["separate_disks"], false) ||
-		slices.Contains(strings.Split(params["options"], ","), "bind")
+// DisksConflict reports whether two results of DiskDigests have a disk that they must not open at the same time.
+func DisksConflict(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		disk, _, shared := strings.Cut(x, ":")
+		return slices.ContainsFunc(b, func(y string) bool { return strings.HasPrefix(y, disk) && (x != y || !shared) })
+	})
+}
+
+// Access is how a disk is opened. Users may share it only if their access is the same, and not exclusive: even a read-only mount replays a
+// writer's journal. The values are stored.
+type Access string
+
+// The kinds of Access.
+const (
+	Exclusive Access = ""
+	readOnly  Access = ":ro"
+	locking   Access = ":locking" // a cluster file system
+	noDisk    Access = ":none"
+)
+
+// MountAccess returns the Access of a mount with these parameters. In doubt it is Exclusive.
+func MountAccess(params map[string]string) Access {
+	device, fstype, writes := params["device"], params["fstype"], true
+	for option := range strings.SplitSeq(params["options"], ",") {
+		switch option = strings.TrimSpace(option); option {
+		case "bind", "rbind":
+			return noDisk
+		case "ro", "rw":
+			writes = option == "rw"
+		}
+	}
+	switch {
+	case device == "none", device == "tmpfs", fstype == "tmpfs", strings.HasPrefix(fstype, "nfs"),
+		fstype == "" && strings.Contains(device, ":/") && !strings.HasPrefix(device, "secret:"):
+		return noDisk
+	case (fstype == "gfs2" || fstype == "ocfs2") && !strings.Contains(params["options"], "lock_nolock"):
+		return locking
+	case !writes, fstype == "squashfs", fstype == "iso9660", fstype == "erofs":
+		return readOnly
+	}
+	return Exclusive
+}
+
+func accessOf(agent cib.Agent, params map[string]string) Access {
+	switch {
+	case agent == VMAgent:
+		return Exclusive
+	case True(params["separate_disks"], false):
+		return noDisk
+	}
+	return MountAccess(params)
 }

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -31,15 +30,9 @@ func lockManagerError(fstype string, err error) string {
 	return ""
 }
 
-// exclusive reports whether the mount may write to a disk without coordinating with other nodes.
-func (s settings) exclusive() bool {
-	return !s.bind() && !s.nfs() && !s.virtual() && s.options.flags&unix.MS_RDONLY == 0 &&
-		(strings.Contains(s.options.data, "lock_nolock") || !slices.Contains([]string{"gfs2", "ocfs2", "squashfs", "iso9660", "erofs"}, s.fstype))
-}
-
 // refuseSharing keeps a clone from writing to a local file system that all its nodes see. Other devices may be a different disk on each node.
 func (s settings) refuseSharing(sysfs fs.FS, path string) resources.Result {
-	if s.instances < 2 || !s.exclusive() {
+	if s.instances < 2 || !s.exclusive {
 		return resources.Result{}
 	}
 	group := sharedGroup(sysfs, path)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	cibsettings "paceline/agent/cib/settings"
 	"paceline/resources"
 	"paceline/resources/host/supervisor"
 
@@ -50,7 +51,8 @@ type settings struct {
 	options                   options
 	force                     string
 	fsck                      bool
-	instances                 int // of its clone; 0 outside a clone
+	exclusive                 bool // it may write to a disk without coordinating with other nodes
+	instances                 int  // of its clone; 0 outside a clone
 }
 
 // read makes settings of a request. It looks at the configuration alone; devices are looked up by start.
@@ -58,7 +60,7 @@ func read(req resources.Request) (settings, resources.Result) {
 	v := resources.NewValues(&meta, req.Params)
 	s := settings{
 		device: v.String("device"), directory: v.String("directory"), fstype: v.String("fstype"),
-		force: v.Select("force_unmount"), fsck: v.Bool("fsck"),
+		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), exclusive: cibsettings.MountAccess(req.Params) == cibsettings.Exclusive,
 	}
 	s.instances, _ = strconv.Atoi(req.Meta["clone_max"])
 	var err error
@@ -83,7 +85,7 @@ func read(req resources.Request) (settings, resources.Result) {
 		if req.IsSecret("device") {
 			s.device = "a secret device"
 		}
-		if s.exclusive() && !v.Bool("separate_disks") {
+		if s.exclusive && !v.Bool("separate_disks") {
 			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount outside its group, corrupts a local file system on %s "+
 				"if the nodes share that disk; put its mounts in one group, set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}
