@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/resources/host/diskaccess"
 )
 
 // VMAgent is the native agent for virtual machines.
@@ -26,7 +27,7 @@ var (
 // because they depend on the node.
 func Disks(agent cib.Agent, variants []map[string]string) (out []string) {
 	for _, params := range variants {
-		if name := DiskParameters[agent]; name != "" && accessOf(agent, params) != noDisk {
+		if name := DiskParameters[agent]; name != "" && accessOf(agent, params) != diskaccess.None {
 			out = append(out, strings.Fields(params[name])...)
 		}
 		for _, option := range qemuOption.Split(params["options"], -1) {
@@ -42,7 +43,7 @@ func Disks(agent cib.Agent, variants []map[string]string) (out []string) {
 	return slices.Compact(out)
 }
 
-// DiskDigests returns a digest of each disk that a VM or a mount has on any node, followed by its Access, sorted.
+// DiskDigests returns a digest of each disk that a VM or a mount has on any node, followed by its diskaccess.Mode, sorted.
 func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) {
 	if DiskParameters[agent] == "" {
 		return nil
@@ -64,47 +65,12 @@ func DisksConflict(a, b []string) bool {
 	})
 }
 
-// Access is how a disk is opened. Users may share it only if their access is the same, and not exclusive: even a read-only mount replays a
-// writer's journal. The values are stored.
-type Access string
-
-// The kinds of Access.
-const (
-	Exclusive Access = ""
-	readOnly  Access = ":ro"
-	locking   Access = ":locking" // a cluster file system
-	noDisk    Access = ":none"
-)
-
-// MountAccess returns the Access of a mount with these parameters. In doubt it is Exclusive.
-func MountAccess(params map[string]string) Access {
-	device, fstype, writes := params["device"], params["fstype"], true
-	for option := range strings.SplitSeq(params["options"], ",") {
-		switch option = strings.TrimSpace(option); option {
-		case "bind", "rbind":
-			return noDisk
-		case "ro", "rw":
-			writes = option == "rw"
-		}
-	}
-	switch {
-	case device == "none", device == "tmpfs", fstype == "tmpfs", strings.HasPrefix(fstype, "nfs"),
-		fstype == "" && strings.Contains(device, ":/") && !strings.HasPrefix(device, "secret:"):
-		return noDisk
-	case (fstype == "gfs2" || fstype == "ocfs2") && !strings.Contains(params["options"], "lock_nolock"):
-		return locking
-	case !writes, fstype == "squashfs", fstype == "iso9660", fstype == "erofs":
-		return readOnly
-	}
-	return Exclusive
-}
-
-func accessOf(agent cib.Agent, params map[string]string) Access {
+func accessOf(agent cib.Agent, params map[string]string) diskaccess.Mode {
 	switch {
 	case agent == VMAgent:
-		return Exclusive
+		return diskaccess.Exclusive
 	case True(params["separate_disks"], false):
-		return noDisk
+		return diskaccess.None
 	}
-	return MountAccess(params)
+	return diskaccess.OfMount(params)
 }

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	cibsettings "paceline/agent/cib/settings"
 	"paceline/resources"
+	"paceline/resources/host/diskaccess"
 	"paceline/resources/host/supervisor"
 
 	"golang.org/x/sys/unix"
@@ -60,7 +60,7 @@ func read(req resources.Request) (settings, resources.Result) {
 	v := resources.NewValues(&meta, req.Params)
 	s := settings{
 		device: v.String("device"), directory: v.String("directory"), fstype: v.String("fstype"),
-		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), exclusive: cibsettings.MountAccess(req.Params) == cibsettings.Exclusive,
+		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), exclusive: diskaccess.OfMount(req.Params) == diskaccess.Exclusive,
 	}
 	s.instances, _ = strconv.Atoi(req.Meta["clone_max"])
 	var err error
