@@ -90,7 +90,7 @@ func problemNames(f *ast.File) []string {
 func TestEveryProblemHasAMeaning(t *testing.T) {
 	used := map[string]bool{api.ProblemRival: false, api.ProblemParameter: false, api.ProblemOtherManager: false, api.ProblemTicketStop: false, api.ProblemDRBDHandler: true} // name: only the doctor uses it
 	for _, f := range sources(t, token.NewFileSet(), false) {
-		if !strings.HasPrefix(f.pkg, "agent") && !strings.HasPrefix(f.pkg, "resources/agents/") && f.pkg != "ctl/ocftools" || f.path == "agent/api/problems.go" {
+		if !strings.HasPrefix(f.pkg, "agent") && !strings.HasPrefix(f.pkg, "resources/agents/") && f.pkg != "ctl/ocftools" && f.pkg != "resources/extension" || f.path == "agent/api/problems.go" {
 			continue
 		}
 		if strings.HasSuffix(f.path, "/admin/verify.go") { // the command line finds these, not a daemon
