@@ -15,11 +15,15 @@ import (
 func TestAFailureShowsOnlyItsOwnRun(t *testing.T) {
 	const earlier = "the password is QZ-earlier\n"
 	for script, want := range map[string]string{
-		"true":                             "",
-		"echo new":                         "new",
-		"mv log log.1; echo new":           "new",
-		"cp log log.1; :>log; echo new":    "new",
-		"echo a; mv log log.1; echo b>log": "a\nb",
+		"true":                                  "",
+		"echo new":                              "new",
+		"cp log log.1; echo new":                "new",
+		"mv log log.1; echo new":                "",
+		"cp log log.1; :>log; echo new":         "",
+		"mv log log.1; cat log.1 >log":          "",
+		"tail log >t; mv t log; echo new >>log": "",
+		"sed -i s/the/this/ log":                "",
+		"tail -c 20 log >t; cat t >log":         "",
 	} {
 		dir := t.TempDir()
 		r, log := New(Config{RunDir: dir}), filepath.Join(dir, "log")

@@ -196,11 +196,6 @@ func (r *Runner) spawn(req resources.Request, s settings) (procfs.ID, error) {
 	group := r.groups.Make()
 	defer r.groups.Release(group)
 	st := state{Boot: native.BootID(), Command: s.path, Resource: req.Resource, Cgroup: group.Path(), Mark: fmt.Sprintf("%s%s#%d", Mark, r.file(req), time.Now().UnixNano())}
-	before, _ := output.ReadFile(s.logFile, output.Query{Failure: true}) // there may be no file
-	st.Pipe, st.LogFile, st.LogCursor = r.pipeFor(req, s), s.logFile, before.Cursor
-	if err := st.save(r.file(req)); err != nil {
-		return procfs.ID{}, err
-	}
 	cmd := &exec.Cmd{
 		Path: s.path, Args: append([]string{s.path}, s.args...), Dir: s.dir, Env: append(s.who.Environment(s.env...), st.Mark),
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true, Credential: s.who.Cred},
@@ -213,7 +208,14 @@ func (r *Runner) spawn(req resources.Request, s settings) (procfs.ID, error) {
 		}
 		defer f.Close()
 		cmd.Stdout, cmd.Stderr = f, f
-	} else if f := r.capture(req, st.Pipe); f != nil {
+		before, _ := output.ReadFile(s.logFile, output.Query{Failure: true}) // without a cursor, a failure shows no output
+		st.LogFile, st.LogCursor = s.logFile, before.Cursor
+	}
+	st.Pipe = r.pipeFor(req, s)
+	if err := st.save(r.file(req)); err != nil {
+		return procfs.ID{}, err
+	}
+	if f := r.capture(req, st.Pipe); f != nil {
 		defer func() { _ = f.Close() }() // nothing is written through it
 		cmd.Stdout, cmd.Stderr = f, f
 	}

@@ -41,10 +41,12 @@ func ReadFile(path string, q Query) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
+	if q.Failure && q.Cursor != "" && !last.resumed { // a rotated or rewritten file may hold earlier runs anywhere
+		return Page{}, nil
+	}
 	if !last.resumed && !last.cut {
 		before, err := readChunk(rotated(path), from, PageMax-int64(len(last.data)), q)
-		earlierRuns := q.Failure && q.Cursor != "" && !before.resumed // as in a copy that logrotate has made
-		if err == nil && before.end.inode != 0 && !earlierRuns {
+		if err == nil && before.end.inode != 0 {
 			last.data, last.resumed, last.cut = append(before.data, last.data...), before.resumed, before.cut
 			if last.end.inode == 0 {
 				last.end = before.end
