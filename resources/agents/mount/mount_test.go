@@ -282,6 +282,20 @@ func TestDeviceFails(t *testing.T) {
 	}
 }
 
+// The kernel gives a new mount the ID of the one before it.
+func TestAMountIsNotJudgedByItsPredecessor(t *testing.T) {
+	nstest.NeedRoot(t)
+	dev, dir, r := loopOf(t, t.TempDir(), "ext4"), folder(t), newRunner(t)
+	r.table.keep = time.Hour
+	for _, options := range []string{"ro", "rw", "ro", "rw"} {
+		req := request("device", dev, "directory", dir, "options", options)
+		req.Interval = time.Second
+		for _, op := range []string{"start", "monitor", "stop"} {
+			run(t, r, req, op, 0)
+		}
+	}
+}
+
 // The device takes no writes any more: the kernel makes the file system read-only.
 func TestDeviceTakesNoWrites(t *testing.T) {
 	nstest.NeedRoot(t)

@@ -64,7 +64,7 @@ func (v *view) now() (*snapshot, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.last = newSnapshot(all)
+		v.last, v.lines = newSnapshot(all), nil // the kernel reuses the IDs of mounts
 	}
 	return v.last, nil
 }
