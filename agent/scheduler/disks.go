@@ -56,7 +56,8 @@ func (w *world) diskInUseText(holder *rsc, n *node) string {
 	case n == holder.unanswered:
 		return holder.id + " may still use one of its disks: " + holder.unansweredText()
 	case !holder.removed:
-		return fmt.Sprintf("%s still uses one of its disks on %s, until it is restarted: run `paceline resource restart %[1]s`", holder.id, n.name)
+		return fmt.Sprintf("%s still uses one of its disks on %s until it is restarted, which requires that it is managed and not in maintenance: "+
+			"run `paceline resource restart %[1]s`", holder.base, n.name)
 	case holder.managed:
 		return fmt.Sprintf("the removed resource %s still uses one of its disks on %s, and must stop first", holder.id, n.name)
 	}
