@@ -161,7 +161,7 @@ func (c *Core) dropStalePending(e SessionUp) {
 	var batch []cib.Change
 	for _, h := range st.Resources {
 		if !running[h.ID] {
-			batch = append(batch, outcome.Abandon(c.snap.CIB, st, h)...)
+			batch = append(batch, outcome.Abandon(c.snap.CIB, st, h, false)...)
 		}
 	}
 	if len(batch) > 0 {

@@ -77,7 +77,10 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
 		c.replan(text)
 	}
-	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource)); len(batch) > 0 {
+	if r.Stays {
+		c.noteArrival(r)
+	}
+	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource), r.Stays); len(batch) > 0 {
 		c.commit(cib.Change{Batch: batch}, done)
 		return
 	}

@@ -23,6 +23,7 @@ const copyTime = 15 * time.Second
 // migration is the one migration that is in progress.
 type migration struct {
 	target   atomic.Pointer[string] // nil if there is none
+	boots    atomic.Int32
 	canceled atomic.Bool
 	ignores  atomic.Bool // the agent cannot cancel, as in an older release
 }
@@ -55,6 +56,9 @@ func (m migrant) Run(ctx context.Context, req resources.Request) resources.Resul
 		w.mu.Lock()
 		w.active[req.Resource] = map[string]bool{to: true}
 		w.mu.Unlock()
+	}
+	if req.Operation == resources.Start {
+		m.boots.Add(1)
 	}
 	return m.wholeAgent.Run(ctx, req)
 }
@@ -202,6 +206,22 @@ func TestReloadWaitsForAnIncomingMigration(t *testing.T) {
 		to.on()
 		if w.settle(time.Minute, false, "complete the migration") && (w.runsOn("vm", to.name)() != "" || w.started() != starts) {
 			w.violate("vm is active on %v, after %d starts", w.activeOn("vm"), w.started()-starts)
+		}
+	})
+}
+
+func TestCancelingAMigrationToALostTargetKeepsTheVM(t *testing.T) {
+	duringMigration(t, moveThere, func(w *whole, m *migration, from, to *wholeNode) {
+		time.Sleep(700 * time.Millisecond) // so that the agent notices the cancellation before the target is fenced
+		w.mu.Lock()
+		w.calm = false
+		w.mu.Unlock()
+		to.off(true, "a power loss")
+		if err := w.callAPI(http.MethodPost, "/v1/resources/vm/clear", api.ResourceRequest{}, &api.ChangeReply{}); err != nil {
+			w.violate("clear: %v", err)
+		}
+		if time.Sleep(2 * time.Minute); w.runsOn("vm", from.name)() != "" || m.boots.Load() != 1 {
+			w.violate("vm is active on %v, after %d boots", w.activeOn("vm"), m.boots.Load())
 		}
 	})
 }

@@ -27,12 +27,13 @@ func (e *Executor) CancelMigration(resource string) bool {
 }
 
 // asWithdrawn reports a canceled migration as not executed, if it left the resource running here. It is no failure, and the coordinator
-// probes both nodes.
+// probes only this node.
 func (e *Executor) asWithdrawn(j *job, res transition.Result, out resources.Result) transition.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if j.withdrawn && out.Stays {
-		return e.cancelled(j, "an operator canceled the migration")
+		res = e.cancelled(j, "an operator canceled the migration")
+		res.Stays = true
 	}
 	return res
 }

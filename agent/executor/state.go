@@ -360,7 +360,7 @@ func (s *State) end(e Entry) {
 	if !e.Quiet {
 		s.keep(*r)
 	}
-	if r.Status == cib.OpCancelled {
+	if r.Status == cib.OpCancelled && !r.Stays {
 		return // the agent never ran
 	}
 	if e.IntervalMS > 0 {

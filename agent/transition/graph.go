@@ -149,7 +149,7 @@ type Result struct {
 	Unstarted bool `json:"unstarted,omitempty"`
 	// Masked marks an operation that failed after its agent was given masks, or unresolved references, instead of credentials.
 	Masked bool `json:"masked,omitempty"`
-	// Stays marks a migrate_to that failed and left the resource running where it was.
+	// Stays marks a migrate_to that failed or was canceled, and left the resource running where it was.
 	Stays bool `json:"stays,omitempty"`
 	// Digest is that of the order, and so is RestartDigest unless ForceRestart is set.
 	Agent         cib.Agent `json:"agent,omitzero"`

@@ -63,7 +63,8 @@ func mark(st *cib.NodeState, h *cib.ResourceHistory, notes ...cib.Attr) cib.Chan
 }
 
 // Abandon returns the changes for a pending operation that its node does not carry out, or whose result is lost; none if nothing is pending.
-func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
+// stays says that it is a migration which is known not to have reached its target.
+func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory, stays bool) []cib.Change {
 	f := instance.Of(h)
 	if f.Pending == nil {
 		return nil
@@ -72,7 +73,11 @@ func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 	if f.State != instance.Stopped {
 		rc = activeCode(f.Pending)
 	}
-	return append(assume(st, h, f.Pending, rc), reprobeTarget(c, st, h.ID)...)
+	changes := assume(st, h, f.Pending, rc)
+	if stays {
+		return changes
+	}
+	return append(changes, reprobeTarget(c, st, h.ID)...)
 }
 
 // activeCode returns the exit code of a monitor for the highest role that an operation may have left.
