@@ -22,6 +22,7 @@ func TestAFailureShowsOnlyItsOwnRun(t *testing.T) {
 		"cp log log.1; :>log; echo new":         "",
 		"mv log log.1; cat log.1 >log":          "",
 		"tail log >t; mv t log; echo new >>log": "",
+		"sed s/^/prefix:/ log >t; cat t >log":   "",
 		"sed -i s/the/this/ log":                "",
 		"tail -c 20 log >t; cat t >log":         "",
 	} {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -23,6 +24,7 @@ func rotated(path string) string { return path + ".1" }
 type position struct {
 	inode  uint64
 	offset int64
+	sum    uint16 // of the bytes before it, to notice a file that was rewritten in place
 }
 
 // chunk is the end of a file.
@@ -36,7 +38,7 @@ type chunk struct {
 // ReadFile returns the end of a log file and of its previous file. A missing file is an empty log.
 func ReadFile(path string, q Query) (Page, error) {
 	var from position
-	_, _ = fmt.Sscanf(q.Cursor, "%d-%d", &from.inode, &from.offset) // any other cursor is in no file
+	_, _ = fmt.Sscanf(q.Cursor, "%d-%d-%d", &from.inode, &from.offset, &from.sum) // any other cursor is in no file
 	last, err := readChunk(path, from, PageMax, q)
 	if err != nil {
 		return Page{}, err
@@ -59,7 +61,7 @@ func ReadFile(path string, q Query) (Page, error) {
 	}
 	excess := max(0, len(lines)-q.Lines)
 	return Page{
-		Source: path, Lines: slices.Clone(lines[excess:]), Cursor: fmt.Sprintf("%d-%d", last.end.inode, last.end.offset),
+		Source: path, Lines: slices.Clone(lines[excess:]), Cursor: fmt.Sprintf("%d-%d-%d", last.end.inode, last.end.offset, last.end.sum),
 		Skipped: q.Cursor != "" && (excess > 0 || last.cut || from.inode != 0 && !last.resumed),
 	}, nil
 }
@@ -88,7 +90,14 @@ func readChunk(path string, from position, limit int64, q Query) (chunk, error) 
 	if modified.Before(q.Since.Add(-time.Second)) { // file times are coarse
 		return chunk{}, nil
 	}
-	c := chunk{resumed: from.inode == st.Ino && from.offset >= 0 && from.offset <= st.Size, end: position{inode: st.Ino}}
+	sum := func(offset int64) (sum uint16) {
+		if data := make([]byte, min(offset, 4096)); q.Failure { // other cursors go to users, who see only masked text
+			_, _ = f.ReadAt(data, offset-int64(len(data))) // an error changes the sum
+			sum = uint16(crc32.ChecksumIEEE(data))
+		}
+		return sum
+	}
+	c := chunk{resumed: from.inode == st.Ino && from.offset >= 0 && from.offset <= st.Size && from.sum == sum(from.offset), end: position{inode: st.Ino}}
 	if c.resumed {
 		c.end.offset = from.offset
 	}
@@ -104,6 +113,7 @@ func readChunk(path string, from position, limit int64, q Query) (chunk, error) 
 		c.data = c.data[:bytes.LastIndexByte(c.data, '\n')+1]
 	}
 	c.end.offset += int64(len(c.data))
+	c.end.sum = sum(c.end.offset)
 	if c.cut {
 		_, c.data, _ = bytes.Cut(c.data, []byte("\n"))
 	}
