@@ -2,10 +2,12 @@ package scheduler
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"paceline/agent/cib/settings"
+	"paceline/resources/host/diskaccess"
 )
 
 // No start opens a disk beside another VM or mount that still has it in a way that is no longer configured: that one was removed, has lost
@@ -36,6 +38,31 @@ func (w *world) holdForDisks() (held bool) {
 	return held
 }
 
+// orderReaders lets a read-only mount start only after the probes of all readers of its disk, which fail if an operator has mounted it writable.
+func (w *world) orderReaders() {
+	probes, starts := map[string][]*action{}, map[string][]*action{}
+	for _, r := range w.all {
+		for _, d := range w.disksOf(r) {
+			for _, a := range r.acts {
+				switch {
+				case !strings.HasSuffix(d, string(diskaccess.ReadOnly)):
+				case a.task == taskStart:
+					starts[d] = append(starts[d], a)
+				case a.task == taskMonitor && a.interval == 0 && a.node.online && a.node.kind != kindGuest:
+					probes[d] = append(probes[d], a)
+				}
+			}
+		}
+	}
+	for _, d := range slices.Sorted(maps.Keys(starts)) {
+		for _, start := range starts[d] {
+			for _, probe := range probes[d] {
+				w.order(probe, start, 0)
+			}
+		}
+	}
+}
+
 // opensAnew reports whether an action starts a primitive on a node where it does not have one of the disks open yet. A live migration opens none.
 func (w *world) opensAnew(a *action, disks []string) bool {
 	r := a.rsc
@@ -55,6 +82,8 @@ func (w *world) diskInUseText(holder *rsc, n *node) string {
 	switch {
 	case n == holder.unanswered:
 		return holder.id + " may still use one of its disks: " + holder.unansweredText()
+	case holder.failed:
+		return fmt.Sprintf("%s has failed on %s, where it still uses one of its disks, and must stop first", holder.base, n.name)
 	case !holder.removed:
 		return fmt.Sprintf("%s still uses one of its disks on %s until it is restarted, which requires that it is managed and not in maintenance: "+
 			"run `paceline resource restart %[1]s`", holder.base, n.name)
@@ -67,6 +96,9 @@ func (w *world) diskInUseText(holder *rsc, n *node) string {
 // formerDisks returns the digests of the disks that a VM or a mount has open on n, but no longer has in the configuration.
 func (w *world) formerDisks(r *rsc, n *node) []string {
 	disks := r.runsWith(n).Disks
+	for i := 0; r.failed && i < len(disks); i++ {
+		disks[i] = strings.TrimSuffix(disks[i], string(diskaccess.ReadOnly)) // a failed reader may have been found writable
+	}
 	if len(disks) == 0 || r.removed {
 		return disks
 	}

@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/ctl/crm"
 )
@@ -158,6 +159,43 @@ func TestADiskStaysInUseOnANodeThatIsAway(t *testing.T) {
 			if got := activeText(reconfigured(t, state, cluster+readers)); strings.Contains(got, "y@") {
 				t.Errorf("%s is expected to be %s: active are %s", cluster, expected, got)
 			}
+		}
+	}
+}
+
+// An operator may have mounted the disk writable where a reader is expected. Its probe then fails.
+func TestReadersWaitForAMountThatMayBeWritable(t *testing.T) {
+	const x, y = "primitive x ocf:paceline:mount params directory=/x device=/dev/a options=ro\n", "primitive y ocf:paceline:mount params directory=/y device=/dev/a options=ro\n"
+	now := time.Unix(1900000000, 0)
+	for _, text := range []string{x + "clone c x", x + y + "location at-x x inf: n1\nlocation at-y y inf: n2"} {
+		conf, err := crm.Parse("property stonith-enabled=false\nnode n2: n2\n" + n1Online + text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		state := &cib.CIB{}
+		reconfigured(t, state)
+		state.Configuration = *conf
+		onN1 := func(a *transition.Action) bool { return instanceKey(a) == "x@n1" }
+		g := Plan(state, now).Graph
+		for _, a := range g.Actions {
+			if a.Operation == taskStart && a.Node == "n2" && !slices.ContainsFunc(g.RealBefore(a), onN1) {
+				t.Errorf("%s does not wait for the probe on n1, with\n%s", a.Label(), text)
+			}
+		}
+		state, _, err = outcome.Execute(state, g, now, func(a *transition.Action) outcome.Verdict { return outcome.Verdict{Failed: onN1(a)} })
+		if err != nil {
+			t.Fatal(err)
+		}
+		open, reader := openDisks{"x@n1": {disk: "/dev/a"}}, diskUser{disk: "/dev/a", mode: "reader"}
+		for range 3 {
+			p := Plan(state, now)
+			if err := open.run(p.Graph, map[string]diskUser{"x": reader, "y": reader}); err != nil {
+				t.Fatalf("%v, with\n%s", err, text)
+			}
+			applyAll(state, p, now)
+		}
+		if len(open) != 2 {
+			t.Errorf("active in the end are %v, with\n%s", open, text)
 		}
 	}
 }

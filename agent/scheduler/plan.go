@@ -113,6 +113,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderAll()
 	w.orderApart()
 	w.orderFormer()
+	w.orderReaders()
 	w.orderRenamed()
 	w.orderAsStarted()
 	w.followBlocked()

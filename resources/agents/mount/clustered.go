@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/resources"
+	"paceline/resources/host/diskaccess"
 )
 
 // lockManagerError explains why a cluster file system could not join its lockspace; "" if that is not what failed.
@@ -30,9 +31,17 @@ func lockManagerError(fstype string, err error) string {
 	return ""
 }
 
+// wronglyWritable describes a writable mount of a resource that should only read its disk, or returns "". Readers on other nodes would replay its journal.
+func (s settings) wronglyWritable(e entry) string {
+	if mount, super := e.readOnly(); mount || super || s.access != diskaccess.ReadOnly || s.separate {
+		return ""
+	}
+	return e.point + " is mounted writable, but configured as read-only"
+}
+
 // refuseSharing keeps a clone from writing to a local file system that all its nodes see. Other devices may be a different disk on each node.
 func (s settings) refuseSharing(sysfs fs.FS, path string) resources.Result {
-	if s.instances < 2 || !s.exclusive {
+	if s.instances < 2 || s.access != diskaccess.Exclusive {
 		return resources.Result{}
 	}
 	group := sharedGroup(sysfs, path)

@@ -1,6 +1,7 @@
 package mount
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,6 +101,9 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	} else if over, covered := f.above(f.ours[len(f.ours)-1]); covered {
 		why = f.covered(over)
 	}
+	if req.Interval == 0 || s.instances > 1 { // an operator may remount what is not cloned
+		why = cmp.Or(why, s.wronglyWritable(f.ours[len(f.ours)-1]))
+	}
 	switch {
 	case err != nil:
 		return supervisor.Result(err)
@@ -137,7 +141,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		if over, covered := f.above(e); covered {
 			return resources.Errorf(resources.GenericError, "%s", f.covered(over))
 		}
-		if why := s.mismatch(f.all, e); why != "" { // ours, made with other parameters
+		if why := cmp.Or(s.mismatch(f.all, e), s.wronglyWritable(e)); why != "" { // ours, made with other parameters
 			return resources.Errorf(resources.GenericError, "%s", why)
 		}
 		if f.noted == nil {

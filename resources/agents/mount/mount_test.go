@@ -296,6 +296,25 @@ func TestAMountIsNotJudgedByItsPredecessor(t *testing.T) {
 	}
 }
 
+// Other nodes may mount the device of a read-only resource, and would replay the journal of a writer.
+func TestAWritableMountIsNoReader(t *testing.T) {
+	nstest.NeedRoot(t)
+	dev, dir, r := loopOf(t, t.TempDir(), "ext4"), folder(t), newRunner(t)
+	req := request("device", dev, "directory", dir, "options", "ro")
+	run(t, r, req, "start", 0)
+	run(t, r, req, "monitor", 0)
+	must(t, unix.Mount("", dir, "", unix.MS_REMOUNT, ""))
+	run(t, r, req, "monitor", 1)
+	run(t, r, req, "start", 1)
+	run(t, r, request("device", dev, "directory", dir, "options", "ro", "separate_disks", "true"), "monitor", 0)
+	req.Interval = time.Second
+	run(t, r, req, "monitor", 0)
+	req.Meta = map[string]string{"clone_max": "2"}
+	run(t, r, req, "monitor", 1)
+	run(t, r, req, "stop", 0)
+	run(t, r, req, "monitor", 7)
+}
+
 // The device takes no writes any more: the kernel makes the file system read-only.
 func TestDeviceTakesNoWrites(t *testing.T) {
 	nstest.NeedRoot(t)

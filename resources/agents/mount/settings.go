@@ -51,7 +51,8 @@ type settings struct {
 	options                   options
 	force                     string
 	fsck                      bool
-	exclusive                 bool // it may write to a disk without coordinating with other nodes
+	access                    diskaccess.Mode
+	separate                  bool // the device is a different disk on each node
 	instances                 int  // of its clone; 0 outside a clone
 }
 
@@ -60,7 +61,7 @@ func read(req resources.Request) (settings, resources.Result) {
 	v := resources.NewValues(&meta, req.Params)
 	s := settings{
 		device: v.String("device"), directory: v.String("directory"), fstype: v.String("fstype"),
-		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), exclusive: diskaccess.OfMount(req.Params) == diskaccess.Exclusive,
+		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), access: diskaccess.OfMount(req.Params), separate: v.Bool("separate_disks"),
 	}
 	s.instances, _ = strconv.Atoi(req.Meta["clone_max"])
 	var err error
@@ -85,7 +86,7 @@ func read(req resources.Request) (settings, resources.Result) {
 		if req.IsSecret("device") {
 			s.device = "a secret device"
 		}
-		if s.exclusive && !v.Bool("separate_disks") {
+		if s.access == diskaccess.Exclusive && !s.separate {
 			return s, resources.Errorf(resources.NotConfigured, "parameter device: a clone, or a second mount outside its group, corrupts a local file system on %s "+
 				"if the nodes share that disk; put its mounts in one group, set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}

@@ -10,7 +10,7 @@ type Mode string
 // The modes.
 const (
 	Exclusive Mode = ""
-	readOnly  Mode = ":ro"
+	ReadOnly  Mode = ":ro"
 	locking   Mode = ":locking" // a cluster file system
 	None      Mode = ":none"
 )
@@ -33,7 +33,7 @@ func OfMount(params map[string]string) Mode {
 	case (fstype == "gfs2" || fstype == "ocfs2") && !strings.Contains(params["options"], "lock_nolock"):
 		return locking
 	case !writes, fstype == "squashfs", fstype == "iso9660", fstype == "erofs":
-		return readOnly
+		return ReadOnly
 	}
 	return Exclusive
 }
