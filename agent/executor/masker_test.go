@@ -36,7 +36,7 @@ func TestEveryGivenSecretIsMasked(t *testing.T) {
 		x := recurring("db", 0)
 		x.Operation, x.Agent.Provider, x.Agent.Type = resources.Start, process.Agent.Provider, process.Agent.Type
 		x.Params = map[string]string{
-			"command": "/bin/sh", "args": `-c 'printf "<%s>" "$KEY$DB_PASSWORD"; exit 1'`, "env": c.env,
+			"command": "/bin/sh", "args": `-c 'printf "<%s>" "$KEY$DB_PASSWORD" >>all; cat all; exit 1'`, "env": c.env, "directory": dir,
 			"log_file": filepath.Join(dir, "log"), "ready_file": filepath.Join(dir, "ready"),
 		}
 		if r, want := co.do(x), strings.Repeat("<***>", i+1); r.Output != want || !strings.HasSuffix(r.ExitReason, want) {
