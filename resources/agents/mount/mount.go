@@ -100,9 +100,8 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 		why, err = r.fault(s, f)
 	} else if over, covered := f.above(f.ours[len(f.ours)-1]); covered {
 		why = f.covered(over)
-	}
-	if req.Interval == 0 || s.instances > 1 { // an operator may remount what is not cloned
-		why = cmp.Or(why, s.wronglyWritable(f.ours[len(f.ours)-1]))
+	} else {
+		why = s.wronglyWritable(f.ours[len(f.ours)-1])
 	}
 	switch {
 	case err != nil:
@@ -124,7 +123,8 @@ func (r *Runner) fault(s settings, f found) (string, error) {
 	if over, covered := f.above(e); covered {
 		return f.covered(over), nil
 	}
-	return s.broken(&r.table, e)
+	why, err := s.broken(&r.table, e)
+	return cmp.Or(why, s.wronglyWritable(e)), err
 }
 
 func (r *Runner) start(ctx context.Context, req resources.Request) resources.Result {

@@ -308,9 +308,12 @@ func TestAWritableMountIsNoReader(t *testing.T) {
 	run(t, r, req, "start", 1)
 	run(t, r, request("device", dev, "directory", dir, "options", "ro", "separate_disks", "true"), "monitor", 0)
 	req.Interval = time.Second
-	run(t, r, req, "monitor", 0)
-	req.Meta = map[string]string{"clone_max": "2"}
 	run(t, r, req, "monitor", 1)
+	ctx, cancel := context.WithTimeout(t.Context(), req.Timeout)
+	defer cancel()
+	if err := r.Watch(ctx, req, func(string) { cancel() }); !errors.Is(err, context.Canceled) {
+		t.Errorf("the watch does not report it: %v", err)
+	}
 	run(t, r, req, "stop", 0)
 	run(t, r, req, "monitor", 7)
 }
