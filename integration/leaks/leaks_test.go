@@ -42,7 +42,7 @@ var required = map[string]map[string]string{
 	"job":         {"command": "false", "schedule": "yearly"},
 	"loadmonitor": {},
 	"member":      {"health_port": "20#", "ports": "80", "drain": "0s"},
-	"mount":       {"device": "/dev/null/device", "directory": "/dev/null/#", "fstype": "ext4"},
+	"mount":       {"device": "/dev/null/device#", "directory": "/dev/null/#", "fstype": "ext4"},
 	"ping":        {"host_list": "127.0.0.1", "attempts": "1"},
 	"postgres":    {"datadir": "/dev/null/#"},
 	"process":     {"command": "/dev/null/#"},

@@ -12,6 +12,7 @@ import (
 
 	"paceline/resources/agents/health/script"
 	"paceline/resources/cluster"
+	"paceline/resources/host/output"
 	"paceline/resources/host/watch"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
@@ -154,7 +155,7 @@ func (m *machine) work(ctx context.Context) {
 			}
 			continue
 		}
-		if err := m.run(ctx, h, parameter, s); err != nil {
+		if err := output.HideError(ctx, m.run(ctx, h, parameter, s)); err != nil {
 			m.log.Warn("hook command failed", "command", parameter, "state", s, "cause", err)
 			failure = cmp.Or(failure, fmt.Sprintf("the %s command failed: %v", parameter, err))
 		}
