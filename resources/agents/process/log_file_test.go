@@ -17,6 +17,7 @@ func TestAFailureShowsOnlyItsOwnRun(t *testing.T) {
 	for script, want := range map[string]string{
 		"true":                                  "",
 		"echo new":                              "new",
+		"echo pg://u:QZ-own@h":                  "pg://u:QZ-own@h", // the executor masks the output, and the agent its reason
 		"cp log log.1; echo new":                "new",
 		"mv log log.1; echo new":                "",
 		"cp log log.1; :>log; echo new":         "",

@@ -185,7 +185,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	if res.Code != resources.OK && !id.Alive() && s.logFile != "" {
 		page, _ := r.Log(ctx, req, output.Query{Lines: logLines, Failure: true}) // a log that cannot be read adds nothing
 		if res.Output = strings.Join(page.Lines, "\n"); res.Output != "" {
-			res.Reason += "; last line of its log: " + logfile.LastLine(res.Output)
+			res.Reason += "; last line of its log: " + output.Cleaner(output.Secrets(req))(logfile.LastLine(res.Output))
 		}
 	}
 	return res
