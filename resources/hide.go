@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 const mask = "***"
@@ -18,6 +19,9 @@ func (r *Request) Hide(text string) string {
 	all := strings.Join(r.Earlier, "\n")
 	for _, name := range r.Secret {
 		all += "\n" + r.Params[name]
+	}
+	if strings.ContainsRune(all, utf8.RuneError) { // bytes that are not UTF-8 may have been replaced, here or in the text
+		all += "\n" + strings.ReplaceAll(string([]rune(all)), string(utf8.RuneError), "\n")
 	}
 	hidden, pieces := make([]bool, len(text)), strings.Split(strings.ReplaceAll(text, "...", mask), mask)
 	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one

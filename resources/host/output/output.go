@@ -17,6 +17,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/shellwords"
 )
 
 const (
@@ -66,6 +67,12 @@ func Secrets(req resources.Request) []string {
 		variables, _ := secret.Variables(whole)
 		for _, v := range variables {
 			values = append(values, v.Value)
+		}
+		words, _ := shellwords.Split(whole) // as an agent reads env, also if it is no valid environment file
+		for _, word := range words {
+			if _, value, found := strings.Cut(word, "="); found && name == "env" {
+				values = append(values, value)
+			}
 		}
 		for line := range strings.Lines(whole) {
 			if i := strings.LastIndexByte(line, ':'); i >= 0 {

@@ -70,7 +70,7 @@ func unquote(word string) string {
 	})
 }
 
-// asWords converts an environment file to the shell words that agents expect. An invalid one is left for the agent to reject.
+// asWords converts an environment file to the shell words that agents expect. An invalid one is left as it is: it may be shell words.
 func asWords(file string) (words string) {
 	list, valid := Variables(file)
 	if !valid {
