@@ -26,7 +26,8 @@ type runSpec struct {
 	Env       []string
 	Cred      *syscall.Credential
 	Log       string
-	Result    string // file for the runResult
+	Secrets   []string // to mask in the log
+	Result    string   // file for the runResult
 }
 
 // runResult is how a command ended.
@@ -62,6 +63,7 @@ func (o runSpec) run() error {
 		return err
 	}
 	defer log.Close()
+	log.secrets = o.Secrets
 	for _, e := range os.Environ() { // the mark identifies all descendants of the command
 		if strings.HasPrefix(e, process.Mark) {
 			o.Env = append(o.Env, e)

@@ -201,6 +201,19 @@ func TestStopEndsRun(t *testing.T) {
 	}
 }
 
+func TestTheLogOfAStoppedRunHasNoSecret(t *testing.T) {
+	b := newBed(t, nstest.Cgroup(t), `echo "using $KEY"; sleep 1000`, "env", "KEY=planted")
+	b.req.Secret = []string{"env"}
+	b.run(resources.Start, resources.OK)
+	told := make(chan resources.Worked)
+	go func() { told <- b.work("1") }()
+	got := b.wait("logs/nightly/1.log")
+	b.run(resources.Stop, resources.OK)
+	if <-told; got != "using ***" {
+		t.Errorf("the log has %q", got)
+	}
+}
+
 // What a command leaves behind ends with the run; one that leaves its output open does not hold it up.
 func TestNothingIsLeft(t *testing.T) {
 	b := newBed(t, "", "setsid sleep 1000 & echo $!")
@@ -248,6 +261,7 @@ func TestBadParameters(t *testing.T) {
 		{"timeout", "0", resources.NotConfigured, "parameter timeout: 0s is too short for any command"},
 		{"directory", "tmp", resources.NotConfigured, `parameter directory: "tmp" is not an absolute path`},
 		{"env", "A", resources.NotConfigured, `parameter env: "A" is not NAME=value`},
+		{"env", "A=K\xf6ln", resources.NotConfigured, "parameter env: a variable is not UTF-8 text: convert the file"},
 		{"command", "no-such-program --now", resources.NotInstalled, "command: no-such-program does not exist on this node"},
 		{"command", "/nowhere/x", resources.NotInstalled, "command: /nowhere/x does not exist on this node"},
 		{"user", "no such", resources.InvalidArgument, `user "no such" does not exist on this node`},

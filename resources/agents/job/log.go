@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/resources"
@@ -19,6 +20,10 @@ type boundedLog struct {
 	f    *os.File
 	size int64
 	lost int64 // omitted bytes
+
+	secrets  []string
+	line     string // the unfinished last line, unmasked
+	lineSize int64  // its size in the file
 }
 
 func openLog(path string) (*boundedLog, error) {
@@ -32,9 +37,24 @@ func openLog(path string) (*boundedLog, error) {
 	return &boundedLog{path: path, f: f}, nil
 }
 
-// Write never fails, since a full disk must not kill a backup with a broken pipe. It drops what it cannot store.
+// Write masks what it stores, because the log outlasts a reboot, and the node's earlier secrets do not. An unfinished line is stored again
+// with its continuation. Write never fails, since a full disk must not kill a backup with a broken pipe.
 func (l *boundedLog) Write(p []byte) (int, error) {
-	n := len(p)
+	text := l.line + string(p)
+	end := strings.LastIndexByte(text, '\n') + 1
+	if len(text)-end > tailMax {
+		end = len(text)
+	}
+	l.size -= l.lineSize
+	l.store(text[:end])
+	l.line, l.lineSize = text[end:], l.store(text[end:])
+	_ = l.f.Truncate(l.size) // what would remain is masked too
+	return len(p), nil
+}
+
+// store appends a text, masked, and returns how many bytes that took. It drops what it cannot store.
+func (l *boundedLog) store(text string) int64 {
+	p := []byte(output.Hider(l.secrets)(text))
 	if len(p) > LogMax/4 {
 		l.lost += int64(len(p) - LogMax/4)
 		p = slices.Concat([]byte("..."), p[len(p)-LogMax/4:])
@@ -42,9 +62,9 @@ func (l *boundedLog) Write(p []byte) (int, error) {
 	if l.size+int64(len(p)) > LogMax {
 		l.shorten()
 	}
-	k, _ := l.f.Write(p)
+	k, _ := l.f.WriteAt(p, l.size)
 	l.size += int64(k)
-	return n, nil
+	return int64(k)
 }
 
 // shorten removes the middle of the log.

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 
 	"paceline/resources"
 	"paceline/resources/agents/job/schedule"
@@ -29,6 +30,8 @@ func parse(req resources.Request) (settings, resources.Result) {
 	var err error
 	if s.env, err = process.Variables(v.String("env")); err != nil {
 		v.Failf("env", "%v", err)
+	} else if !utf8.ValidString(v.String("env")) { // the runSpec is JSON
+		v.Failf("env", "a variable is not UTF-8 text: convert the file")
 	}
 	if !filepath.IsAbs(s.directory) {
 		v.Failf("directory", "%q is not an absolute path", s.directory)

@@ -12,6 +12,7 @@ import (
 
 	"paceline/resources"
 	"paceline/resources/host/logfile"
+	"paceline/resources/host/output"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 )
@@ -87,7 +88,7 @@ func (r *Runner) launch(ctx context.Context, req resources.Request, w resources.
 	}
 	env := append(s.identity.Environment(s.env...), "PACELINE_JOB="+req.Resource, "PACELINE_JOB_RUN="+w.Key, "PACELINE_JOB_DUE="+due, "PACELINE_NODE="+req.Node)
 	err := write(r.orderFile(req.Resource), runSpec{
-		Key: w.Key, Command: s.command, Directory: s.directory, Env: env, Cred: s.identity.Cred, Log: log, Result: r.resultFile(req.Resource),
+		Key: w.Key, Command: s.command, Directory: s.directory, Env: env, Cred: s.identity.Cred, Log: log, Secrets: output.Secrets(req), Result: r.resultFile(req.Resource),
 	})
 	if err != nil {
 		return supervisor.Result(err)
