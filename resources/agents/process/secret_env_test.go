@@ -14,7 +14,7 @@ import (
 
 // Whatever an environment file contains, a process gets its bytes unchanged, and each value that it gets is masked.
 func TestEveryVariableOfASecretIsMasked(t *testing.T) {
-	parts := []string{"A=", " B=", " -Dx=", "\n", "\r\n", " ", "'", "'", `"`, `\`, "export ", "#", "\xfc", "ü", "Planted", "Planted", "Planted"}
+	parts := []string{"A=", " B=", " -Dx=", "\n", "\r\n", " ", "'", "'", `"`, `\`, "export ", "#", ":", "\xfc", "ü", "Planted", "Planted", "Planted"}
 	for seed := range uint64(10000) {
 		r, file := rand.New(rand.NewPCG(seed, 0)), "A="
 		for range r.IntN(10) {
@@ -35,7 +35,7 @@ func TestEveryVariableOfASecretIsMasked(t *testing.T) {
 			if strings.Contains(value, string(utf8.RuneError)) {
 				t.Fatalf("%q: the process gets %q", file, value)
 			}
-			for _, printed := range []string{value, resources.CleanText(value, len(value), false)} {
+			for _, printed := range []string{value, value[strings.LastIndexByte(value, ':')+1:], resources.CleanText(value, len(value), false)} {
 				if got := output.Hider(remembered)("<" + printed + ">"); strings.Contains(got, "Planted") {
 					t.Fatalf("%q: %q is shown as %q", file, value, got)
 				}

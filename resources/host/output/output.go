@@ -62,7 +62,7 @@ var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 func Secrets(req resources.Request) []string {
 	values := slices.Clone(req.Earlier)
 	for _, name := range req.Secret {
-		whole := req.Params[name]
+		whole, first := req.Params[name], len(values)
 		values = append(values, whole)
 		variables, _ := secret.Variables(whole)
 		for _, v := range variables {
@@ -74,7 +74,7 @@ func Secrets(req resources.Request) []string {
 				values = append(values, value)
 			}
 		}
-		for line := range strings.Lines(whole) {
+		for line := range strings.Lines(strings.Join(values[first:], "\n")) {
 			if i := strings.LastIndexByte(line, ':'); i >= 0 {
 				values = append(values, strings.Trim(line[i+1:], " \t\r\n\"',}"))
 			}
