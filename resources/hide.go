@@ -23,7 +23,7 @@ func (r *Request) Hide(text string) string {
 	if strings.ContainsRune(all, utf8.RuneError) { // bytes that are not UTF-8 may have been replaced, here or in the text
 		all += "\n" + strings.ReplaceAll(string([]rune(all)), string(utf8.RuneError), "\n")
 	}
-	hidden, pieces := make([]bool, len(text)), strings.Split(strings.ReplaceAll(text, "...", mask), mask)
+	hidden, pieces := make([]bool, len(text)), piecesByEnds(text)
 	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
 		if line = strings.TrimSpace(line); len(line) < SecretMin {
 			continue
@@ -31,9 +31,12 @@ func (r *Request) Hide(text string) string {
 		quoted := strconv.Quote(line) // messages may quote it, or collapse its white space
 		for _, value := range slices.Compact([]string{strings.Join(strings.Fields(line), " "), line, quoted[1 : len(quoted)-1]}) {
 			markSecret(hidden, text, value, false)
-			for i, at := 0, 0; len(pieces) > 1 && i < len(pieces); i++ {
-				markSecret(hidden[at:], pieces[i], value, i > 0 && i < len(pieces)-1)
-				at = min(at+len(pieces[i])+len(mask), len(text))
+			for i := 0; len(pieces) > 0 && i+SecretMin <= len(value); i++ {
+				if part := value[i : i+SecretMin]; pieces[part] != nil && strings.Index(value, part) == i {
+					for _, p := range pieces[part] {
+						markSecret(hidden[p.from:], text[p.from:p.to], value, p.from > 0 && p.to < len(text))
+					}
+				}
 			}
 		}
 	}
@@ -46,6 +49,24 @@ func (r *Request) Hide(text string) string {
 		}
 	}
 	return string(out)
+}
+
+// piece is the part of a text between two masks or cuts, or between one and an end of the text.
+type piece struct{ from, to int }
+
+// piecesByEnds indexes the pieces of a text by their first and by their last SecretMin bytes. Only a secret that contains those can have left
+// a part there, so the cost of masking is not the product of pieces and secrets.
+func piecesByEnds(text string) map[string][]piece {
+	index, from := map[string][]piece{}, 0
+	for part := range strings.SplitSeq(strings.ReplaceAll(text, "...", mask), mask) {
+		if len(part) >= SecretMin && len(part) < len(text) {
+			for _, end := range []string{part[:SecretMin], part[len(part)-SecretMin:]} {
+				index[end] = append(index[end], piece{from, from + len(part)})
+			}
+		}
+		from += len(part) + len(mask)
+	}
+	return index
 }
 
 // markSecret marks the bytes of text that belong to value, also to a part of at least SecretMin bytes that is cut off by the text's
