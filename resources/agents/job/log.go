@@ -116,12 +116,11 @@ func prune(dir string) {
 	}
 }
 
-// maskLog removes the request's secrets from the log of a finished run, and returns its end.
-func maskLog(path string, req resources.Request) string {
+// maskLog removes the request's secrets from the log of a finished run, which an earlier release may have written unmasked.
+func maskLog(path string, req resources.Request) {
 	raw, _ := os.ReadFile(path) // the command may not have started
 	text := output.Hider(output.Secrets(req))(string(raw))
 	if text != string(raw) {
 		_ = os.WriteFile(path, []byte(text), 0o600) // it is also masked when it is read
 	}
-	return text[max(0, len(text)-tailMax):]
 }

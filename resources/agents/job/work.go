@@ -115,6 +115,8 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 		late = true
 	case <-over:
 	}
+	log := Log(r.c.LogDir, req.Resource, n.Key)
+	defer maskLog(log, req) // after the lock is released: it can be slow, and a stop must not wait for it
 	defer r.lock(req.Resource)()
 	var now note
 	if r.notes.Load(req.Resource, &now) && now.Key == n.Key && now.Ended != nil {
@@ -127,7 +129,8 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	stop := r.processRequest(req, resources.Stop)
 	stop.Timeout, stop.Params["kill_after"] = endBudget, fmt.Sprintf("%dms", r.killAfter.Milliseconds())
 	left := r.processes.Run(ctx, stop) // also stops the leftovers of a finished command
-	res := resources.Result{Code: resources.OK, Output: maskLog(Log(r.c.LogDir, req.Resource, n.Key), req)}
+	tail, _, _ := logfile.Tail(log, tailMax) // the command may not have started
+	res := resources.Result{Code: resources.OK, Output: output.Hider(output.Secrets(req))(string(tail))}
 	switch {
 	case ended && e.Code == 0:
 	case ended:
