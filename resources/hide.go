@@ -30,11 +30,11 @@ func (r *Request) Hide(text string) string {
 		}
 		quoted := strconv.Quote(line) // messages may quote it, or collapse its white space
 		for _, value := range slices.Compact([]string{strings.Join(strings.Fields(line), " "), line, quoted[1 : len(quoted)-1]}) {
-			markSecret(hidden, text, value, false)
+			markSecret(hidden, text, value)
 			for i := 0; len(pieces) > 0 && i+SecretMin <= len(value); i++ {
-				if part := value[i : i+SecretMin]; pieces[part] != nil && strings.Index(value, part) == i {
-					for _, p := range pieces[part] {
-						markSecret(hidden[p.from:], text[p.from:p.to], value, p.from > 0 && p.to < len(text))
+				for _, p := range pieces[value[i:i+SecretMin]] {
+					for _, at := range []int{-i, p.to - p.from - SecretMin - i} {
+						markAt(hidden[p.from:], text[p.from:p.to], value, at, p.from > 0 && p.to < len(text))
 					}
 				}
 			}
@@ -70,8 +70,8 @@ func piecesByEnds(text string) map[string][]piece {
 }
 
 // markSecret marks the bytes of text that belong to value, also to a part of at least SecretMin bytes that is cut off by the text's
-// beginning or end. With inner, it may be cut off by both.
-func markSecret(hidden []bool, text, value string, inner bool) {
+// beginning or end.
+func markSecret(hidden []bool, text, value string) {
 	for at := SecretMin - len(value); at <= len(text)-SecretMin; at++ {
 		if last := len(text) - len(value); at >= 0 && at < last {
 			if i := strings.Index(text[at:], value); i >= 0 {
@@ -80,11 +80,16 @@ func markSecret(hidden []bool, text, value string, inner bool) {
 				at = last
 			}
 		}
-		from, to := max(at, 0), min(at+len(value), len(text))
-		if to-from >= SecretMin && text[from:to] == value[from-at:to-at] && (inner || at >= 0 || to-at == len(value)) {
-			for i := from; i < to; i++ {
-				hidden[i] = true
-			}
+		markAt(hidden, text, value, at, false)
+	}
+}
+
+// markAt is markSecret for a value that begins at one offset, which may be negative. With inner, it may be cut off at both ends.
+func markAt(hidden []bool, text, value string, at int, inner bool) {
+	from, to := max(at, 0), min(at+len(value), len(text))
+	if to-from >= SecretMin && text[from:to] == value[from-at:to-at] && (inner || at >= 0 || to-at == len(value)) {
+		for i := from; i < to; i++ {
+			hidden[i] = true
 		}
 	}
 }

@@ -11,11 +11,11 @@ import (
 func BenchmarkHideInAJobLog(b *testing.B) {
 	var req Request
 	for range 7 {
-		key := ""
+		key := "test" // as at the end of each piece
 		for len(key) < 3000 {
 			key += rand.Text()
 		}
-		req.Earlier = append(req.Earlier, key, "DB_NAME=testdb")
+		req.Earlier = append(req.Earlier, key)
 	}
 	for _, dots := range []string{"___", "..."} {
 		var text strings.Builder
