@@ -128,7 +128,7 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	defer done()
 	stop := r.processRequest(req, resources.Stop)
 	stop.Timeout, stop.Params["kill_after"] = endBudget, fmt.Sprintf("%dms", r.killAfter.Milliseconds())
-	left := r.processes.Run(ctx, stop) // also stops the leftovers of a finished command
+	left := r.processes.Run(ctx, stop)       // also stops the leftovers of a finished command
 	tail, _, _ := logfile.Tail(log, tailMax) // the command may not have started
 	res := resources.Result{Code: resources.OK, Output: output.Hider(output.Secrets(req))(string(tail))}
 	switch {
