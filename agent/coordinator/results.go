@@ -63,7 +63,8 @@ func (c *Core) later(r transition.Result, then func(now time.Time)) bool {
 }
 
 // neverRan takes in that a node did not carry an order out. Nothing may be concluded about the resource, and least of all
-// that a stop failed: the intent is forgotten, so that the resource is probed, and the plan is made again.
+// that a stop failed: the intent is forgotten, so that the resource is probed, and the plan is made again. Only a canceled migration
+// with Stays proves something: that its target has no copy.
 func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transition.Action) {
 	text := fmt.Sprintf("%s of %s on %s was not executed%s", r.Operation, r.Resource, r.Node, because(r.ExitReason))
 	m, _ := c.findInFlight(r.Numbers)

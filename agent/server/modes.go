@@ -247,7 +247,7 @@ func transientOf(ns *cib.NodeState, name string) *string {
 	return nil
 }
 
-// commitStatus commits a change of the status that a person asked for; text describes it, and is empty if it changes nothing.
+// commitStatus commits a change of the status that an operator asked for; text describes it, and is empty if it changes nothing.
 func (s *handler) commitStatus(ctx context.Context, q *request, e edit, text string) (*api.ChangeReply, error) {
 	e.statusOnly = true
 	if text == "" {
