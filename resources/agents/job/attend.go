@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -69,15 +71,36 @@ func (o runSpec) run() error {
 			o.Env = append(o.Env, e)
 		}
 	}
+	// A stop sends SIGTERM to this process too. If it exited then, the command's handler would get SIGPIPE at its first output.
+	stopped := make(chan os.Signal, 1)
+	signal.Notify(stopped, syscall.SIGTERM)
+	from, to, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	drained := make(chan struct{})
+	go func() {
+		_, _ = io.Copy(log, from) // the log accepts every write
+		close(drained)
+	}()
 	cmd := &exec.Cmd{
-		Path: "/bin/sh", Args: []string{"sh", "-c", o.Command}, Dir: o.Directory, Env: o.Env, Stdout: log, Stderr: log,
-		SysProcAttr: &syscall.SysProcAttr{Credential: o.Cred}, WaitDelay: pipeDelay,
+		Path: "/bin/sh", Args: []string{"sh", "-c", o.Command}, Dir: o.Directory, Env: o.Env, Stdout: to, Stderr: to,
+		SysProcAttr: &syscall.SysProcAttr{Credential: o.Cred},
 	}
 	err = cmd.Run()
+	to.Close()
+	time.AfterFunc(pipeDelay, func() {
+		if len(stopped) == 0 {
+			from.Close()
+		}
+	})
+	if <-drained; len(stopped) > 0 {
+		return nil // the exit status of an interrupted run is not its result
+	}
 	end := runResult{Key: o.Key, Ended: time.Now()}
 	var exit *exec.ExitError
 	switch {
-	case err == nil, errors.Is(err, exec.ErrWaitDelay): // exit status 0, but a child process kept the output open
+	case err == nil:
 	case errors.As(err, &exit):
 		end.Code, end.How = exit.ExitCode(), exit.String()
 	default:

@@ -275,3 +275,23 @@ func TestBadParameters(t *testing.T) {
 		newBed(t, "", command).run(resources.Start, resources.OK)
 	}
 }
+
+func TestAStoppedRunCanWriteWhileItCleansUp(t *testing.T) {
+	for name, command := range map[string]string{
+		"in the shell":           `trap 'sleep 0.2; echo cleaning; echo done >cleaned; exit' TERM; echo $$ >pid; while :; do sleep 0.05; done`,
+		"after the shell exited": `(trap 'sleep 2.5; echo cleaning; echo done >cleaned; exit' TERM; echo $$ >pid; while :; do sleep 0.05; done); true`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t, nstest.Cgroup(t), command)
+			b.req.Params["directory"] = b.dir
+			b.run(resources.Start, resources.OK)
+			result := make(chan resources.Worked)
+			go func() { result <- b.work("1") }()
+			b.wait("pid")
+			b.run(resources.Stop, resources.OK)
+			if w := <-result; w.Code != resources.NotRunning || b.file("cleaned") == "" || !strings.Contains(b.file("logs/nightly/1.log"), "cleaning") {
+				t.Errorf("got %+v, the file %q and the log %q", w, b.file("cleaned"), b.file("logs/nightly/1.log"))
+			}
+		})
+	}
+}
