@@ -216,6 +216,9 @@ func (w *world) forget(r *rsc, n *node, why string) {
 }
 
 func (w *world) forgetRemoved(r *rsc) {
+	if n := w.byName[r.id]; n != nil && n.kind == kindGuest && !n.online && len(n.running) > 0 {
+		return // only its connection ties a former guest to its container
+	}
 	for _, n := range r.hist.nodes {
 		if !n.checked() || !r.managed && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil { // the source of a migration has yet to stop it
 			continue
