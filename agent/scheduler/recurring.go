@@ -43,7 +43,8 @@ func (w *world) recurs(r *rsc, op *cib.Op) bool {
 // keepMonitors lets an instance keep the monitors of its present role, or get them, if all that would change it turns out to be blocked.
 func (w *world) keepMonitors() {
 	for _, r := range w.all {
-		if r.failed && (r.managed || r.isRemote) && !r.changes() { // no probe at the end of maintenance finds a lost connection again
+		// No probe at the end of maintenance finds a lost connection again. A demotion may wait for dependents, and ends its monitor itself.
+		if r.failed && (r.managed || r.isRemote) && (!r.changes() || r.promotable()) {
 			for _, a := range r.acts {
 				a.need = a.need && (a.cancelOf == "" || !r.failedOn[a.node]) // a cancellation would delete the failure before its recovery
 			}
