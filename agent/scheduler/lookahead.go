@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"maps"
 	"slices"
 )
 
@@ -57,7 +56,7 @@ func (w *world) settledIn(o outlook) *world {
 		l.managesAll = true
 		return planFrom(l, w.cib, w.now).world
 	}
-	for l.crowding = maps.Clone(l.crowding); ; {
+	for l.crowding = map[[2]string]bool{}; ; { // the next plan begins without them
 		known, next := l.count(), w.placedIn(o, l)
 		if next.learnFromEvictions(); l.count() == known {
 			return next
