@@ -117,7 +117,7 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			}
 			for _, c := range p.with {
 				// Resources that belong together move one by one, so they may be apart. Only an ordering restarts r with its primary.
-				if c.mandatory() && (c.score < 0 || (c.pri.failed || !add(c.pri)) && len(spread(c.pri)) == 0) && (c.score > 0) != places(c.pri, n, c.attr) {
+				if c.score <= banned && c.depRole <= x.role && w.meets(n, c) || c.score >= infinity && (c.pri.failed || !add(c.pri)) && len(spread(c.pri)) == 0 {
 					return nil
 				}
 			}
