@@ -26,7 +26,8 @@ var (
 	seeds   = flag.Uint64("seeds", 0, "number of seeds for TestExplore; 0 runs the fixed ones")
 	first   = flag.Uint64("first", 0, "the first of these seeds; 0 picks a fresh one")
 	shrinks = flag.Int("shrink", 1, "how many scenarios to shrink for each violated rule")
-	having  = flag.String("having", "", "skip the seeds whose scenario lacks this text")
+	having  = flag.String("having", "", "skip the seeds whose scenario has too few of these texts, which are separated by commas")
+	least   = flag.Int("least", 1, "how many of the texts of -having a scenario needs")
 	saveTo  = flag.String("save", "", "directory for the scenario, trace and plan input of each reported violation")
 	play    = flag.String("play", "", "a scenario file or a seed for TestPlay")
 	full    = flag.Bool("monitors", false, "trace monitors and notifications too")
@@ -64,6 +65,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
+func isSelected(scenario string) bool {
+	found := slices.DeleteFunc(strings.Split(*having, ","), func(text string) bool { return !strings.Contains(scenario, text) })
+	return len(found) >= *least
+}
+
 func TestExplore(t *testing.T) {
 	from, count := cmp.Or(*first, 1), cmp.Or(*seeds, fixedSeeds)
 	if *seeds > 0 && *first == 0 {
@@ -74,7 +80,7 @@ func TestExplore(t *testing.T) {
 	played, transitions, refused, cpu := 0, 0, 0, time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
 		s, began := Draw(seed), cpuTime(t)
-		if !strings.Contains(s.String(), *having) {
+		if !isSelected(s.String()) {
 			continue
 		}
 		out := Run(t, s, options(NoTrace))
