@@ -265,7 +265,7 @@ func (s *replayed) failedStep(k *record) {
 	case taskMigrateFrom:
 		w.migrateFromFailed(s, k)
 	default:
-		if k.rc == rcFailedPromoted || k.rc == rcPromoted && k.task == taskMonitor || instance.MayBePromoted(k.op) {
+		if k.mayBePromoted() {
 			s.role = rolePromoted
 		} else if s.role < roleStarted {
 			s.role = roleStarted
@@ -277,6 +277,11 @@ func (s *replayed) failedStep(k *record) {
 	if fail > s.fail || s.failure == nil {
 		s.fail, s.failure = max(fail, s.fail), k
 	}
+}
+
+// mayBePromoted reports whether a failure leaves the instance a possible primary, whatever its on-fail says.
+func (h *record) mayBePromoted() bool {
+	return h.rc == rcFailedPromoted || h.rc == rcPromoted && h.task == taskMonitor || instance.MayBePromoted(h.op)
 }
 
 // ignored takes a failure with on-fail=ignore as if it had gone as expected.
@@ -296,7 +301,7 @@ func (s *replayed) ignored(k *record) {
 		s.role = roleUnpromoted
 	case taskMonitor:
 		switch {
-		case k.target == rcPromoted:
+		case k.target == rcPromoted || k.mayBePromoted():
 			s.role = rolePromoted
 		case s.role < roleStarted && k.target != rcNotRunning:
 			s.role = roleStarted
