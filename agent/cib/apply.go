@@ -3,6 +3,7 @@ package cib
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 )
 
@@ -38,16 +39,21 @@ func exactlyOne(conditions ...bool) bool {
 	return at >= 0 && !slices.Contains(conditions[at+1:], true)
 }
 
+func (ch *Change) fieldsSet() (count int) {
+	fields := reflect.ValueOf(ch).Elem()
+	for i := range fields.NumField() {
+		if !fields.Field(i).IsZero() {
+			count++
+		}
+	}
+	return count
+}
+
 // errShape tells of a change that has no or several fields set.
 var errShape = errors.New("a change must have exactly one of its fields set")
 
 func apply(c *CIB, ch *Change, depth int) (*CIB, error) {
-	if !exactlyOne(
-		ch.Batch != nil, ch.Configure != nil, ch.SetOption != nil, ch.SetMeta != nil, ch.SetNodeAttr != nil, ch.PutNode != nil,
-		ch.DropNode != nil, ch.PutConstraint != nil, ch.DropConstraint != nil, ch.NodeStatus != nil, ch.ClearNode != nil,
-		ch.RecordOp != nil, ch.ForgetOps != nil, ch.SetTransient != nil, ch.SetTicket != nil, ch.RecordFence != nil,
-		ch.SetQuorum != nil, ch.SetAccess != nil, ch.RecordStopped != nil,
-	) {
+	if ch.fieldsSet() != 1 {
 		return nil, errShape
 	}
 	switch {
@@ -111,7 +117,7 @@ func (c *CIB) clone() *CIB {
 // with returns a copy of the list with element i replaced, or appended when i is -1.
 func with[T any](list []T, i int, value T) []T {
 	if i < 0 {
-		return append(list[:len(list):len(list)], value)
+		return append(slices.Clip(list), value)
 	}
 	out := slices.Clone(list)
 	out[i] = value
@@ -159,11 +165,11 @@ func setPair(sets []NVSet, names []string, value, newSet string, ids idSource) [
 	}
 	at := slices.IndexFunc(out, func(s NVSet) bool { return s.Rule == nil && s.IDRef == "" })
 	if at < 0 {
-		out = append([]NVSet{{ID: ids.unique(newSet)}}, out...)
+		out = append([]NVSet{{ID: ids(newSet)}}, out...)
 		at = 0
 	}
 	s := &out[at]
-	s.Pairs = with(s.Pairs, -1, NVPair{ID: ids.unique(s.ID + "-" + names[0]), Name: names[0], Value: value})
+	s.Pairs = with(s.Pairs, -1, NVPair{ID: ids(s.ID + "-" + names[0]), Name: names[0], Value: value})
 	return out
 }
 

@@ -31,12 +31,7 @@ func (c *Configuration) whole() error {
 	if slices.Contains(c.Templates, nil) {
 		return errors.New("the configuration has a null entry in its templates")
 	}
-	for _, list := range [][]*Resource{c.Resources, c.Templates} {
-		if err := wholeResources(list, 0); err != nil {
-			return err
-		}
-	}
-	return nil
+	return wholeResources(slices.Concat(c.Resources, c.Templates), 0)
 }
 
 func wholeResources(list []*Resource, depth int) error {
@@ -89,15 +84,9 @@ func (c *CIB) setOptionIn(ch *SetOption) (*CIB, error) {
 	return out, nil
 }
 
-// namesFirst returns all names of an option, beginning with the given one.
+// namesFirst returns all names of an option, preceded by the given one.
 func namesFirst(name string) []string {
-	names := []string{name}
-	for _, other := range OptionNames(name) {
-		if other != name {
-			names = append(names, other)
-		}
-	}
-	return names
+	return append([]string{name}, OptionNames(name)...)
 }
 
 func (c *CIB) setMeta(ch *SetMeta) (*CIB, error) {
@@ -158,19 +147,18 @@ func (c *CIB) setNodeAttr(ch *SetNodeAttr) (*CIB, error) {
 	if ch.Name == "" {
 		return nil, fmt.Errorf("set an attribute of node %q: it has no name", ch.Node)
 	}
-	at := slices.IndexFunc(c.Configuration.Nodes, func(n *Node) bool { return n.Uname == ch.Node })
-	if at < 0 {
-		return nil, fmt.Errorf("set attribute %q: there is no node %q%s", ch.Name, ch.Node, didYouMean(ch.Node, c.Configuration.nodeNames()))
+	at, err := c.Configuration.nodeIndex(ch.Node)
+	if err != nil {
+		return nil, fmt.Errorf("set attribute %q: %w", ch.Name, err)
 	}
 	next := *c.Configuration.Nodes[at]
+	var changed bool
+	next.Attributes, changed = changePair(next.Attributes, []string{ch.Name}, ch.Value, "nodes-"+next.ID, c.Configuration.idSource())
+	if !changed {
+		return c, nil
+	}
 	if ch.Value == nil {
-		var changed bool
-		if next.Attributes, changed = dropPair(next.Attributes, []string{ch.Name}); !changed {
-			return c, nil
-		}
 		next.Attributes = c.Configuration.withoutEmpty(next.Attributes)
-	} else {
-		next.Attributes = setPair(next.Attributes, []string{ch.Name}, *ch.Value, "nodes-"+next.ID, c.Configuration.idSource())
 	}
 	out := c.clone()
 	out.Configuration.Nodes = with(c.Configuration.Nodes, at, &next)

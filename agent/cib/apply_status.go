@@ -137,7 +137,7 @@ func (c *CIB) setTransient(ch *SetTransient) (*CIB, error) {
 	}
 	changed := true
 	out, err := c.replaceState(ch.NodeID, fmt.Sprintf("set transient attribute %q", ch.Name), func(n *NodeState) {
-		n.Attributes, changed = changePair(n.Attributes, []string{ch.Name}, ch.Value, "status-"+n.ID, noIDs())
+		n.Attributes, changed = changePair(n.Attributes, []string{ch.Name}, ch.Value, "status-"+n.ID, FitID) // IDs made from the node's cannot clash
 	})
 	if err == nil && !changed {
 		return c, nil

@@ -73,18 +73,24 @@ func (c *Configuration) WithOperationValue(resource, operation, interval, name s
 
 // WithNodeUtilization returns the configuration with one capacity of a node set, or (with a nil value) deleted.
 func (c *Configuration) WithNodeUtilization(node, name string, value *string) (*Configuration, error) {
-	at := slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.Uname == node })
-	if at < 0 {
-		return nil, fmt.Errorf("there is no node %q%s", node, didYouMean(node, c.nodeNames()))
+	at, err := c.nodeIndex(node)
+	if err != nil {
+		return nil, err
 	}
 	next := *c.Nodes[at]
-	var err error
 	if next.Utilization, err = withPair(next.Utilization, "nodes-"+next.ID+"-utilization", name, value, c.idSource()); err != nil {
 		return nil, err
 	}
 	out := *c
 	out.Nodes = with(c.Nodes, at, &next)
 	return &out, nil
+}
+
+func (c *Configuration) nodeIndex(name string) (int, error) {
+	if at := slices.Index(c.nodeNames(), name); at >= 0 {
+		return at, nil
+	}
+	return 0, fmt.Errorf("there is no node %q%s", name, didYouMean(name, c.nodeNames()))
 }
 
 func withPair(sets []NVSet, id, name string, value *string, ids idSource) ([]NVSet, error) {

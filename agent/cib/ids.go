@@ -7,30 +7,22 @@ import (
 )
 
 // idSource makes IDs that the document does not have yet.
-type idSource struct {
-	taken func() map[string]bool
-}
-
-// unique returns the ID, made fit for a document, with a number appended where it is taken.
-func (s idSource) unique(want string) string {
-	want = FitID(want)
-	taken := s.taken()
-	id := want
-	for n := 0; taken[id]; n++ {
-		id = want + "-" + strconv.Itoa(n)
-	}
-	taken[id] = true
-	return id
-}
+type idSource func(want string) string
 
 func (c *Configuration) idSource() idSource {
 	var taken map[string]bool
-	return idSource{func() map[string]bool {
+	return func(want string) string {
 		if taken == nil {
 			taken = c.idSet()
 		}
-		return taken
-	}}
+		want = FitID(want)
+		id := want
+		for n := 0; taken[id]; n++ {
+			id = want + "-" + strconv.Itoa(n)
+		}
+		taken[id] = true
+		return id
+	}
 }
 
 func (c *Configuration) idSet() map[string]bool {
@@ -39,11 +31,6 @@ func (c *Configuration) idSet() map[string]bool {
 		set[named.id] = true
 	}
 	return set
-}
-
-// noIDs is for parts of the status, where IDs are made from the node's and cannot clash.
-func noIDs() idSource {
-	return idSource{func() map[string]bool { return map[string]bool{} }}
 }
 
 // FitID replaces what an XML ID may not hold: it starts with a letter or '_' and holds letters, digits, '.', '-' and '_'.
@@ -107,10 +94,7 @@ func (c *Configuration) ids() []namedID {
 		l.sets("instance_attributes", n.Attributes)
 		l.sets("utilization", n.Utilization)
 	}
-	for _, t := range c.Templates {
-		l.resource(t)
-	}
-	for _, r := range c.Resources {
+	for _, r := range slices.Concat(c.Templates, c.Resources) {
 		l.resource(r)
 	}
 	for _, k := range c.Constraints {

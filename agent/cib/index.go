@@ -1,5 +1,7 @@
 package cib
 
+import "cmp"
+
 // Index finds what references point at, in one pass over a configuration. It is a snapshot: it belongs to the
 // configuration that it was made of.
 type Index struct {
@@ -126,8 +128,5 @@ func (x *Index) Pair(p *NVPair) (name, value string, ok bool) {
 	if target == nil || target.IDRef != "" {
 		return p.Name, "", false
 	}
-	if name = p.Name; name == "" {
-		name = target.Name
-	}
-	return name, target.Value, !target.NoValue
+	return cmp.Or(p.Name, target.Name), target.Value, !target.NoValue
 }

@@ -40,9 +40,11 @@ func (r *OpRecord) SetOutput(text string) {
 }
 
 // Output returns what SetOutput recorded.
-func (r *OpRecord) Output() string {
-	for _, a := range r.Extra {
-		if a.Name == outputAttribute {
+func (r *OpRecord) Output() string { return attrValue(r.Extra, outputAttribute) }
+
+func attrValue(list []Attr, name string) string {
+	for _, a := range list {
+		if a.Name == name {
 			return a.Value
 		}
 	}

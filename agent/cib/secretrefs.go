@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -79,14 +80,8 @@ type valueWalk struct {
 
 func (w valueWalk) resource(owner string, r *Resource) {
 	w.sets(owner, r.Params, r.Meta)
-	ops := r.Operations.Ops
-	if to := w.index.Operations[r.Operations.IDRef]; r.Operations.IDRef != "" && to != nil {
-		ops = to.Ops
-	}
-	for _, op := range ops {
-		if to := w.index.Ops[op.IDRef]; op.IDRef != "" && to != nil {
-			op = to
-		}
+	for _, op := range cmp.Or(w.index.Operations[r.Operations.IDRef], &r.Operations).Ops {
+		op = cmp.Or(w.index.Ops[op.IDRef], op)
 		w.sets(owner, op.Params, op.Meta)
 	}
 	if r.Bundle != nil {
@@ -98,16 +93,9 @@ func (w valueWalk) resource(owner string, r *Resource) {
 
 func (w valueWalk) sets(owner string, lists ...[]NVSet) {
 	for _, set := range slices.Concat(lists...) {
-		if to := w.index.Sets[set.IDRef]; set.IDRef != "" && to != nil {
-			set = *to
-		}
-		for _, p := range set.Pairs {
-			if to := w.index.Pairs[p.IDRef]; p.IDRef != "" && to != nil {
-				if p.Value = to.Value; p.Name == "" {
-					p.Name = to.Name
-				}
-			}
-			w.visit(owner, p.Name, p.Value)
+		for _, p := range cmp.Or(w.index.Sets[set.IDRef], &set).Pairs {
+			to := cmp.Or(w.index.Pairs[p.IDRef], &p)
+			w.visit(owner, cmp.Or(p.Name, to.Name), to.Value)
 		}
 	}
 }

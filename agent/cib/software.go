@@ -25,18 +25,17 @@ type Software struct {
 // String returns the value of SoftwareAttribute; empty where there is nothing to report.
 func (s Software) String() string {
 	var words []string
-	if s.Pacemaker != "" {
-		words = append(words, "pacemaker="+s.Pacemaker)
+	add := func(name, value string) {
+		if value != "" {
+			words = append(words, name+"="+value)
+		}
 	}
-	if s.Keepalived != "" {
-		words = append(words, "keepalived="+s.Keepalived)
-	}
+	add("pacemaker", s.Pacemaker)
+	add("keepalived", s.Keepalived)
 	for _, a := range s.Addresses {
 		words = append(words, "address="+a)
 	}
-	if s.SBDWatcher != "" {
-		words = append(words, "sbd="+s.SBDWatcher)
-	}
+	add("sbd", s.SBDWatcher)
 	return strings.Join(words, " ")
 }
 

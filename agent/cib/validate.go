@@ -53,10 +53,7 @@ func ValidateConfiguration(c *Configuration) []Problem {
 	j.ids()
 	j.options()
 	j.nodes()
-	for _, t := range c.Templates {
-		j.resource(t, nil)
-	}
-	for _, r := range c.Resources {
+	for _, r := range slices.Concat(c.Templates, c.Resources) {
 		j.resource(r, nil)
 	}
 	for _, k := range c.Constraints {
@@ -104,6 +101,13 @@ func (j *judge) error(attribute, format string, args ...any) {
 
 func (j *judge) warn(attribute, format string, args ...any) {
 	j.add(SeverityWarning, attribute, "", format, args...)
+}
+
+// required reports an attribute that has no value.
+func (j *judge) required(attribute, value, message string) {
+	if value == "" {
+		j.error(attribute, "%s", message)
+	}
 }
 
 // lookup returns what a reference points at, and reports it if that is missing.
@@ -166,21 +170,18 @@ func (j *judge) ids() {
 }
 
 func (j *judge) options() {
-	for i := range j.c.Options {
-		s := &j.c.Options[i]
+	for _, s := range j.c.Options {
 		j.on("cluster option set", s.ID)
 		// Agents keep values of their own in sets of their own.
-		j.set("", s, clusterOptions, s.ID == BootstrapSet || len(j.c.Options) == 1)
+		j.set("", &s, clusterOptions, s.ID == BootstrapSet || len(j.c.Options) == 1)
 	}
-	for i := range j.c.RscDefaults {
-		s := &j.c.RscDefaults[i]
+	for _, s := range j.c.RscDefaults {
 		j.on("rsc_defaults", s.ID)
-		j.set("", s, metaAttributes, false)
+		j.set("", &s, metaAttributes, false)
 	}
-	for i := range j.c.OpDefaults {
-		s := &j.c.OpDefaults[i]
+	for _, s := range j.c.OpDefaults {
 		j.on("op_defaults", s.ID)
-		j.set("", s, operationAttributes, false)
+		j.set("", &s, operationAttributes, false)
 	}
 }
 
@@ -191,8 +192,7 @@ func (j *judge) set(where string, s *NVSet, table []Known, closed bool) {
 		j.error("id", "the set has no ID")
 	}
 	j.setFrame(where, s)
-	for i := range s.Pairs {
-		p := &s.Pairs[i]
+	for _, p := range s.Pairs {
 		if p.IDRef != "" || p.Name == "" {
 			continue
 		}
@@ -203,13 +203,8 @@ func (j *judge) set(where string, s *NVSet, table []Known, closed bool) {
 		case found:
 			j.value(where+p.Name, p.Value, known)
 		default:
-			near := Near(p.Name, spellings(table))
-			hint := ""
-			if near != "" {
-				hint = fmt.Sprintf("did you mean %q?", near)
-			}
-			if closed && !slices.Contains(markedNames(j.c.Options), p.Name) || near != "" {
-				j.add(SeverityWarning, where+p.Name, hint, "unknown name")
+			if near := didYouMean(p.Name, spellings(table)); near != "" || closed && !slices.Contains(markedNames(j.c.Options), p.Name) {
+				j.warn(where+p.Name, "unknown name%s", near)
 			}
 		}
 	}
@@ -227,8 +222,7 @@ func (j *judge) setFrame(where string, s *NVSet) {
 		j.rule(where+"rule", s.Rule, 0)
 	}
 	seen := map[string]bool{}
-	for i := range s.Pairs {
-		p := &s.Pairs[i]
+	for _, p := range s.Pairs {
 		switch {
 		case p.IDRef != "":
 			if target, ok := lookup(j, where+"id-ref", "pair", p.IDRef, j.index.Pairs); ok && target.IDRef != "" {
@@ -274,9 +268,7 @@ func (j *judge) nodes() {
 		} else if other, taken := names[n.Uname]; taken {
 			j.error("uname", "the nodes with IDs %q and %q have the same name", other, n.ID)
 		}
-		if n.ID == "" {
-			j.error("id", "the node has no ID")
-		}
+		j.required("id", n.ID, "the node has no ID")
 		names[n.Uname] = n.ID
 		j.value("type", n.Type, enum(NodeMember, NodePing, NodeRemote))
 		j.value("score", n.Score, anyScore)

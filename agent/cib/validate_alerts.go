@@ -82,9 +82,7 @@ func (j *judge) alerts() {
 	for i := range j.c.Alerts {
 		a := &j.c.Alerts[i]
 		j.on("alert", a.ID)
-		if a.ID == "" {
-			j.error("id", "the alert has no ID")
-		}
+		j.required("id", a.ID, "the alert has no ID")
 		if a.Path == "" {
 			j.error("path", "the alert has no program path")
 		} else if native := a.Path == AlertMail || a.Path == AlertWebhook; !native && !strings.HasPrefix(a.Path, "/") {

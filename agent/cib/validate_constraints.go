@@ -138,9 +138,7 @@ func (j *judge) order(o *Order) {
 }
 
 func (j *judge) ticket(t *RscTicket) {
-	if t.Ticket == "" {
-		j.error("ticket", "it specifies no ticket")
-	}
+	j.required("ticket", t.Ticket, "it specifies no ticket")
 	if (t.Resource == "") == (len(t.Sets) == 0) {
 		j.error("rsc", "exactly one of rsc and resource sets is required")
 	}
@@ -216,9 +214,7 @@ func (j *judge) tags() {
 	known := j.c.idSet()
 	for _, t := range j.c.Tags {
 		j.on("tag", t.ID)
-		if t.ID == "" {
-			j.error("id", "the tag has no ID")
-		}
+		j.required("id", t.ID, "the tag has no ID")
 		if len(t.Refs) == 0 {
 			j.error("", "the tag is empty")
 		}
@@ -234,16 +230,12 @@ func (j *judge) acls() {
 	roles := map[string]bool{}
 	for _, r := range j.c.ACLs.Roles {
 		j.on("acl_role", r.ID)
-		if r.ID == "" {
-			j.error("id", "the role has no ID")
-		}
+		j.required("id", r.ID, "the role has no ID")
 		roles[r.ID] = true
 		for _, p := range r.Permissions {
 			where := strings.TrimSpace("permission " + p.ID)
 			j.value(where+": kind", p.Kind, enum("read", "write", "deny"))
-			if p.Kind == "" {
-				j.error(where+": kind", "the permission has no kind: expected read, write or deny")
-			}
+			j.required(where+": kind", p.Kind, "the permission has no kind: expected read, write or deny")
 			if !exactlyOne(p.XPath != "", p.Reference != "", p.ObjectType != "") {
 				j.error(where, "exactly one of xpath, reference and object-type is required")
 			}
@@ -266,9 +258,7 @@ func (j *judge) acls() {
 func (j *judge) aclTargets(sort string, targets []ACLTarget, roles map[string]bool) {
 	for _, t := range targets {
 		j.on(sort, t.ID)
-		if t.ID == "" {
-			j.error("id", "it has no ID")
-		}
+		j.required("id", t.ID, "it has no ID")
 		for _, role := range t.Roles {
 			lookup(j, "role", "role", role, roles)
 		}

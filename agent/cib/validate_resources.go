@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,9 +82,7 @@ func (j *judge) agent(r *Resource) {
 	case a.Class != "ocf" && a.Provider != "":
 		j.error("provider", "an agent of class %s cannot have a provider (got %q): only ocf agents do", a.Class, a.Provider)
 	}
-	if a.Type == "" {
-		j.error("type", "the agent has no type")
-	}
+	j.required("type", a.Type, "the agent has no type")
 }
 
 func (j *judge) operations(r *Resource) {
@@ -119,10 +118,7 @@ func (j *judge) operations(r *Resource) {
 			j.set(where+": meta ", &op.Meta[i], operationAttributes, false)
 		}
 		j.freeSets(where+": params ", op.Params)
-		ms, err := ParseMilliseconds(op.Interval)
-		if op.Interval == "" {
-			ms, err = 0, nil
-		}
+		ms, err := ParseMilliseconds(cmp.Or(op.Interval, "0"))
 		if err != nil {
 			continue
 		}
@@ -140,33 +136,21 @@ func (j *judge) bundle(r *Resource) {
 		j.error("", "the bundle has no container: docker or podman is required")
 		return
 	}
-	if err := checkEnum(b.Runtime, []string{"docker", "podman", "rkt"}); err != nil {
-		j.error("container", "%s", err)
-	}
+	j.value("container", b.Runtime, enum("docker", "podman", "rkt"))
 	if len(r.Children) > 1 {
 		j.error("", "the bundle contains %d resources: at most one primitive is allowed", len(r.Children))
 	}
-	option := func(list []Attr, name string) string {
-		at := slices.IndexFunc(list, func(a Attr) bool { return a.Name == name })
-		if at < 0 {
-			return ""
-		}
-		return list[at].Value
-	}
-	if option(b.Options, "image") == "" {
+	if attrValue(b.Options, "image") == "" {
 		j.error(b.Runtime+" image", "the container has no image")
 	}
 	for _, count := range []struct{ name, least string }{{"replicas", "1"}, {"replicas-per-host", "1"}, {"promoted-max", "0"}, {"masters", "0"}} {
-		j.value(b.Runtime+" "+count.name, option(b.Options, count.name), Known{Type: TypeInteger, Min: count.least, Max: strconv.Itoa(InstancesMax)})
+		j.value(b.Runtime+" "+count.name, attrValue(b.Options, count.name), Known{Type: TypeInteger, Min: count.least, Max: strconv.Itoa(InstancesMax)})
 	}
-	network := b.Network
-	if network == nil {
-		network = &BundleNet{}
-	}
-	if len(r.Children) == 1 && option(network.Options, "ip-range-start") == "" && option(network.Options, "control-port") == "" {
+	network := cmp.Or(b.Network, &BundleNet{})
+	if len(r.Children) == 1 && attrValue(network.Options, "ip-range-start") == "" && attrValue(network.Options, "control-port") == "" {
 		j.error("network", "a bundle with a primitive needs ip-range-start or control-port, so that the cluster can connect to the container")
 	}
-	j.value("network control-port", option(network.Options, "control-port"), anyPort)
+	j.value("network control-port", attrValue(network.Options, "control-port"), anyPort)
 	for _, p := range network.Ports {
 		where := "port-mapping " + p.ID
 		if (p.Port == "") == (p.Range == "") {

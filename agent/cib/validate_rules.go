@@ -45,9 +45,7 @@ func (j *judge) rule(where string, r *Rule, depth int) {
 			j.dateExpr(where, x.Date)
 		case x.Resource != nil:
 		case x.Operation != nil:
-			if x.Operation.Name == "" {
-				j.error(where+": op_expression", "it has no operation name")
-			}
+			j.required(where+": op_expression", x.Operation.Name, "it has no operation name")
 			j.value(where+": op_expression interval", x.Operation.Interval, Known{Type: TypeTime})
 		default:
 			j.error(where, "it has an empty expression")
@@ -59,13 +57,9 @@ var comparisons = []string{"lt", "gt", "lte", "gte", "eq", "ne"}
 
 func (j *judge) attributeExpr(where string, x *AttributeExpr) {
 	where += ": expression " + x.Attribute
-	if x.Attribute == "" {
-		j.error(where+"attribute", "the expression has no attribute")
-	}
+	j.required(where+"attribute", x.Attribute, "the expression has no attribute")
 	j.value(where+": operation", x.Operation, enum(append([]string{"defined", "not_defined"}, comparisons...)...))
-	if x.Operation == "" {
-		j.error(where+": operation", "the expression has no operation")
-	}
+	j.required(where+": operation", x.Operation, "the expression has no operation")
 	j.value(where+": type", x.Type, enum("string", "integer", "number", "version"))
 	j.value(where+": value-source", x.ValueSource, enum("literal", "param", "meta"))
 	if slices.Contains(comparisons, x.Operation) && x.Value == "" && x.Type != "" && x.Type != "string" {
@@ -90,13 +84,9 @@ func (j *judge) dateExpr(where string, x *DateExpr) {
 	j.value(where+": operation", x.Operation, enum("gt", "lt", "in_range", "date_spec"))
 	switch x.Operation {
 	case "gt":
-		if x.Start == "" {
-			j.error(where+": start", "operation gt needs a start")
-		}
+		j.required(where+": start", x.Start, "operation gt needs a start")
 	case "lt":
-		if x.End == "" {
-			j.error(where+": end", "operation lt needs an end")
-		}
+		j.required(where+": end", x.End, "operation lt needs an end")
 	case "", "in_range":
 		if x.Start == "" && x.End == "" {
 			j.error(where, "operation in_range needs a start or an end")

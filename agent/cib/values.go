@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Infinity is the greatest score; its negative forbids. Scores saturate there.
@@ -24,13 +25,7 @@ func ParseScore(text string) (int, error) {
 	if t == "" {
 		return 0, fmt.Errorf("invalid score %q: expected an integer, INFINITY or -INFINITY", text)
 	}
-	n, err := strconv.Atoi(t)
-	switch {
-	case err != nil && t[0] == '-': // only the range can be wrong
-		n = -Infinity
-	case err != nil:
-		n = Infinity
-	}
+	n, _ := strconv.Atoi(t) // out of range, it returns the nearest integer
 	return clampScore(n), nil
 }
 
@@ -108,8 +103,8 @@ func ParseMilliseconds(text string) (int64, error) {
 		return 0, notDuration(text)
 	}
 	rest := t[len(number):]
-	if fraction := strings.TrimLeft(strings.TrimPrefix(rest, "."), "0123456789"); strings.HasPrefix(rest, ".") {
-		rest = fraction
+	if fraction, ok := strings.CutPrefix(rest, "."); ok {
+		rest = strings.TrimLeft(fraction, "0123456789")
 	}
 	var unit int64
 	switch strings.ToLower(strings.TrimSpace(rest)) {
@@ -143,13 +138,13 @@ func scaleMilliseconds(text string, n, unit int64) (int64, error) {
 // parseISODuration reads what follows the P.
 func parseISODuration(text, t string) (int64, error) {
 	var total int64
-	inTime, any := false, false
+	units, inTime, any := isoDateUnits, false, false
 	for t != "" {
 		if t[0] == 'T' || t[0] == 't' {
 			if inTime {
 				return 0, notDuration(text)
 			}
-			inTime, t = true, t[1:]
+			units, inTime, t = isoTimeUnits, true, t[1:]
 			continue
 		}
 		end := len(t) - len(strings.TrimLeft(t, "0123456789"))
@@ -157,7 +152,7 @@ func parseISODuration(text, t string) (int64, error) {
 			return 0, notDuration(text)
 		}
 		n, err := strconv.ParseInt(t[:end], 10, 64)
-		unit := isoUnit(t[end], inTime)
+		unit := units[unicode.ToUpper(rune(t[end]))]
 		if err != nil || unit == 0 {
 			return 0, notDuration(text)
 		}
@@ -177,31 +172,8 @@ func parseISODuration(text, t string) (int64, error) {
 	return total, nil
 }
 
-func isoUnit(letter byte, inTime bool) int64 {
-	switch letter {
-	case 'Y', 'y':
-		if !inTime {
-			return 365 * msDay
-		}
-	case 'M', 'm':
-		if inTime {
-			return msMinute
-		}
-		return 30 * msDay
-	case 'W', 'w':
-		if !inTime {
-			return 7 * msDay
-		}
-	case 'D', 'd':
-		if !inTime {
-			return msDay
-		}
-	case 'H', 'h':
-		if inTime {
-			return msHour
-		}
-	case 'S', 's':
-		return msSecond // also before the T, as Pacemaker reads P10S
-	}
-	return 0
-}
+// The units of an ISO 8601 duration, before and after its T. Seconds count in both parts, as Pacemaker reads P10S.
+var (
+	isoDateUnits = map[rune]int64{'Y': 365 * msDay, 'M': 30 * msDay, 'W': 7 * msDay, 'D': msDay, 'S': msSecond}
+	isoTimeUnits = map[rune]int64{'H': msHour, 'M': msMinute, 'S': msSecond}
+)

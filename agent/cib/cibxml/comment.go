@@ -82,10 +82,8 @@ func commentOf(e *etree.Element) string {
 }
 
 func firstElement(e *etree.Element) *etree.Element {
-	for _, token := range e.Child {
-		if child, ok := token.(*etree.Element); ok {
-			return child
-		}
+	for child := range e.ChildElementsSeq() {
+		return child
 	}
 	return nil
 }

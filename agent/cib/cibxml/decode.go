@@ -26,10 +26,7 @@ type Warning struct {
 
 // String returns the warning as one line.
 func (w Warning) String() string {
-	if w.Line == 0 {
-		return w.Path + ": " + w.Message
-	}
-	return fmt.Sprintf("line %d: %s: %s", w.Line, w.Path, w.Message)
+	return (*DocumentError)(&w).Error()
 }
 
 // DocumentError tells where a document cannot be read.
@@ -179,9 +176,9 @@ func (d *decoder) line(e *etree.Element) int {
 			found = d.lineOf(n)
 			return
 		}
-		for _, child := range x.Child {
-			if c, ok := child.(*etree.Element); ok && found == 0 {
-				walk(c)
+		for child := range x.ChildElementsSeq() {
+			if found == 0 {
+				walk(child)
 			}
 		}
 	}

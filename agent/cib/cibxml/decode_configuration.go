@@ -1,6 +1,7 @@
 package cibxml
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/beevik/etree"
@@ -9,6 +10,8 @@ import (
 )
 
 func none(visit) {}
+
+func onlyID(id *string) func(visit) { return func(v visit) { v("id", id) } }
 
 func (d *decoder) configuration(e *etree.Element, c *cib.Configuration) {
 	d.attrs(e, none, nil)
@@ -73,7 +76,7 @@ func (d *decoder) object(e *etree.Element, c *cib.Configuration) bool {
 		c.Topology = append(c.Topology, l)
 	case "tag":
 		t := cib.Tag{Comment: commentOf(e)}
-		d.attrs(e, func(v visit) { v("id", &t.ID) }, nil)
+		d.attrs(e, onlyID(&t.ID), nil)
 		t.Refs = d.refs(e, "obj_ref")
 		c.Tags = append(c.Tags, t)
 	case "acl_user":
@@ -235,10 +238,7 @@ func (d *decoder) operations(e *etree.Element, o *cib.Operations) {
 }
 
 func (d *decoder) bundlePart(e *etree.Element, r *cib.Resource) {
-	b := r.Bundle
-	if b == nil {
-		b = &cib.Bundle{}
-	}
+	b := cmp.Or(r.Bundle, &cib.Bundle{})
 	switch e.Tag {
 	case "docker", "podman", "rkt":
 		if b.Runtime != "" {
@@ -321,7 +321,7 @@ func (d *decoder) refs(e *etree.Element, tag string) []string {
 	var ids []string
 	for child := range d.children(e, tag) {
 		var id string
-		d.leafAttrs(child, func(v visit) { v("id", &id) }, nil)
+		d.leafAttrs(child, onlyID(&id), nil)
 		ids = append(ids, id)
 	}
 	return ids
@@ -372,7 +372,7 @@ func (d *decoder) aclPermission(e *etree.Element) (cib.ACLPermission, bool) {
 // aclUser reads a user of schema 1, who has roles or permissions of his own. These become a role.
 func (d *decoder) aclUser(e *etree.Element, acls *cib.ACLs) {
 	t := cib.ACLTarget{Comment: commentOf(e)}
-	d.attrs(e, func(v visit) { v("id", &t.ID) }, nil)
+	d.attrs(e, onlyID(&t.ID), nil)
 	own := cib.ACLRole{ID: cib.FitID("auto-" + t.ID)}
 	for _, child := range e.ChildElements() {
 		if p, ok := d.aclPermission(child); ok {

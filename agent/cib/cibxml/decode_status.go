@@ -87,16 +87,8 @@ func (d *decoder) tickets(e *etree.Element, s *cib.Status) {
 
 // oldTicket puts a pair like granted-ticket-T=true into the state of ticket T.
 func oldTicket(pair cib.NVPair, s *cib.Status) bool {
-	prefixes := []struct {
-		text  string
-		field func(*cib.TicketState) *string
-	}{
-		{"granted-ticket-", func(t *cib.TicketState) *string { return &t.Granted }},
-		{"last-granted-", func(t *cib.TicketState) *string { return &t.LastGranted }},
-		{"standby-", func(t *cib.TicketState) *string { return &t.Standby }},
-	}
-	for _, p := range prefixes {
-		id, found := strings.CutPrefix(pair.Name, p.text)
+	for _, prefix := range []string{"granted-ticket-", "last-granted-", "standby-"} {
+		id, found := strings.CutPrefix(pair.Name, prefix)
 		if !found || id == "" {
 			continue
 		}
@@ -110,7 +102,14 @@ func oldTicket(pair cib.NVPair, s *cib.Status) bool {
 			state = &cib.TicketState{ID: id}
 			s.Tickets = append(s.Tickets, state)
 		}
-		*p.field(state) = pair.Value
+		switch prefix {
+		case "granted-ticket-":
+			state.Granted = pair.Value
+		case "last-granted-":
+			state.LastGranted = pair.Value
+		default:
+			state.Standby = pair.Value
+		}
 		return true
 	}
 	return false

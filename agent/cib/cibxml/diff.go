@@ -44,14 +44,7 @@ func (d Difference) String() string {
 	case d.Kind == Removed:
 		return strings.TrimSpace("- " + text + " " + d.Old)
 	}
-	return fmt.Sprintf("~ %s: %s -> %s", text, orNothing(d.Old), orNothing(d.New))
-}
-
-func orNothing(value string) string {
-	if value == "" {
-		return `""`
-	}
-	return value
+	return fmt.Sprintf("~ %s: %s -> %s", text, cmp.Or(d.Old, `""`), cmp.Or(d.New, `""`))
 }
 
 // Diff lists the differences between two configurations in document order; it is empty exactly if they are equal (an empty
@@ -106,8 +99,7 @@ type objects struct {
 
 func objectsOf(c *cib.Configuration) *objects {
 	x := &encoder{lenient: true}
-	root := etree.NewElement("configuration")
-	x.configuration(root, c)
+	root := x.configuration(c)
 	o := &objects{at: map[string]*object{}}
 	for _, section := range root.ChildElements() {
 		at := slices.Index(sections, section.Tag)
@@ -283,18 +275,15 @@ func below(path string, child *etree.Element) string {
 	label := ""
 	switch child.Tag {
 	case "nvpair":
-		if label = attr("name"); label == "" {
-			label = "@" + attr("id-ref")
-		}
+		label = cmp.Or(attr("name"), "@"+attr("id-ref"))
 	case "meta_attributes":
 		label = "meta"
 	case "instance_attributes":
 		label = "params"
-	case "operations", "resource_ref", "obj_ref", "role":
+	case "operations":
+		label = "operations"
+	case "resource_ref", "obj_ref", "role":
 		label = attr("id")
-		if child.Tag == "operations" {
-			label = "operations"
-		}
 	case "op":
 		label = "op " + attr("name")
 		if interval := attr("interval"); interval != "" && interval != "0" {
@@ -341,31 +330,22 @@ func parts(e *etree.Element) []string {
 		}
 	}
 	for _, child := range e.ChildElements() {
-		name, _ := xpath.Attribute(child, "name")
-		id, _ := xpath.Attribute(child, "id")
 		switch child.Tag {
 		case "nvpair":
-			value, has := xpath.Attribute(child, "value")
-			value = masked(child, "value", value)
-			if name == "" {
-				name, _ = xpath.Attribute(child, "id-ref")
-				name = "@" + name
+			word := cmp.Or(child.SelectAttrValue("name", ""), "@"+child.SelectAttrValue("id-ref", ""))
+			if value, has := xpath.Attribute(child, "value"); has {
+				word += "=" + quoted(masked(child, "value", value))
 			}
-			if has {
-				name += "=" + quoted(value)
-			}
-			words = append(words, name)
+			words = append(words, word)
 			continue
 		case "resource_ref", "obj_ref", "role":
-			words = append(words, id)
+			words = append(words, child.SelectAttrValue("id", ""))
 			continue
-		case "meta_attributes":
-			words = append(words, "meta")
-		case "instance_attributes":
-			words = append(words, "params")
+		case "meta_attributes", "instance_attributes":
+			words = append(words, below("", child))
 		case "operations":
 		case "op":
-			words = append(words, "op "+name)
+			words = append(words, "op "+child.SelectAttrValue("name", ""))
 		default:
 			words = append(words, child.Tag)
 		}

@@ -1,6 +1,7 @@
 package cibxml
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -38,20 +39,15 @@ func Export(w io.Writer, c *cib.CIB) error {
 // Exported is the CIB as Pacemaker's tools, and programs that read their answers, want to be told it: with the schema and the feature set.
 func Exported(c *cib.CIB) *cib.CIB {
 	out := *c
-	if out.Header.ValidateWith == "" {
-		out.Header.ValidateWith = SchemaName
-	}
-	if out.Header.FeatureSet == "" {
-		out.Header.FeatureSet = featureSet
-	}
+	out.Header.ValidateWith = cmp.Or(c.Header.ValidateWith, SchemaName)
+	out.Header.FeatureSet = cmp.Or(c.Header.FeatureSet, featureSet)
 	return &out
 }
 
 // EncodeConfiguration writes the configuration alone, with <configuration> as the root.
 func EncodeConfiguration(w io.Writer, c *cib.Configuration) error {
 	x := &encoder{}
-	root := etree.NewElement("configuration")
-	x.configuration(root, c)
+	root := x.configuration(c)
 	return x.write(w, root)
 }
 
@@ -59,8 +55,7 @@ func EncodeConfiguration(w io.Writer, c *cib.Configuration) error {
 // DecodeObjects reads them.
 func EncodeObjects(c *cib.Configuration) ([]string, error) {
 	x := &encoder{}
-	root := etree.NewElement("configuration")
-	x.configuration(root, c)
+	root := x.configuration(c)
 	if x.err != nil {
 		return nil, x.err
 	}
@@ -68,7 +63,9 @@ func EncodeObjects(c *cib.Configuration) ([]string, error) {
 	for _, section := range root.ChildElements() {
 		for _, e := range section.ChildElements() {
 			if section.Tag == "rsc_defaults" || section.Tag == "op_defaults" {
-				e = x.only(section.Tag, e)
+				parent := etree.NewElement(section.Tag) // the element alone does not tell its section
+				parent.AddChild(e)
+				e = parent
 			}
 			doc := etree.NewDocumentWithRoot(e.Copy())
 			doc.WriteSettings.CanonicalAttrVal = true
@@ -102,13 +99,6 @@ func (x *encoder) write(w io.Writer, root *etree.Element) error {
 		return fmt.Errorf("write the document: %w", err)
 	}
 	return nil
-}
-
-// only wraps an element into its section, for elements that do not tell it by themselves.
-func (x *encoder) only(section string, e *etree.Element) *etree.Element {
-	parent := etree.NewElement(section)
-	parent.AddChild(e.Copy())
-	return parent
 }
 
 // attr writes an attribute unless it is empty.
@@ -206,7 +196,7 @@ func (x *encoder) cib(c *cib.CIB) *etree.Element {
 	x.force(root, "epoch", strconv.FormatInt(h.Epoch, 10))
 	x.force(root, "num_updates", strconv.FormatInt(h.NumUpdates, 10))
 	x.attrs(root, h.XMLAttributes, h.Extra)
-	x.configuration(root.CreateElement("configuration"), &c.Configuration)
+	root.AddChild(x.configuration(&c.Configuration))
 	x.status(root.CreateElement("status"), &c.Status)
 	return root
 }
@@ -215,28 +205,19 @@ func (x *encoder) status(e *etree.Element, s *cib.Status) {
 	for _, n := range s.Nodes {
 		x.nodeState(e, n)
 	}
-	if len(s.Tickets) > 0 {
-		tickets := e.CreateElement("tickets")
-		for _, t := range s.Tickets {
-			x.child(tickets, "ticket_state", t.XMLAttributes, t.Extra)
-		}
+	for _, t := range s.Tickets {
+		x.child(container(e, "tickets"), "ticket_state", t.XMLAttributes, t.Extra)
 	}
-	if len(s.Fencing) > 0 {
-		fencing := e.CreateElement("paceline-fencing")
-		for _, f := range s.Fencing {
-			event := x.child(fencing, "event", f.XMLAttributes, nil)
-			x.number(event, "started", f.Started)
-			x.number(event, "completed", f.Completed)
-			x.number(event, "attempt", int64(f.Attempt))
-		}
+	for _, f := range s.Fencing {
+		event := x.child(container(e, "paceline-fencing"), "event", f.XMLAttributes, nil)
+		x.number(event, "started", f.Started)
+		x.number(event, "completed", f.Completed)
+		x.number(event, "attempt", int64(f.Attempt))
 	}
-	if len(s.Access) > 0 {
-		access := e.CreateElement("paceline-access")
-		for _, t := range s.Access {
-			token := x.child(access, "token", t.XMLAttributes, nil)
-			x.number(token, "created", t.Created)
-			x.number(token, "expires", t.Expires)
-		}
+	for _, t := range s.Access {
+		token := x.child(container(e, "paceline-access"), "token", t.XMLAttributes, nil)
+		x.number(token, "created", t.Created)
+		x.number(token, "expires", t.Expires)
 	}
 }
 
@@ -261,4 +242,12 @@ func (x *encoder) nodeState(parent *etree.Element, n *cib.NodeState) {
 			x.child(history, "lrm_rsc_op", r.XMLAttributes, r.Extra)
 		}
 	}
+}
+
+// container returns the child with a tag, and creates it on first use, so that an empty list leaves no element.
+func container(parent *etree.Element, tag string) *etree.Element {
+	if e := parent.SelectElement(tag); e != nil {
+		return e
+	}
+	return parent.CreateElement(tag)
 }

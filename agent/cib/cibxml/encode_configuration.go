@@ -9,7 +9,8 @@ import (
 	"paceline/agent/cib"
 )
 
-func (x *encoder) configuration(root *etree.Element, c *cib.Configuration) {
+func (x *encoder) configuration(c *cib.Configuration) *etree.Element {
+	root := etree.NewElement("configuration")
 	x.nvsets(root.CreateElement("crm_config"), "cluster_property_set", c.Options)
 	nodes := root.CreateElement("nodes")
 	for _, n := range c.Nodes {
@@ -19,10 +20,7 @@ func (x *encoder) configuration(root *etree.Element, c *cib.Configuration) {
 		x.nvsets(e, "utilization", n.Utilization)
 	}
 	resources := root.CreateElement("resources")
-	for _, t := range c.Templates { // before their users, as people write them
-		x.resource(resources, t)
-	}
-	for _, r := range c.Resources {
+	for _, r := range slices.Concat(c.Templates, c.Resources) { // templates before their users, as people write them
 		x.resource(resources, r)
 	}
 	constraints := root.CreateElement("constraints")
@@ -35,16 +33,22 @@ func (x *encoder) configuration(root *etree.Element, c *cib.Configuration) {
 	if len(c.OpDefaults) > 0 {
 		x.nvsets(root.CreateElement("op_defaults"), "meta_attributes", c.OpDefaults)
 	}
-	x.topology(root, c.Topology)
-	x.tags(root, c.Tags)
+	for _, l := range c.Topology {
+		e := x.child(container(root, "fencing-topology"), "fencing-level", l.XMLAttributes, nil)
+		x.comment(e, l.Comment)
+		x.force(e, "devices", strings.Join(l.Devices, ","))
+	}
+	for _, t := range c.Tags {
+		e := x.child(container(root, "tags"), "tag", onlyID(&t.ID), nil)
+		x.comment(e, t.Comment)
+		x.refs(e, "obj_ref", t.Refs)
+	}
 	x.acls(root, &c.ACLs)
-	if len(c.Alerts) > 0 {
-		alerts := root.CreateElement("alerts")
-		for i := range c.Alerts {
-			x.alert(alerts, &c.Alerts[i])
-		}
+	for _, a := range c.Alerts {
+		x.alert(container(root, "alerts"), &a)
 	}
 	x.closing(root, c.Comment)
+	return root
 }
 
 func (x *encoder) nvsets(parent *etree.Element, tag string, sets []cib.NVSet) {
@@ -55,8 +59,7 @@ func (x *encoder) nvsets(parent *etree.Element, tag string, sets []cib.NVSet) {
 		if s.Rule != nil {
 			x.rule(e, s.Rule)
 		}
-		for j := range s.Pairs {
-			p := &s.Pairs[j]
+		for _, p := range s.Pairs {
 			pair := e.CreateElement("nvpair")
 			x.attr(pair, "id", p.ID)
 			x.attr(pair, "id-ref", p.IDRef)
@@ -90,7 +93,7 @@ func (x *encoder) rule(parent *etree.Element, r *cib.Rule) {
 
 func (x *encoder) dateSpec(parent *etree.Element, tag string, s *cib.DateSpec) {
 	if s != nil {
-		x.child(parent, tag, func(v visit) { v("id", &s.ID) }, s.Fields)
+		x.child(parent, tag, onlyID(&s.ID), s.Fields)
 	}
 }
 
@@ -137,15 +140,12 @@ func (x *encoder) bundle(e *etree.Element, b *cib.Bundle) {
 	}
 	if b.Network != nil {
 		network := x.child(e, "network", none, b.Network.Options)
-		for i := range b.Network.Ports {
-			x.child(network, "port-mapping", b.Network.Ports[i].XMLAttributes, nil)
+		for _, p := range b.Network.Ports {
+			x.child(network, "port-mapping", p.XMLAttributes, nil)
 		}
 	}
-	if len(b.Storage) > 0 {
-		storage := e.CreateElement("storage")
-		for i := range b.Storage {
-			x.child(storage, "storage-mapping", b.Storage[i].XMLAttributes, nil)
-		}
+	for _, s := range b.Storage {
+		x.child(container(e, "storage"), "storage-mapping", s.XMLAttributes, nil)
 	}
 }
 
@@ -178,12 +178,8 @@ func (x *encoder) constraint(parent *etree.Element, k *cib.Constraint) {
 }
 
 func (x *encoder) lifetime(e *etree.Element, rules []*cib.Rule) {
-	if len(rules) == 0 {
-		return
-	}
-	lifetime := e.CreateElement("lifetime")
 	for _, r := range rules {
-		x.rule(lifetime, r)
+		x.rule(container(e, "lifetime"), r)
 	}
 }
 
@@ -199,48 +195,18 @@ func (x *encoder) refs(e *etree.Element, tag string, ids []string) {
 	}
 }
 
-func (x *encoder) topology(root *etree.Element, levels []cib.FencingLevel) {
-	if len(levels) == 0 {
-		return
-	}
-	topology := root.CreateElement("fencing-topology")
-	for i := range levels {
-		e := x.child(topology, "fencing-level", levels[i].XMLAttributes, nil)
-		x.comment(e, levels[i].Comment)
-		x.force(e, "devices", strings.Join(levels[i].Devices, ","))
-	}
-}
-
-func (x *encoder) tags(root *etree.Element, tags []cib.Tag) {
-	if len(tags) == 0 {
-		return
-	}
-	list := root.CreateElement("tags")
-	for i := range tags {
-		e := x.child(list, "tag", func(v visit) { v("id", &tags[i].ID) }, nil)
-		x.comment(e, tags[i].Comment)
-		x.refs(e, "obj_ref", tags[i].Refs)
-	}
-}
-
 func (x *encoder) acls(root *etree.Element, a *cib.ACLs) {
-	if len(a.Targets)+len(a.Groups)+len(a.Roles) == 0 {
-		return
-	}
-	list := root.CreateElement("acls")
 	targets := func(tag string, targets []cib.ACLTarget) {
-		for i := range targets {
-			t := &targets[i]
-			e := x.child(list, tag, func(v visit) { v("id", &t.ID); v("name", &t.Name) }, nil)
+		for _, t := range targets {
+			e := x.child(container(root, "acls"), tag, func(v visit) { v("id", &t.ID); v("name", &t.Name) }, nil)
 			x.comment(e, t.Comment)
 			x.refs(e, "role", t.Roles)
 		}
 	}
 	targets("acl_target", a.Targets)
 	targets("acl_group", a.Groups)
-	for i := range a.Roles {
-		r := &a.Roles[i]
-		e := x.child(list, "acl_role", func(v visit) { v("id", &r.ID); v("description", &r.Description) }, nil)
+	for _, r := range a.Roles {
+		e := x.child(container(root, "acls"), "acl_role", func(v visit) { v("id", &r.ID); v("description", &r.Description) }, nil)
 		x.comment(e, r.Comment)
 		for j := range r.Permissions {
 			x.child(e, "acl_permission", r.Permissions[j].XMLAttributes, nil)
@@ -256,8 +222,7 @@ func (x *encoder) alert(parent *etree.Element, a *cib.Alert) {
 	if a.Select != nil {
 		x.alertSelect(e, a.Select)
 	}
-	for i := range a.Recipients {
-		r := &a.Recipients[i]
+	for _, r := range a.Recipients {
 		recipient := x.child(e, "recipient", r.XMLAttributes, nil)
 		x.nvsets(recipient, "meta_attributes", r.Meta)
 		x.nvsets(recipient, "instance_attributes", r.Params)
@@ -275,13 +240,14 @@ func (x *encoder) alertSelect(parent *etree.Element, s *cib.AlertSelect) {
 			x.attr(attribute, "name", attr.Value)
 		}
 	}
-	for _, flag := range []struct {
-		tag string
-		set bool
-	}{{"select_fencing", s.Fencing}, {"select_nodes", s.Nodes}, {"select_resources", s.Resources}} {
-		if flag.set {
-			list.CreateElement(flag.tag)
-		}
+	if s.Fencing {
+		list.CreateElement("select_fencing")
+	}
+	if s.Nodes {
+		list.CreateElement("select_nodes")
+	}
+	if s.Resources {
+		list.CreateElement("select_resources")
 	}
 	reorder(list, s.Order)
 }
@@ -300,7 +266,6 @@ func reorder(e *etree.Element, order []string) {
 		return
 	}
 	for _, child := range append(sorted, rest...) { // each to the end, in turn
-		e.RemoveChild(child)
 		e.AddChild(child)
 	}
 }

@@ -86,18 +86,17 @@ func (p *plain) space() {
 func (p *plain) misc(parent *etree.Element) bool {
 	for {
 		p.space()
-		if !strings.HasPrefix(p.text[p.at:], "<!--") {
+		if !p.take("<!--") {
 			return true
 		}
-		body, _, closed := strings.Cut(p.text[p.at+4:], "--")
-		end := p.at + 4 + len(body) + 2
-		if !closed || end >= len(p.text) || p.text[end] != '>' || !plainText(body) {
+		body, _, _ := strings.Cut(p.text[p.at:], "--")
+		p.at += len(body)
+		if !p.take("-->") || !plainText(body) {
 			return false
 		}
 		if parent != nil {
 			parent.AddChild(etree.NewComment(body))
 		}
-		p.at = end + 1
 	}
 }
 
@@ -190,41 +189,30 @@ func (p *plain) value() (string, bool) {
 
 // unquote replaces entities.
 func unquote(raw string) (string, bool) {
-	if strings.IndexByte(raw, '<') >= 0 {
+	if strings.Contains(raw, "<") {
 		return "", false
 	}
-	next := strings.IndexByte(raw, '&')
-	if next < 0 {
-		return raw, true
-	}
 	var b strings.Builder
-	for next >= 0 {
-		b.WriteString(raw[:next])
-		name, rest, closed := strings.Cut(raw[next+1:], ";")
+	for {
+		text, reference, found := strings.Cut(raw, "&")
+		b.WriteString(text)
+		if !found {
+			return b.String(), true
+		}
+		name, rest, closed := strings.Cut(reference, ";")
 		r, ok := entity(name)
 		if !closed || !ok {
 			return "", false
 		}
 		b.WriteRune(r)
-		raw, next = rest, strings.IndexByte(rest, '&')
+		raw = rest
 	}
-	b.WriteString(raw)
-	return b.String(), true
 }
 
 // entity is the character that an entity stands for.
 func entity(name string) (rune, bool) {
-	switch name {
-	case "amp":
-		return '&', true
-	case "lt":
-		return '<', true
-	case "gt":
-		return '>', true
-	case "quot":
-		return '"', true
-	case "apos":
-		return '\'', true
+	if r, ok := namedEntities[name]; ok {
+		return r, true
 	}
 	digits, numeric := strings.CutPrefix(name, "#")
 	base := 10
@@ -237,6 +225,8 @@ func entity(name string) (rune, bool) {
 	}
 	return rune(n), true
 }
+
+var namedEntities = map[string]rune{"amp": '&', "lt": '<', "gt": '>', "quot": '"', "apos": '\''}
 
 // content takes the rest of an element whose start tag has been read, and everything in it.
 func (p *plain) content(root *etree.Element) bool {
@@ -258,7 +248,7 @@ func (p *plain) content(root *etree.Element) bool {
 			if !p.misc(e) {
 				return false
 			}
-			if ended = strings.HasPrefix(p.text[p.at:], "</"); ended && !p.endTag(e.Tag) {
+			if ended = p.atEndTag(); ended && !p.endTag(e.Tag) {
 				return false
 			}
 		}

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/beevik/etree"
-
 	"paceline/agent/cib"
 )
 
@@ -28,7 +26,7 @@ func NewlyUnfit(old, next *cib.Configuration) []string {
 
 func invalidTexts(c *cib.Configuration) []string {
 	x := &encoder{replace: true}
-	x.configuration(etree.NewElement("configuration"), c)
+	x.configuration(c)
 	return x.replaced
 }
 

@@ -4,6 +4,7 @@
 package instance
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -127,10 +128,7 @@ func (f Facts) MayBeActive() bool { return f.State >= Started || f.Pending != ni
 
 // Latest returns the pending operation, or else the last result.
 func (f Facts) Latest() *cib.OpRecord {
-	if f.Pending != nil {
-		return f.Pending
-	}
-	return f.Last
+	return cmp.Or(f.Pending, f.Last)
 }
 
 // IsStaleMark reports whether a record stands for Facts.Stale, and not for an operation.

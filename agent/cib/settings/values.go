@@ -59,10 +59,7 @@ func (s *Settings) Duration(name string) time.Duration {
 	if v == "" { // the coordinator asks for each node in each step, and an error is expensive to make
 		return 0
 	}
-	ms, err := cib.ParseMilliseconds(v)
-	if err != nil {
-		return 0
-	}
+	ms, _ := cib.ParseMilliseconds(v)
 	return time.Duration(max(ms, 0)) * time.Millisecond
 }
 

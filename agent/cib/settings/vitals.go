@@ -54,10 +54,7 @@ func leavesAddress(a cib.Agent, manage string) bool {
 
 // claimedBy returns the parameter that says what an agent takes over; empty if it has none.
 func claimedBy(a cib.Agent) string {
-	if a.Class != "ocf" {
-		return ""
-	}
-	return addressParameters[a.Provider+":"+a.Type] + mountParameters[a.Provider+":"+a.Type]
+	return addressParameters[ocfName(a)] + mountParameters[ocfName(a)]
 }
 
 func (v Vitals) hazard(a cib.Agent, parameter, value string) (Hazard, bool) {

@@ -33,11 +33,8 @@ func watchdogTimeout(c *cib.CIB) time.Duration {
 	if !ok {
 		return 0
 	}
-	ms, err := cib.ParseMilliseconds(v)
-	switch {
-	case err != nil:
-		return 0
-	case ms < 0:
+	ms, _ := cib.ParseMilliseconds(v)
+	if ms < 0 {
 		return -1
 	}
 	return time.Duration(ms) * time.Millisecond

@@ -88,11 +88,7 @@ func (s step) from(list []*etree.Element) []*etree.Element {
 	seen := map[*etree.Element]bool{}
 	var down func(e *etree.Element)
 	down = func(e *etree.Element) {
-		for _, t := range e.Child {
-			child, ok := t.(*etree.Element)
-			if !ok {
-				continue
-			}
+		for child := range e.ChildElementsSeq() {
 			if s.fits(child) && !seen[child] {
 				seen[child] = true
 				out = append(out, child)
@@ -128,9 +124,7 @@ func (p *parser) fail(format string, args ...any) {
 }
 
 func (p *parser) space() {
-	for p.at < len(p.text) && strings.ContainsRune(" \t\r\n", rune(p.text[p.at])) {
-		p.at++
-	}
+	p.at = len(p.text) - len(strings.TrimLeft(p.text[p.at:], " \t\r\n"))
 }
 
 func (p *parser) take(word string) bool {
@@ -297,13 +291,11 @@ func (p *parser) compare(holds func(value, with string) bool) predicate {
 
 func (p *parser) literal() string {
 	p.space()
-	if p.at < len(p.text) {
-		if q := p.text[p.at]; q == '\'' || q == '"' {
-			if end := strings.IndexByte(p.text[p.at+1:], q); end >= 0 {
-				text := p.text[p.at+1 : p.at+1+end]
-				p.at += end + 2
-				return text
-			}
+	for _, quote := range []string{"'", `"`} {
+		rest, opened := strings.CutPrefix(p.text[p.at:], quote)
+		if text, _, closed := strings.Cut(rest, quote); opened && closed {
+			p.at += len(text) + 2
+			return text
 		}
 	}
 	p.fail("expected a quoted string")
