@@ -119,10 +119,9 @@ func (s *Store) nextAside(lost quorum.Lineage) (string, error) {
 func (d *disk) empty(term uint64) error {
 	return d.change(func(tx *bbolt.Tx, next *tail, debt *position) error {
 		*next, *debt = tail{}, position{}
-		meta, key := tx.Bucket(bucketMeta), []byte(keyTerm)
 		return errors.Join(
-			dropRange(tx.Bucket(bucketLog), 0, ^uint64(0)), putTail(tx, *next), meta.Delete(keyDebt), meta.Delete(keyGhost),
-			tx.Bucket(bucketStable).Put(key, seal(key, encodeWords(term))),
+			dropRange(tx.Bucket(bucketLog), 0, ^uint64(0)), tx.Bucket(bucketMeta).Delete(keyGhost),
+			putSealed(tx, bucketStable, []byte(keyTerm), encodeWords(term)),
 		)
 	})
 }

@@ -66,12 +66,12 @@ type answer[R any] struct {
 // links, and does not answer over one within the hedge, or it fails, the call is made over the next as well: the first answer
 // counts. A dead link then costs a leader less than its lease, whether it is known to be dead or not; and what arrives twice
 // does no harm, as raft itself repeats what it got no answer to.
-func call[R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, do func(raft.ServerAddress, *R) error, resp *R, ghost func(*R)) error {
+func call[Q, R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, send func(raft.ServerID, raft.ServerAddress, *Q, *R) error, req *Q, resp, ghost *R) error {
 	answerGhost := func() error {
 		if ghost == nil {
 			return errGhostCalled
 		}
-		ghost(resp)
+		*resp = *ghost
 		return nil
 	}
 	if t.isGhost(id) {
@@ -86,7 +86,7 @@ func call[R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, do f
 		started++
 		t.spawn(func() {
 			a := answer[R]{at: at, resp: new(R)}
-			a.err = t.pastClosed(ways, func() error { return do(at, a.resp) })
+			a.err = t.pastClosed(ways, func() error { return send(id, at, req, a.resp) })
 			answers <- a
 		})
 		if hedge = nil; started < len(ways) {
@@ -98,23 +98,21 @@ func call[R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, do f
 		select {
 		case a := <-answers:
 			ended++
-			switch {
-			case a.err == nil:
+			if a.err == nil {
 				*resp = *a.resp
 				if len(ways) > 1 {
 					t.answeredOver(id, a.at)
 				}
 				return nil
-			case started < len(ways):
-				failed = errors.Join(failed, a.err)
+			}
+			if len(ways) == 1 {
+				return a.err // as it is: raft looks at some
+			}
+			failed = errors.Join(failed, a.err)
+			if started < len(ways) {
 				start()
-			case ended == started:
-				if failed == nil {
-					return a.err // as it is: raft looks at some
-				}
-				return errors.Join(failed, a.err)
-			default:
-				failed = errors.Join(failed, a.err)
+			} else if ended == started {
+				return failed
 			}
 		case <-hedge:
 			start()
@@ -158,9 +156,6 @@ func (t *transport) appendOver(id raft.ServerID, at raft.ServerAddress, req *raf
 }
 
 func (t *transport) append(id raft.ServerID, addr raft.ServerAddress, sent *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	return call(t, id, t.ways(id, addr), func(at raft.ServerAddress, r *raft.AppendEntriesResponse) error {
-		return t.appendOver(id, at, sent, r)
-	}, resp, func(r *raft.AppendEntriesResponse) {
-		*r = raft.AppendEntriesResponse{RPCHeader: sent.RPCHeader, Term: sent.Term, LastLog: sent.PrevLogEntry + uint64(len(sent.Entries)), Success: true}
-	})
+	ghost := raft.AppendEntriesResponse{RPCHeader: sent.RPCHeader, Term: sent.Term, LastLog: sent.PrevLogEntry + uint64(len(sent.Entries)), Success: true}
+	return call(t, id, t.ways(id, addr), t.appendOver, sent, resp, &ghost)
 }

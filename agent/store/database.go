@@ -35,16 +35,6 @@ func openDatabase(path string, options *bbolt.Options) (*bbolt.DB, error) {
 	if err := checkStructure(db); err != nil {
 		return nil, errors.Join(damagedFile(path, err), db.Close())
 	}
-	err = db.View(func(tx *bbolt.Tx) error {
-		got, err := unseal(keyFormat, tx.Bucket(bucketMeta).Get(keyFormat))
-		if err == nil && string(got) != string(formatValue) {
-			err = fmt.Errorf("unsupported format %q: this release supports %q", got, formatValue)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, errors.Join(damagedFile(path, err), db.Close())
-	}
 	return db, nil
 }
 
@@ -64,7 +54,7 @@ func makeDatabase(path string, o *bbolt.Options) error {
 				return err
 			}
 		}
-		return tx.Bucket(bucketMeta).Put(keyFormat, seal(keyFormat, formatValue))
+		return putSealed(tx, bucketMeta, keyFormat, formatValue)
 	})
 	if err = errors.Join(err, db.Close()); err != nil {
 		return err
@@ -129,9 +119,6 @@ var errHeld = errors.New("it is locked by another process (hint: check whether a
 func lockShared(f *os.File, wait time.Duration) error {
 	for end := time.Now().Add(wait); ; time.Sleep(lockRetry) {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
-		if err == nil {
-			return nil
-		}
 		if !errors.Is(err, unix.EWOULDBLOCK) {
 			return err
 		}

@@ -29,8 +29,6 @@ type disk struct {
 	committed func() uint64
 	// covered tells the last entry that a snapshot covers; nil before raft runs.
 	covered func() (position, error)
-	// appended, if not nil, is called after entries were stored.
-	appended func()
 	// lineage is that of the stored term, and met is told of one that wins over it; nil before raft runs.
 	lineage quorum.Lineage
 	met     func(quorum.Lineage)
@@ -88,7 +86,10 @@ func (d *disk) change(write func(*bbolt.Tx, *tail, *position) error) error {
 				return err
 			}
 		}
-		return write(tx, &next, &debt)
+		if err := write(tx, &next, &debt); err != nil {
+			return err
+		}
+		return d.saveEnds(tx, next, debt)
 	})
 	if err != nil {
 		return d.fail(err)
@@ -184,7 +185,7 @@ func (d *disk) StoreLogs(logs []*raft.Log) error {
 		committed = d.committed()
 	}
 	last := logs[len(logs)-1]
-	err := d.change(func(tx *bbolt.Tx, next *tail, debt *position) error {
+	return d.change(func(tx *bbolt.Tx, next *tail, debt *position) error {
 		bucket := tx.Bucket(bucketLog)
 		bucket.FillPercent = 0.9 // keys only rise
 		if next.last == 0 || logs[0].Index > next.last+1 {
@@ -207,21 +208,11 @@ func (d *disk) StoreLogs(logs []*raft.Log) error {
 			next.last, next.lastTerm = l.Index, l.Term
 		}
 		next.commit = min(max(next.commit, committed), next.last)
-		if *debt != (position{}) && !(position{last.Term, last.Index}).before(*debt) {
+		if !(position{last.Term, last.Index}).before(*debt) {
 			*debt = position{}
-			if err := tx.Bucket(bucketMeta).Delete(keyDebt); err != nil {
-				return err
-			}
 		}
-		return putTail(tx, *next)
+		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if d.appended != nil {
-		d.appended()
-	}
-	return nil
 }
 
 // goesOn refuses to begin the log anew at an entry, unless a snapshot covers all before it: raft does that after it was sent one.
@@ -239,8 +230,24 @@ func (d *disk) goesOn(t tail, index uint64) error {
 	return nil
 }
 
-func putTail(tx *bbolt.Tx, t tail) error {
-	return tx.Bucket(bucketMeta).Put(keyTail, seal(keyTail, t.encode()))
+// saveEnds stores the tail and the debt, if a write has changed them.
+func (d *disk) saveEnds(tx *bbolt.Tx, t tail, debt position) error {
+	if t != d.ends() {
+		if err := putSealed(tx, bucketMeta, keyTail, t.encode()); err != nil {
+			return err
+		}
+	}
+	switch debt {
+	case d.owed():
+		return nil
+	case position{}:
+		return tx.Bucket(bucketMeta).Delete(keyDebt)
+	}
+	return putSealed(tx, bucketMeta, keyDebt, encodeWords(debt.Term, debt.Index))
+}
+
+func putSealed(tx *bbolt.Tx, bucket, key, value []byte) error {
+	return tx.Bucket(bucket).Put(key, seal(key, value))
 }
 
 // DeleteRange is part of raft.LogStore. raft deletes from the front what a snapshot covers, and from the end what a leader
@@ -265,10 +272,7 @@ func (d *disk) DeleteRange(low, high uint64) error {
 		default:
 			return fmt.Errorf("delete log %d to %d of %d to %d: it would leave a gap", low, high, next.first, next.last)
 		}
-		if err := dropRange(tx.Bucket(bucketLog), low, high); err != nil {
-			return err
-		}
-		return putTail(tx, *next)
+		return dropRange(tx.Bucket(bucketLog), low, high)
 	})
 }
 
@@ -331,9 +335,9 @@ func (d *disk) settle(reached position) error {
 	if debt := d.owed(); debt == (position{}) || reached.before(debt) {
 		return nil
 	}
-	return d.change(func(tx *bbolt.Tx, _ *tail, debt *position) error {
+	return d.change(func(_ *bbolt.Tx, _ *tail, debt *position) error {
 		*debt = position{}
-		return tx.Bucket(bucketMeta).Delete(keyDebt)
+		return nil
 	})
 }
 
@@ -344,7 +348,7 @@ func (e *debtError) Error() string {
 }
 
 func (d *disk) put(bucket, key, value []byte) error {
-	return d.update(func(tx *bbolt.Tx) error { return tx.Bucket(bucket).Put(key, seal(key, value)) })
+	return d.update(func(tx *bbolt.Tx) error { return putSealed(tx, bucket, key, value) })
 }
 
 func (d *disk) remove(bucket, key []byte) error {

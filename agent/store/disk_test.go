@@ -181,7 +181,7 @@ func TestDamageIsRecognised(t *testing.T) {
 					return err
 				}
 			}
-			return putTail(tx, tail{first: 6, last: 20, lastTerm: 2})
+			return putSealed(tx, bucketMeta, keyTail, tail{first: 6, last: 20, lastTerm: 2}.encode())
 		}},
 		{name: "term", how: flip(bucketStable, []byte(keyTerm)), refused: true},
 		{name: "tail record", how: flip(bucketMeta, keyTail), refused: true},

@@ -64,12 +64,7 @@ func decodeLog(index uint64, b []byte, l *raft.Log) error {
 		l.AppendedAt = time.Unix(0, nanos)
 	}
 	rest := b[head:]
-	if extensions > 0 {
-		l.Extensions = append([]byte(nil), rest[:extensions]...)
-	}
-	if data := rest[extensions:]; len(data) > 0 {
-		l.Data = append([]byte(nil), data...)
-	}
+	l.Extensions, l.Data = append([]byte(nil), rest[:extensions]...), append([]byte(nil), rest[extensions:]...)
 	return nil
 }
 
@@ -78,6 +73,13 @@ type position struct{ Term, Index uint64 }
 
 func (p position) before(q position) bool {
 	return p.Term < q.Term || p.Term == q.Term && p.Index < q.Index
+}
+
+func later(p, q position) position {
+	if p.before(q) {
+		return q
+	}
+	return p
 }
 
 // tail is written with every change of the log: what must be there, even if the entries are not.

@@ -60,16 +60,23 @@ func decodeEntry(data []byte) (*entry, error) {
 	if !json.Valid(data) {
 		return nil, errors.New("decode log entry: not JSON")
 	}
+	mismatch, err := versionMismatch("log entry", data, strict)
+	if err != nil {
+		mismatch = fmt.Sprintf("log entry has an unreadable version: %v", err)
+	}
+	return nil, &versionError{mismatch}
+}
+
+// versionMismatch explains, by the version that data states, why a log entry or a snapshot was not decoded.
+func versionMismatch(what string, data []byte, cause error) (string, error) {
 	var head struct {
 		Version int `json:"v"`
 	}
-	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, &versionError{fmt.Sprintf("log entry has an unreadable version: %v", err)}
-	}
+	err := json.Unmarshal(data, &head)
 	if !readable(head.Version) {
-		return nil, &versionError{fmt.Sprintf("log entry has version %d; this release supports versions up to %d", head.Version, Format)}
+		return fmt.Sprintf("%s has version %d; this release supports versions up to %d", what, head.Version, Format), err
 	}
-	return nil, &versionError{fmt.Sprintf("log entry of version %d: %v", head.Version, strict)}
+	return fmt.Sprintf("%s of version %d: %v", what, head.Version, cause), err
 }
 
 // decodeStrictly refuses fields that it does not know: to drop one silently would be to apply another change than the

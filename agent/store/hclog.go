@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,15 +51,13 @@ func (s *sink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	if !s.logger.Enabled(context.Background(), to) || to > slog.LevelDebug && s.repeated(msg) {
 		return
 	}
-	shown := make([]any, len(args))
+	shown := slices.Clone(args)
 	for i, a := range args {
 		switch v := a.(type) {
 		case hclog.Format:
 			shown[i] = fmt.Sprintf(fmt.Sprint(v[0]), v[1:]...)
 		case fmt.Stringer:
 			shown[i] = v.String()
-		default:
-			shown[i] = a
 		}
 	}
 	s.logger.Log(context.Background(), to, name+": "+msg, shown...)

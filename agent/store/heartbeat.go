@@ -108,18 +108,15 @@ func (t *transport) cancelHeartbeat(id raft.ServerID, q *heartbeatRequest) {
 // heartbeatLoop sends heartbeats as long as raft requests them.
 func (t *transport) heartbeatLoop() {
 	every := t.rules.timings().Beat
-	next := time.NewTimer(beat.Until(every))
-	defer next.Stop()
 	for {
 		select {
-		case <-next.C:
+		case <-time.After(beat.Until(every)):
 		case <-t.done:
 			return
 		}
 		if !t.heartbeatTick(every) {
 			return
 		}
-		next.Reset(beat.Until(every))
 	}
 }
 

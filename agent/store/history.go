@@ -91,15 +91,10 @@ func (h history) list(n int) []Commit {
 		n = len(h.commits)
 	}
 	list := make([]Commit, 0, n)
-	for i := len(h.commits) - 1; i >= len(h.commits)-n; i-- {
-		c := h.commits[i]
-		before := h.base
-		if i > 0 {
-			before = h.commits[i-1].Configuration
-		}
+	for _, c := range slices.Backward(h.commits[len(h.commits)-n:]) {
 		list = append(list, Commit{
 			Revision: c.Revision, Time: time.UnixMilli(c.Time), User: c.User, Message: c.Message,
-			Before: before, After: c.Configuration,
+			Before: h.at(c.Revision - 1), After: c.Configuration,
 		})
 	}
 	return list

@@ -41,9 +41,7 @@ func inspect(db *bbolt.DB, covered, lost position, logger *slog.Logger) (*disk, 
 		return nil, damagedFile(db.Path(), err)
 	}
 	d.tail, d.debt = found.tail, found.debt
-	if d.debt.before(lost) {
-		d.debt = lost
-	}
+	owed := later(d.debt, lost)
 	ended := position{d.tail.lastTerm, d.tail.last}
 	cut := d.tail
 	switch {
@@ -60,52 +58,31 @@ func inspect(db *bbolt.DB, covered, lost position, logger *slog.Logger) (*disk, 
 		if cut.last < cut.first {
 			cut = tail{}
 		}
-		if d.debt.before(ended) {
-			d.debt = ended
-		}
+		owed = later(owed, ended)
 	}
 	if cut.last != 0 && cut.first > covered.Index+1 {
 		logger.Error("the log does not reach back to the snapshot; dropping it until the other nodes resend it", "first", cut.first, "snapshot", covered.Index)
 		cut = tail{}
-		if d.debt.before(ended) {
-			d.debt = ended
-		}
+		owed = later(owed, ended)
 	}
-	if !covered.before(d.debt) || !(position{cut.lastTerm, cut.last}).before(d.debt) {
-		d.debt = position{} // what was missing is here again
+	if !covered.before(owed) || !(position{cut.lastTerm, cut.last}).before(owed) {
+		owed = position{} // what was missing is here again
 	}
 	cut.commit = min(cut.commit, cut.last)
-	if cut == found.tail && d.debt == found.debt {
+	if cut == found.tail && owed == found.debt {
 		return d, nil
 	}
-	err := d.update(func(tx *bbolt.Tx) error {
+	return d, d.change(func(tx *bbolt.Tx, next *tail, debt *position) error {
+		*next, *debt = cut, owed
 		bucket := tx.Bucket(bucketLog)
 		if cut.last == 0 {
-			if err := dropRange(bucket, 0, ^uint64(0)); err != nil {
-				return err
-			}
-		} else if err := errors.Join(dropRange(bucket, 0, cut.first-1), dropRange(bucket, cut.last+1, ^uint64(0))); err != nil {
-			return err
+			return dropRange(bucket, 0, ^uint64(0))
 		}
-		if d.debt == (position{}) {
-			if err := tx.Bucket(bucketMeta).Delete(keyDebt); err != nil {
-				return err
-			}
-		} else {
-			if err := tx.Bucket(bucketMeta).Put(keyDebt, seal(keyDebt, encodeWords(d.debt.Term, d.debt.Index))); err != nil {
-				return err
-			}
-		}
-		return putTail(tx, cut)
+		return errors.Join(dropRange(bucket, 0, cut.first-1), dropRange(bucket, cut.last+1, ^uint64(0)))
 	})
-	if err != nil {
-		return nil, err
-	}
-	d.tail = cut
-	return d, nil
 }
 
-// checkStructure walks all pages. A page that is not there at all is a fault on reading the mapped file, which becomes an
+// checkStructure walks all pages and checks the format. A page that is not there at all is a fault on reading the mapped file, which becomes an
 // error here instead of the end of the process.
 func checkStructure(db *bbolt.DB) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
@@ -115,7 +92,7 @@ func checkStructure(db *bbolt.DB) (err error) {
 		}
 	}()
 	return db.View(func(tx *bbolt.Tx) error {
-		if err := walk(tx.Cursor(), func(name []byte) *bbolt.Bucket { return tx.Bucket(name) }); err != nil {
+		if err := walk(tx.Cursor(), tx.Bucket); err != nil {
 			return err
 		}
 		for _, name := range [][]byte{bucketLog, bucketStable, bucketMeta} {
@@ -123,7 +100,11 @@ func checkStructure(db *bbolt.DB) (err error) {
 				return fmt.Errorf("it has no bucket %q", name)
 			}
 		}
-		return nil
+		got, err := unseal(keyFormat, tx.Bucket(bucketMeta).Get(keyFormat))
+		if err == nil && !bytes.Equal(got, formatValue) {
+			err = fmt.Errorf("unsupported format %q: this release supports %q", got, formatValue)
+		}
+		return err
 	})
 }
 

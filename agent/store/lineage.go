@@ -103,9 +103,6 @@ type LogEnd struct {
 	Index uint64 `json:"index"`
 }
 
-// Before reports whether the other log is more recent, by raft's rule.
-func (e LogEnd) Before(other LogEnd) bool { return position(e).before(position(other)) }
-
 // LogEnd returns where this node's log ends.
 func (s *Store) LogEnd() (LogEnd, error) {
 	r, err := s.enter()
@@ -123,10 +120,7 @@ func logEnd(d *disk, snaps *raft.FileSnapshotStore) (position, error) {
 	if err != nil {
 		return position{}, fmt.Errorf("list snapshots: %w", err)
 	}
-	if end := (position{t.lastTerm, t.last}); !end.before(covered) {
-		return end, nil
-	}
-	return covered, nil
+	return later(position{t.lastTerm, t.last}, covered), nil
 }
 
 // Unchallenged reports whether this node started as the only voter and has not replicated its log since, and where its log ended then. It

@@ -104,23 +104,22 @@ func checkTree(f io.ReaderAt, m meta) error {
 		seen[page] = true
 		return nil
 	}
-	read := func(page uint64) ([]byte, error) {
+	read := func(page uint64, references func([]byte) ([]uint64, error)) ([]uint64, error) {
 		b, err := readPage(f, m, page)
 		for i := range uint64(len(b)) / m.pageSize {
 			if err := visit(page + i); err != nil {
 				return nil, err
 			}
 		}
-		return b, err
+		if err != nil {
+			return nil, err
+		}
+		return references(b)
 	}
 	for open := []uint64{m.root}; len(open) > 0; {
 		page := open[len(open)-1]
 		open = open[:len(open)-1]
-		b, err := read(page)
-		var below []uint64
-		if err == nil {
-			below, err = pagesBelow(b)
-		}
+		below, err := read(page, pagesBelow)
 		if err != nil {
 			return fmt.Errorf("page %d: %w", page, err)
 		}
@@ -129,11 +128,7 @@ func checkTree(f io.ReaderAt, m meta) error {
 	if m.free == metaNoList {
 		return nil
 	}
-	b, err := read(m.free)
-	var free []uint64
-	if err == nil {
-		free, err = freePages(b)
-	}
+	free, err := read(m.free, freePages)
 	for i := 0; i < len(free) && err == nil; i++ {
 		err = visit(free[i])
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -55,13 +56,13 @@ func openParts(cfg *Config, options *bbolt.Options) (*disk, *raft.FileSnapshotSt
 		return nil, nil, err
 	}
 	d, err := inspect(db, covered, lost.newest(), cfg.Logger)
+	if err == nil {
+		err = lost.discard(cfg.Logger) // only now: their loss is in the database
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, db.Close())
 	}
 	d.self = []byte(cfg.Address)
-	if err := lost.discard(cfg.Logger); err != nil { // only now: their loss is in the database
-		return nil, nil, errors.Join(err, db.Close())
-	}
 	return d, snaps, nil
 }
 
@@ -172,14 +173,13 @@ func (s *Store) startRaft(r *run) error {
 	if m := r.members(); len(m) == 1 && m[0].ID == s.cfg.ID && !s.cfg.Bootstrap && !s.forced {
 		r.startedAlone.Store(&end)
 	}
-	observer := raft.NewObserver(r.observed(), false, func(o *raft.Observation) bool {
+	node.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState:
-			return true
+			r.nudge() // the state is read anew, so that dropped wake-ups do no harm
 		}
-		return false
-	})
-	node.RegisterObserver(observer)
+		return false // there is no channel to deliver it to
+	}))
 	r.wg.Go(func() { s.follow(r) })
 	return s.resumeTakeover(r)
 }
@@ -209,22 +209,6 @@ func (r *run) servers() []raft.Server {
 		return node.GetConfiguration().Configuration().Servers
 	}
 	return nil
-}
-
-// observed turns raft's observations into wake-ups; what is true then is read anew, so that dropped ones do no harm.
-func (r *run) observed() chan raft.Observation {
-	ch := make(chan raft.Observation, 1)
-	r.wg.Go(func() {
-		for {
-			select {
-			case <-ch:
-				r.nudge()
-			case <-r.quit:
-				return
-			}
-		}
-	})
-	return ch
 }
 
 func (r *run) nudge() {
@@ -273,11 +257,9 @@ func (r *run) stop() error {
 	if r.disk.failure() != nil {
 		r.net.hangUp()
 	}
-	t := time.NewTimer(quiesceTimeout)
-	defer t.Stop()
 	select {
 	case <-r.idle:
-	case <-t.C:
+	case <-time.After(quiesceTimeout):
 		r.logger.Error("operations did not finish; stopping raft anyway")
 	}
 	r.net.hangUp()
@@ -299,16 +281,10 @@ func (r *run) debt() position {
 	if owed == (position{}) || node == nil {
 		return owed
 	}
-	var got position
 	stats := node.Stats()
-	for key, into := range map[string]*uint64{"last_snapshot_term": &got.Term, "last_snapshot_index": &got.Index} {
-		n, err := strconv.ParseUint(stats[key], 10, 64)
-		if err != nil {
-			return owed
-		}
-		*into = n
-	}
-	if err := r.disk.settle(got); err != nil {
+	term, termErr := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
+	index, indexErr := strconv.ParseUint(stats["last_snapshot_index"], 10, 64)
+	if termErr != nil || indexErr != nil || r.disk.settle(position{term, index}) != nil {
 		return owed
 	}
 	return r.disk.owed()
@@ -318,10 +294,7 @@ var errStarting = errors.New("this node is starting")
 
 // mayStand is part of rules.
 func (r *run) mayStand() error {
-	if err := r.disk.failure(); err != nil {
-		return err
-	}
-	if err := r.fsm.haltedBy(); err != nil {
+	if err := cmp.Or(r.disk.failure(), r.fsm.haltedBy()); err != nil {
 		return err
 	}
 	if debt := r.debt(); debt != (position{}) {

@@ -11,8 +11,8 @@ func (s *Store) SaveCommitIndex() error {
 	}
 	defer r.leave()
 	committed := r.committed()
-	return r.disk.change(func(tx *bbolt.Tx, next *tail, _ *position) error {
+	return r.disk.change(func(_ *bbolt.Tx, next *tail, _ *position) error {
 		next.commit = min(max(next.commit, committed), next.last)
-		return putTail(tx, *next)
+		return nil
 	})
 }

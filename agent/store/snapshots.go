@@ -24,9 +24,7 @@ type damagedSnapshot struct {
 func (d damaged) newest() position {
 	var p position
 	for _, s := range d {
-		if p.before(s.at) {
-			p = s.at
-		}
+		p = later(p, s.at)
 	}
 	return p
 }
@@ -80,9 +78,7 @@ func openSnapshots(cfg *Config) (*raft.FileSnapshotStore, position, damaged, err
 			continue
 		}
 		r.Close()
-		if p := (position{meta.Term, meta.Index}); covered.before(p) {
-			covered = p
-		}
+		covered = later(covered, position{meta.Term, meta.Index})
 	}
 	// Those without readable metadata are not listed; their name says where they were.
 	for _, n := range names {

@@ -210,7 +210,11 @@ func decodeState(r io.Reader) (*state, error) {
 	}
 	var f snapshotFile
 	if err := decodeStrictly(data, &f); err != nil || !readable(f.Version) {
-		return nil, unreadable(data, err)
+		mismatch, err := versionMismatch("snapshot", data, err)
+		if err != nil {
+			return nil, fmt.Errorf("decode snapshot: %w", err)
+		}
+		return nil, &versionError{mismatch}
 	}
 	if f.CIB == nil || f.Base == nil {
 		return nil, errors.New("decode snapshot: it holds no state")
@@ -230,18 +234,4 @@ func decodeState(r io.Reader) (*state, error) {
 		s.history.commits[n-1].Configuration = &s.cib.Configuration
 	}
 	return s, nil
-}
-
-// unreadable says whether a snapshot that could not be taken, for a cause, is damaged or of another version.
-func unreadable(data []byte, cause error) error {
-	var head struct {
-		Version int `json:"v"`
-	}
-	if err := json.Unmarshal(data, &head); err != nil {
-		return fmt.Errorf("decode snapshot: %w", err)
-	}
-	if !readable(head.Version) {
-		return &versionError{fmt.Sprintf("snapshot has version %d; this release supports versions up to %d", head.Version, Format)}
-	}
-	return &versionError{fmt.Sprintf("snapshot of version %d: %v", head.Version, cause)}
 }

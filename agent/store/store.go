@@ -86,9 +86,10 @@ type Command struct {
 // Open leaves cfg.Stream to the caller; afterwards it is the store's.
 func Open(cfg Config) (*Store, error) { return open(cfg, nil, cfg.BeforeWrite) }
 
-func open(cfg Config, options *bbolt.Options, fault func() error) (*Store, error) {
+func open(cfg Config, options *bbolt.Options, fault func() error) (_ *Store, err error) {
+	defer wrap(&err, "open store")
 	if err := cfg.complete(); err != nil {
-		return nil, fmt.Errorf("open store: %w", err)
+		return nil, err
 	}
 	s := &Store{
 		cfg: cfg, options: options, fault: fault,
@@ -99,7 +100,7 @@ func open(cfg Config, options *bbolt.Options, fault func() error) (*Store, error
 	s.streams = newStreams(cfg.Stream, cfg.Address)
 	r, err := s.start()
 	if err != nil {
-		return nil, fmt.Errorf("open store: %w", err)
+		return nil, err
 	}
 	s.setRun(r, nil)
 	s.streams.serve()
@@ -129,10 +130,8 @@ func (s *Store) Close() error {
 	s.leaders.Close()
 	s.groups.Close()
 	s.lineages.Close()
-	if err != nil {
-		return fmt.Errorf("close store: %w", err)
-	}
-	return nil
+	wrap(&err, "close store")
+	return err
 }
 
 func (s *Store) setRun(r *run, cause error) (before *run) {
@@ -213,11 +212,9 @@ func (s *Store) reopen(r *run) {
 		s.halt(r, cause)
 	}
 	for pause := reopenMin; ; pause = min(2*pause, reopenMax) {
-		t := time.NewTimer(pause)
 		select {
-		case <-t.C:
+		case <-time.After(pause):
 		case <-s.closing:
-			t.Stop()
 			return
 		}
 		next, err := s.startAnew()

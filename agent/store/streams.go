@@ -45,12 +45,10 @@ func (s *streams) accept() {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			t := time.NewTimer(pause)
 			select {
 			case <-s.done:
-				t.Stop()
 				return
-			case <-t.C:
+			case <-time.After(pause):
 			}
 			pause = min(2*pause, acceptPauseMax)
 			continue
@@ -102,8 +100,6 @@ type layer struct {
 	connsMu sync.Mutex
 	conns   map[*tracked]struct{} // nil once closed
 }
-
-var _ raft.StreamLayer = (*layer)(nil)
 
 func (l *layer) Accept() (net.Conn, error) {
 	select {

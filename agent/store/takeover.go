@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -73,7 +74,16 @@ func (s *Store) Answered(term uint64) []string {
 		return nil
 	}
 	defer r.leave()
-	return r.net.answeredIn(term)
+	r.net.mu.Lock()
+	defer r.net.mu.Unlock()
+	var out []string
+	for id, newest := range r.net.terms {
+		if newest == term {
+			out = append(out, string(id))
+		}
+	}
+	slices.Sort(out)
+	return out
 }
 
 // Contact counts what this node has exchanged with others as leader or follower, since its store started.
@@ -83,7 +93,9 @@ func (s *Store) Contact() uint64 {
 		return 0
 	}
 	defer r.leave()
-	return r.net.contacts()
+	r.net.mu.Lock()
+	defer r.net.mu.Unlock()
+	return r.net.contact
 }
 
 // awaitTakeover waits for the end of a takeover that is under way.
@@ -162,11 +174,8 @@ func (s *Store) pairedWith(r *run, peer raft.ServerID) (alone bool, err error) {
 		self = self || string(m.ID) == s.cfg.ID
 		other = other || m.ID == peer
 	}
-	switch {
-	case self && voters == 1 && string(peer) != s.cfg.ID:
-		return true, nil
-	case self && other && voters == 2 && string(peer) != s.cfg.ID:
-		return false, nil
+	if self && string(peer) != s.cfg.ID && (voters == 1 || other && voters == 2) {
+		return voters == 1, nil
 	}
 	return false, fmt.Errorf("%d voters, this node %s, the peer %s: %w", voters, amongThem(self), amongThem(other), ErrNotPair)
 }
@@ -258,8 +267,7 @@ func (s *Store) reachable(r *run, peer raft.ServerID) bool {
 // removeGhost leads with the ghost's votes until the peer's removal is committed.
 func (s *Store) removeGhost(r *run, peer raft.ServerID) bool {
 	node := r.raft.Load()
-	again := time.NewTicker(s.cfg.Timings.Election)
-	defer again.Stop()
+	again := time.Tick(s.cfg.Timings.Election)
 	changed := make(chan raft.Observation, 1)
 	observer := raft.NewObserver(changed, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.RaftState)
@@ -286,7 +294,7 @@ func (s *Store) removeGhost(r *run, peer raft.ServerID) bool {
 		}
 		select {
 		case <-changed:
-		case <-again.C:
+		case <-again:
 		case <-r.quit:
 			return false
 		}

@@ -2,7 +2,9 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -10,12 +12,7 @@ import (
 
 // handOver gives leadership to another voter, a different one each time: this node cannot do what a leader must.
 func (s *Store) handOver(r *run, attempt int) {
-	var others []Voter
-	for _, m := range r.members() {
-		if m.Votes && m.ID != s.cfg.ID {
-			others = append(others, m)
-		}
-	}
+	others := r.otherVoters()
 	if len(others) == 0 || !r.enter() {
 		return
 	}
@@ -35,10 +32,12 @@ func (s *Store) TransferLeadership(ctx context.Context, id string) error {
 		to, ok := member(r.members(), id)
 		if id == "" {
 			r.probeFollowers()
-			to, ok = r.successor()
+			if to, ok = r.successor(); !ok {
+				return errors.New("no other node is a voter")
+			}
 		}
 		if !ok || !to.Votes {
-			return &notVoter{id}
+			return fmt.Errorf("node %s is not a voter", id)
 		}
 		return s.transferAttempts(r, to)
 	})
@@ -71,10 +70,7 @@ func (r *run) probeFollowers() {
 func (r *run) successor() (best Voter, found bool) {
 	var most uint64
 	var heard time.Time
-	for _, m := range r.members() {
-		if !m.Votes || m.ID == r.cfg.ID {
-			continue
-		}
+	for _, m := range r.otherVoters() {
 		matched, at := r.net.reached(raft.ServerID(m.ID))
 		if !found || matched > most || matched == most && at.After(heard) {
 			best, found, most, heard = m, true, matched, at
@@ -101,11 +97,6 @@ func (r *run) offerLeadership(to Voter) error {
 	return r.raft.Load().LeadershipTransferToServer(id, raft.ServerAddress(to.Addr)).Error()
 }
 
-type notVoter struct{ id string }
-
-func (e *notVoter) Error() string {
-	if e.id == "" {
-		return "no other node is a voter"
-	}
-	return "node " + e.id + " is not a voter"
+func (r *run) otherVoters() []Voter {
+	return slices.DeleteFunc(r.members(), func(m Voter) bool { return !m.Votes || m.ID == r.cfg.ID })
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +32,6 @@ type transport struct {
 	contact uint64                      // appends exchanged, in both directions
 	terms   map[raft.ServerID]uint64    // the newest term in which the peer acknowledged something to this node as its leader
 	barred  raft.ServerID               // its messages are refused: a takeover from it is about to begin
-	refused bool                        // a message of the ghost came in
 
 	leader        raft.ServerID // the last that was heard, and when
 	leaderHeard   time.Time
@@ -87,7 +85,6 @@ var (
 )
 
 var (
-	_ raft.Transport   = (*transport)(nil)
 	_ raft.WithPreVote = (*transport)(nil)
 	_ raft.WithClose   = (*transport)(nil)
 )
@@ -114,7 +111,7 @@ func (t *transport) setGhost(id raft.ServerID) {
 	if t.ghost != "" {
 		t.haunted = make(chan struct{})
 	}
-	t.ghost, t.refused = id, false
+	t.ghost = id
 	if id != "" {
 		close(t.haunted)
 	}
@@ -130,12 +127,6 @@ func (t *transport) bar(id raft.ServerID, contact uint64) bool {
 	}
 	t.barred = id
 	return true
-}
-
-func (t *transport) contacts() uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.contact
 }
 
 func (t *transport) isGhost(id raft.ServerID) bool {
@@ -170,20 +161,6 @@ func (t *transport) reached(id raft.ServerID) (matched uint64, heard time.Time) 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.matched[id], t.heard[id]
-}
-
-// answeredIn returns the peers that acknowledged something to this node as the leader of that term.
-func (t *transport) answeredIn(term uint64) []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var out []string
-	for id, newest := range t.terms {
-		if newest == term {
-			out = append(out, string(id))
-		}
-	}
-	slices.Sort(out)
-	return out
 }
 
 func (t *transport) noteMatch(id raft.ServerID, term, index uint64, heartbeat bool) {
@@ -231,11 +208,8 @@ func (t *transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *
 	if err := t.rules.mayStand(); err != nil {
 		return err
 	}
-	return call(t, id, t.ways(id, addr), func(addr raft.ServerAddress, r *raft.RequestVoteResponse) error {
-		return t.NetworkTransport.RequestVote(id, addr, req, r)
-	}, resp, func(r *raft.RequestVoteResponse) {
-		*r = raft.RequestVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true}
-	})
+	return call(t, id, t.ways(id, addr), t.NetworkTransport.RequestVote, req, resp,
+		&raft.RequestVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true})
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
@@ -246,11 +220,8 @@ func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 		*resp = raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term}
 		return nil
 	}
-	return call(t, id, t.ways(id, addr), func(addr raft.ServerAddress, r *raft.RequestPreVoteResponse) error {
-		return t.NetworkTransport.RequestPreVote(id, addr, req, r)
-	}, resp, func(r *raft.RequestPreVoteResponse) {
-		*r = raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true}
-	})
+	return call(t, id, t.ways(id, addr), t.NetworkTransport.RequestPreVote, req, resp,
+		&raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true})
 }
 
 func (t *transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
@@ -269,9 +240,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, r
 
 func (t *transport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	// Once only: a copy that comes late would have the new leader stand again.
-	return call(t, id, t.ways(id, addr)[:1], func(addr raft.ServerAddress, r *raft.TimeoutNowResponse) error {
-		return t.NetworkTransport.TimeoutNow(id, addr, req, r)
-	}, resp, nil)
+	return call(t, id, t.ways(id, addr)[:1], t.NetworkTransport.TimeoutNow, req, resp, nil)
 }
 
 // Consumer gives raft what came in and passed the rules.
@@ -281,7 +250,7 @@ func (t *transport) Consumer() <-chan raft.RPC { return t.incoming }
 func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if err := t.admit(rpc); err != nil {
-			rpc.Respond(&raft.AppendEntriesResponse{}, err)
+			reject(rpc, err)
 			return
 		}
 		handle(rpc)
@@ -349,7 +318,6 @@ func (t *transport) admit(rpc raft.RPC) error {
 	from := raft.ServerID(header.GetRPCHeader().ID)
 	t.mu.Lock()
 	ghost := from != "" && (t.ghost == from || t.barred == from)
-	t.refused = t.refused || ghost
 	t.mu.Unlock()
 	if ghost {
 		return errGhostCalls

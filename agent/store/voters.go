@@ -151,8 +151,7 @@ func (s *Store) awaitCaughtUp(ctx context.Context, id string) error {
 	}
 	r.leave()
 	node := r.raft.Load()
-	recheck := time.NewTicker(s.cfg.Timings.Heartbeat) // leadership may be lost without progress
-	defer recheck.Stop()
+	recheck := time.Tick(s.cfg.Timings.Heartbeat) // leadership may be lost without progress
 	for {
 		reached, moved := r.net.progress(raft.ServerID(id))
 		if node.State() != raft.Leader {
@@ -163,7 +162,7 @@ func (s *Store) awaitCaughtUp(ctx context.Context, id string) error {
 		}
 		select {
 		case <-moved:
-		case <-recheck.C:
+		case <-recheck:
 		case <-r.quit:
 			return ErrUnavailable
 		case <-ctx.Done():

@@ -1,6 +1,9 @@
 package quorum
 
-import "sort"
+import (
+	"slices"
+	"sort"
+)
 
 // VotersMax bounds the voter set: seven survive the loss of three, and more only make every commit slower.
 const VotersMax = 7
@@ -46,7 +49,7 @@ func heardWithout(id, self string, nodes []Candidate) int {
 // majority of those that would be left is not heard: self leads by a majority, so one that is taken for gone is part of it,
 // and without its vote nobody could be elected.
 func Next(self string, nodes []Candidate) Step {
-	nodes = append([]Candidate(nil), nodes...)
+	nodes = slices.Clone(nodes)
 	sort.Slice(nodes, func(i, j int) bool {
 		a, b := nodes[i], nodes[j]
 		switch {
@@ -97,8 +100,8 @@ func Next(self string, nodes []Candidate) Step {
 		}
 	}
 	if voters > want && voters > 2 { // even: let go of the youngest that is not the leader, alive (in good order) only
-		for i := len(nodes) - 1; i >= 0; i-- {
-			if n := nodes[i]; n.Voter && n.Alive && n.ID != self && !n.Witness {
+		for _, n := range slices.Backward(nodes) {
+			if n.Voter && n.Alive && n.ID != self && !n.Witness {
 				return Step{Remove: n.ID}
 			}
 		}
