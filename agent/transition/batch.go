@@ -52,10 +52,7 @@ func (m *Machine) Return(action int) {
 	if _, awaited := m.deadline[action]; !awaited || m.batches[action] == nil {
 		return
 	}
-	m.state[action] = waiting
-	delete(m.deadline, action)
-	delete(m.flying, action)
-	delete(m.batches, action)
+	m.land(action, waiting)
 	m.enqueue(m.byID[action])
 }
 

@@ -16,11 +16,7 @@ type Gate struct {
 
 // Open opens a gate whose operation has ended. If the graph does not fit its result, the caller must call Abort first.
 func (m *Machine) Open(gate int) {
-	for _, id := range m.gates[gate].Holds {
-		if m.pending[id]--; m.pending[id] == 0 {
-			m.enqueue(m.byID[id])
-		}
-	}
+	m.release(m.gates[gate].Holds)
 	m.gates[gate] = Gate{}
 }
 

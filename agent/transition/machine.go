@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"time"
 )
 
@@ -78,7 +77,7 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 		graph:    g,
 		numbers:  Numbers{Term: term, Revision: revision, Graph: number},
 		limits:   limits,
-		order:    append([]*Action(nil), g.Actions...),
+		order:    slices.Clone(g.Actions),
 		byID:     make(map[int]*Action, len(g.Actions)),
 		state:    make(map[int]state, len(g.Actions)),
 		pending:  make(map[int]int, len(g.Actions)),
@@ -105,12 +104,7 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 			m.next[p] = append(m.next[p], a.ID)
 		}
 	}
-	sort.SliceStable(m.order, func(i, j int) bool {
-		if m.order[i].Priority != m.order[j].Priority {
-			return m.order[i].Priority > m.order[j].Priority
-		}
-		return m.order[i].ID < m.order[j].ID
-	})
+	slices.SortFunc(m.order, func(a, b *Action) int { return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.ID, b.ID)) })
 	if id, ok := m.cycle(); ok {
 		return nil, fmt.Errorf("transition %d: action %d waits for itself", number, id)
 	}
@@ -122,8 +116,6 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 	batchProbes(m.order, limits.Batch)
 	for i, a := range m.order {
 		m.place[a.ID] = i
-	}
-	for _, a := range m.order {
 		if m.pending[a.ID] == 0 {
 			m.enqueue(a)
 		}
@@ -133,16 +125,14 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 
 // cycle returns an action that is part of a cycle (Kahn's algorithm: what is left over).
 func (m *Machine) cycle() (int, bool) {
-	left := make(map[int]int, len(m.pending))
+	left := maps.Clone(m.pending)
 	var free []int
 	for _, a := range m.order {
-		left[a.ID] = m.pending[a.ID]
 		if left[a.ID] == 0 {
 			free = append(free, a.ID)
 		}
 	}
-	seen := 0
-	for ; len(free) > 0; seen++ {
+	for len(free) > 0 {
 		id := free[len(free)-1]
 		free = free[:len(free)-1]
 		for _, n := range m.next[id] {
@@ -150,9 +140,6 @@ func (m *Machine) cycle() (int, bool) {
 				free = append(free, n)
 			}
 		}
-	}
-	if seen == len(m.order) {
-		return 0, false
 	}
 	for _, a := range m.order {
 		if left[a.ID] > 0 {
@@ -250,16 +237,26 @@ func (m *Machine) settle(id int, s state) {
 	if old := m.state[id]; old == confirmed || old == failed {
 		return
 	}
-	m.state[id] = s
+	m.land(id, s)
 	m.finished++
+	if s == confirmed {
+		m.release(m.next[id])
+	}
+}
+
+// land ends an action's flight.
+func (m *Machine) land(id int, s state) {
+	m.state[id] = s
 	delete(m.deadline, id)
 	delete(m.flying, id)
 	delete(m.batches, id)
-	if s == confirmed {
-		for _, n := range m.next[id] {
-			if m.pending[n]--; m.pending[n] == 0 {
-				m.enqueue(m.byID[n])
-			}
+}
+
+// release removes one obstacle from each action, and queues those that have none left.
+func (m *Machine) release(actions []int) {
+	for _, id := range actions {
+		if m.pending[id]--; m.pending[id] == 0 {
+			m.enqueue(m.byID[id])
 		}
 	}
 }

@@ -118,7 +118,7 @@ func batchProbes(order []*Action, batch int) {
 	var probes []probe
 	counts := map[string]int{}
 	for i, a := range order {
-		if a.Kind == KindResource && a.Operation == "monitor" && a.IntervalMS == 0 {
+		if a.IsProbe() {
 			at, probes = append(at, i), append(probes, probe{a, counts[a.Node] / probesInARow})
 			counts[a.Node]++
 		}
