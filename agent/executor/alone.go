@@ -41,24 +41,24 @@ func (e *Executor) stepLease(ev leaseEvent) {
 	if e.closing {
 		return
 	}
-	for _, f := range e.lease.step(e.now(), ev) {
-		switch x := f.(type) {
-		case closeSession:
-			e.dropSession(x.why)
-		case pauseSeen:
-			e.log.Warn("no operations run until the coordinator opens a new session", "node", e.cfg.Node, "cause", x.why)
-			e.j.note(Entry{Kind: KindPause, Reason: x.why})
-			e.voidAll("refused: " + x.why)
-		case cutOff:
-			e.log.Error("this node is isolated and acts without a coordinator", "node", e.cfg.Node, "cause", x.why)
-			e.j.note(Entry{Kind: KindCutOff, Reason: x.why})
-			e.cutOffWas = x.why
-			e.voidAll("this node was isolated before the operation started: " + x.why)
-			e.hold(x)
-			ctx, cancel := context.WithCancel(e.ctx)
-			e.stopAlone = cancel
-			e.wg.Go(func() { e.actAlone(ctx, x) })
-		}
+	due := e.lease.step(e.now(), ev)
+	if why := due.paused; why != "" {
+		e.log.Warn("no operations run until the coordinator opens a new session", "cause", why)
+		e.j.note(Entry{Kind: KindPause, Reason: why})
+		e.voidAll("refused: " + why)
+	}
+	if due.closed != "" {
+		e.dropSession(due.closed)
+	}
+	if x := due.cutOff; x != nil {
+		e.log.Error("this node is isolated and acts without a coordinator", "cause", x.why)
+		e.j.note(Entry{Kind: KindCutOff, Reason: x.why})
+		e.cutOffWas = x.why
+		e.voidAll("this node was isolated before the operation started: " + x.why)
+		e.hold(*x)
+		ctx, cancel := context.WithCancel(e.ctx)
+		e.stopAlone = cancel
+		e.wg.Go(func() { e.actAlone(ctx, *x) })
 	}
 	if _, fresh := ev.(leaseHello); fresh && e.endStopAll != nil {
 		e.endStopAll(ErrCoordinatorBack)
@@ -104,7 +104,7 @@ func (e *Executor) actAlone(ctx context.Context, c cutOff) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		e.log.Error("this node is isolated and could not stop all its resources", "node", e.cfg.Node, "cause", err)
+		e.log.Error("this node is isolated and could not stop all its resources", "cause", err)
 		if e.cfg.StopFailed != nil {
 			e.cfg.StopFailed(err.Error())
 		}

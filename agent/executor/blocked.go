@@ -39,7 +39,7 @@ func (e *Executor) callWithin(j *job, runner resources.Runner, req resources.Req
 			defer e.repeating.Add(-1)
 		}
 		e.log.Warn("an operation ran out of time while the lock manager was waiting, and is repeated after the wait",
-			"node", e.cfg.Node, "res", req.Resource, "op", req.Operation, "cause", out.Reason)
+			"res", req.Resource, "op", req.Operation, "cause", out.Reason)
 		if !e.awaitUnblocked(j.ctx, req.Operation, back, req.Timeout) || !e.blockedSince(req.Operation, began) { // the wait may prove to be its own fault
 			return out, back
 		}

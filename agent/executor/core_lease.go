@@ -44,25 +44,19 @@ func (leaseHold) leaseEvent()   {}
 func (leasePolicy) leaseEvent() {}
 func (leaseHello) leaseEvent()  {}
 
-// leaseEffect is one of the types below.
-type leaseEffect interface{ leaseEffect() }
+// leaseEffects are what a step requires, in this order. Each is empty if it is not due.
+type leaseEffects struct {
+	paused string // why orders that have not begun are void
+	closed string // why the session ends: it must be opened anew
+	cutOff *cutOff
+}
 
-type (
-	// closeSession ends the session: it must be opened anew.
-	closeSession struct{ why string }
-	// cutOff says that the node acts for itself: how is one of the Policy constants.
-	cutOff struct {
-		how  string
-		late time.Duration // how long ago the lease ended
-		why  string
-	}
-	// pauseSeen says that orders which have not begun are void.
-	pauseSeen struct{ why string }
-)
-
-func (closeSession) leaseEffect() {}
-func (cutOff) leaseEffect()       {}
-func (pauseSeen) leaseEffect()    {}
+// cutOff says that the node acts for itself: how is one of the Policy constants.
+type cutOff struct {
+	how  string
+	late time.Duration // how long ago the lease ended
+	why  string
+}
 
 // newLeaseCore starts the clock of a daemon that has read what its journal says. With a lease from there, the node is cut
 // off if no coordinator comes within it.
@@ -71,26 +65,31 @@ func newLeaseCore(now time.Time, lease time.Duration, policy Policy) *leaseCore 
 }
 
 // step takes one event in.
-func (c *leaseCore) step(now time.Time, ev leaseEvent) []leaseEffect {
-	var out []leaseEffect
+func (c *leaseCore) step(now time.Time, ev leaseEvent) (out leaseEffects) {
+	closeSession := func(why string) {
+		if c.open {
+			c.open, out.closed = false, why
+		}
+	}
+	_, fresh := ev.(leaseHello)
 	gap := now.Sub(c.ticked)
 	c.ticked = now
 	if c.lease > 0 && gap > c.lease && !c.paused && c.acted == "" && !c.binding {
 		c.paused = true
 		c.until = now.Add(c.lease / 4)
-		why := fmt.Sprintf("this node was paused for %v, longer than its lease of %v", gap.Round(time.Millisecond), c.lease)
-		out = append(out, pauseSeen{why: why})
-		if _, fresh := ev.(leaseHello); c.open && !fresh { // a Hello has replaced the session already
-			c.open = false
-			out = append(out, closeSession{why: why})
+		out.paused = fmt.Sprintf("this node was paused for %v, longer than its lease of %v", gap.Round(time.Millisecond), c.lease)
+		if !fresh { // a Hello has replaced the session already
+			closeSession(out.paused)
 		}
 	}
 	// A renewal that comes when the lease is over is too late, also if it comes before the tick that would have said so.
-	if _, fresh := ev.(leaseHello); !fresh && c.lease > 0 && c.acted == "" && !now.Before(c.due()) {
+	if !fresh && c.lease > 0 && c.acted == "" && !now.Before(c.due()) {
 		if now.Before(c.thaws()) {
-			out = append(out, c.freeze()...)
+			c.frozen = true
+			closeSession(whyFrozen) // so that a late renewal revives nothing
 		} else {
-			out = append(out, c.expire(now)...)
+			out.cutOff = c.expire(now)
+			closeSession(c.acted)
 		}
 	}
 	switch e := ev.(type) {
@@ -141,17 +140,7 @@ func (c *leaseCore) thaws() time.Time {
 // whyFrozen is why a node with a frozen lease begins no operation.
 const whyFrozen = "this node has no coordinator: its resources keep running, and no operation starts until there is one"
 
-// freeze ends the session like expire, so that a late renewal revives nothing, but leaves the resources alone.
-func (c *leaseCore) freeze() []leaseEffect {
-	c.frozen = true
-	if !c.open {
-		return nil
-	}
-	c.open = false
-	return []leaseEffect{closeSession{why: whyFrozen}}
-}
-
-func (c *leaseCore) expire(now time.Time) []leaseEffect {
+func (c *leaseCore) expire(now time.Time) *cutOff {
 	how := c.policy.NoQuorum
 	switch how {
 	case PolicyFreeze, PolicyIgnore, PolicyDemote, PolicySuicide:
@@ -165,13 +154,8 @@ func (c *leaseCore) expire(now time.Time) []leaseEffect {
 	}
 	c.acted = fmt.Sprintf("no coordinator for %v, longer than the node lease of %v; no-quorum-policy is %s",
 		now.Sub(c.renewed).Round(time.Millisecond), c.lease, how)
-	var out []leaseEffect
-	if c.open {
-		c.open = false
-		out = append(out, closeSession{why: c.acted})
-	}
 	late := max(now.Sub(c.renewed)-c.lease-c.policy.Grace, 0)
-	return append(out, cutOff{how: how, late: late, why: c.acted})
+	return &cutOff{how: how, late: late, why: c.acted}
 }
 
 // wake is when the core wants a tick at the latest: often enough to see a pause, and exactly when the lease ends.

@@ -37,12 +37,15 @@ func TestLeaseStories(t *testing.T) {
 			var got []string
 			now := 0
 			take := func(ev leaseEvent) {
-				for _, f := range core.step(at(now), ev) {
-					name := map[string]string{"executor.closeSession": "close", "executor.pauseSeen": "paused"}[fmt.Sprintf("%T", f)]
-					if x, ok := f.(cutOff); ok {
-						name = x.how
-					}
-					got = append(got, fmt.Sprint(now, " ", name))
+				due := core.step(at(now), ev)
+				if due.paused != "" {
+					got = append(got, fmt.Sprint(now, " paused"))
+				}
+				if due.closed != "" {
+					got = append(got, fmt.Sprint(now, " close"))
+				}
+				if due.cutOff != nil {
+					got = append(got, fmt.Sprint(now, " ", due.cutOff.how))
 				}
 			}
 			for _, line := range strings.Split(c.story, ", ") {

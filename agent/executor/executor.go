@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"paceline/resources/host/output"
 
 	"golang.org/x/sys/unix"
+
 	"paceline/resources/host/secret"
 )
 
@@ -139,7 +142,7 @@ func New(cfg Config) (*Executor, error) {
 		cfg.Rand = rand.New(rand.NewPCG(h.Sum64(), 1))
 	}
 	e := &Executor{
-		cfg: cfg, log: cfg.Logger,
+		cfg: cfg, log: cfg.Logger.With("node", cfg.Node),
 		started: time.Now(), uptime: cfg.Uptime(), slept: suspendTime(),
 		kick: make(chan struct{}, 1), admission: make(chan struct{}, 1), probed: make(chan struct{}),
 		resources: map[string]*resource{}, runs: map[string]*jobRun{}, seen: map[transition.Numbers]bool{}, fenceRuns: map[string]*fenceRun{},
@@ -214,7 +217,7 @@ func (e *Executor) recover() error {
 	if s.Boot != e.cfg.Boot {
 		lease = 0 // nothing that could be lost runs
 		if s.Boot != "" {
-			e.log.Info("the machine has rebooted since the daemon last ran; no earlier resource counts as active", "node", e.cfg.Node)
+			e.log.Info("the machine has rebooted since the daemon last ran; no earlier resource counts as active")
 		}
 		if err := e.j.append(Entry{Kind: KindBoot, Reason: "the boot before was " + s.Boot}, true, journalWait); err != nil {
 			return err
@@ -228,8 +231,9 @@ func (e *Executor) recover() error {
 		return err
 	}
 	for _, o := range s.Open {
-		e.j.note(Entry{Kind: KindEnd, CallID: o.CallID, Resource: o.Action.Resource, Operation: o.Action.Operation,
-			IntervalMS: o.Action.IntervalMS, BeganMS: o.BeganMS, Reason: "the daemon exited during the operation; its result is unknown"})
+		entry := entryOf(KindEnd, o.Action, o.CallID)
+		entry.BeganMS, entry.Reason = o.BeganMS, "the daemon exited during the operation; its result is unknown"
+		e.j.note(entry)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -264,14 +268,24 @@ func (e *Executor) recover() error {
 }
 
 func probeOf(a Active) *transition.Action {
-	p := *a.Action
-	p.Operation, p.IntervalMS, p.StartDelayMS, p.TargetRC = resources.Monitor, 0, 0, int(resources.OK)
-	p.Own, p.Notify, p.NotifyLists, p.Meta = nil, "", nil, withoutNotifyMeta(p.Meta)
+	p := localAction(*a.Action, resources.Monitor, probeTimeout)
 	if a.Role == RolePromoted {
 		p.TargetRC = int(resources.RunningPromoted)
 	}
-	p.TimeoutMS = probeTimeout.Milliseconds()
-	return &p
+	return p
+}
+
+// localAction derives an operation that no coordinator ordered from the action that started a resource.
+func localAction(a transition.Action, operation string, timeout time.Duration) *transition.Action {
+	a.Operation, a.TimeoutMS, a.IntervalMS, a.StartDelayMS, a.TargetRC = operation, timeout.Milliseconds(), 0, 0, int(resources.OK)
+	meta := map[string]string{}
+	for k, v := range a.Meta {
+		if !strings.HasPrefix(k, "notify_") { // the data about other clone instances is stale
+			meta[k] = v
+		}
+	}
+	a.Own, a.Notify, a.NotifyLists, a.Meta = nil, "", nil, meta
+	return &a
 }
 
 func (e *Executor) wasProbed() {
@@ -323,12 +337,10 @@ func (e *Executor) Close(ctx context.Context) error {
 	e.cancel()
 	all := make(chan struct{})
 	go func() { e.wg.Wait(); close(all) }()
-	t := time.NewTimer(2 * runnerGrace)
-	defer t.Stop()
 	var err error
 	select {
 	case <-all:
-	case <-t.C:
+	case <-time.After(2 * runnerGrace):
 		err = errors.New("close executor: an agent is still running")
 	}
 	e.j.note(Entry{Kind: KindDaemonStop})
@@ -397,12 +409,8 @@ func (e *Executor) cancelled(j *job, why string) transition.Result {
 // blank makes a result with all but its outcome.
 func (e *Executor) blank(j *job) transition.Result {
 	a := j.action
-	node := a.Node
-	if node == "" {
-		node = e.cfg.Node
-	}
 	return transition.Result{
-		Numbers: j.numbers, Node: node, Incarnation: e.cfg.Incarnation,
+		Numbers: j.numbers, Node: cmp.Or(a.Node, e.cfg.Node), Incarnation: e.cfg.Incarnation,
 		Resource: a.Resource, Operation: a.Operation, IntervalMS: a.IntervalMS,
 		CallID: j.call, StartedMS: time.Now().UnixMilli(), Unasked: j.kind != jobOrdered,
 		Agent: a.Agent, Digest: a.Digest, RestartDigest: a.RestartDigest, TargetRC: a.TargetRC,

@@ -16,16 +16,16 @@ var errNoFence = errors.New("this node is not set up to run fence devices")
 // fence takes a fence order in; e.mu is held. Every order is answered.
 func (e *Executor) fence(o fencing.Order) {
 	arrived := time.Now()
-	if why := e.fenceForbidden(o, arrived); why != "" {
+	why := e.fenceForbidden(o, arrived)
+	switch {
+	case why != "":
+	case e.lease.isDelayed(e.now()): // another node may have fenced the target meanwhile
+		why = "the request may have been delayed by a network outage"
+	case e.fencings >= fencesParallel:
+		why = fmt.Sprintf("%d fence requests are already running on this node", e.fencings)
+	}
+	if why != "" {
 		e.fenced(o, arrived, errors.New("refused: "+why))
-		return
-	}
-	if e.lease.isDelayed(e.now()) { // another node may have fenced the target meanwhile
-		e.fenced(o, arrived, errors.New("refused: the request may have been delayed by a network outage"))
-		return
-	}
-	if e.fencings >= fencesParallel {
-		e.fenced(o, arrived, fmt.Errorf("refused: %d fence requests are already running on this node", e.fencings))
 		return
 	}
 	e.fencings++
@@ -79,7 +79,10 @@ func (e *Executor) runFence(o fencing.Order, arrived time.Time) (err error) {
 	if own == nil {
 		return nil
 	}
-	defer func() { own.end(err) }()
+	defer func() {
+		own.err = err
+		close(own.done)
+	}()
 	e.beginFence(o)
 	e.mu.Lock()
 	why := e.fenceForbidden(o, arrived)
@@ -100,7 +103,7 @@ func (e *Executor) runFence(o fencing.Order, arrived time.Time) (err error) {
 func (e *Executor) beginFence(o fencing.Order) {
 	line := Entry{Kind: KindFenceBegin, Fence: fenceLine(o)}
 	if err := e.j.append(line, true, journalWait); err != nil {
-		e.log.Error("running a fence request that could not be written to the operation log", "node", e.cfg.Node, "target", o.Target, "cause", err)
+		e.log.Error("running a fence request that could not be written to the operation log", "target", o.Target, "cause", err)
 		e.j.force(line)
 	}
 }
@@ -112,11 +115,6 @@ type fenceRun struct {
 	err                  error         // set before
 }
 
-func (r *fenceRun) end(err error) {
-	r.err = err
-	close(r.done)
-}
-
 // fenceRun returns the run that an order is to make; nil if one that was confirmed serves it: what it names is over, whoever asked. One
 // that is under way is waited for, as long as the order is good.
 func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
@@ -124,8 +122,7 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 	if o.Boot == "" {
 		return own
 	}
-	limit := time.NewTimer(o.Budget)
-	defer limit.Stop()
+	limit := time.After(o.Budget)
 	for {
 		e.mu.Lock()
 		before := e.fenceRuns[o.Target]
@@ -137,7 +134,7 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 		e.mu.Unlock()
 		select {
 		case <-before.done:
-		case <-limit.C:
+		case <-limit:
 			return own
 		}
 		if before.err == nil {

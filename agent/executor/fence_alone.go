@@ -26,10 +26,8 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 	defer e.countFencing()()
 	arrived, lease := e.leaseTime()
 	if o.Delay > 0 {
-		t := time.NewTimer(o.Delay)
-		defer t.Stop()
 		select {
-		case <-t.C:
+		case <-time.After(o.Delay):
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-e.ctx.Done():

@@ -30,7 +30,7 @@ func (e *Executor) guard(p Policy) string {
 		return ""
 	}
 	if err := e.cfg.Watchdog.Arm(); err != nil {
-		e.log.Error("cannot arm the watchdog; it does not protect this node", "node", e.cfg.Node, "err", err)
+		e.log.Error("cannot arm the watchdog; it does not protect this node", "err", err)
 		e.armLater()
 		return "not armed: " + err.Error()
 	}

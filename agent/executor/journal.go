@@ -161,13 +161,12 @@ func (j *journal) append(e Entry, sync bool, wait time.Duration) error {
 		return err
 	}
 	req.reply = make(chan error, 1)
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
+	timeout := time.After(wait)
 	select {
 	case j.reqs <- req:
 	case <-j.done:
 		return errJournalClosed
-	case <-timer.C:
+	case <-timeout:
 		return fmt.Errorf("the operation log's disk has not accepted a write for %v", wait)
 	}
 	select {
@@ -180,7 +179,7 @@ func (j *journal) append(e Entry, sync bool, wait time.Duration) error {
 		default:
 			return errJournalClosed
 		}
-	case <-timer.C:
+	case <-timeout:
 		return fmt.Errorf("the operation log's disk has not responded for %v", wait)
 	}
 }
@@ -227,27 +226,19 @@ func (j *journal) close() {
 
 func (j *journal) write() {
 	defer close(j.done)
-	idle := time.NewTimer(time.Hour)
-	idle.Stop()
-	defer idle.Stop()
+	var idle <-chan time.Time
 	for {
 		select {
 		case r := <-j.reqs:
 			j.batch(r)
 			if j.unsynced {
-				idle.Reset(syncIdle)
+				idle = time.After(syncIdle)
 			}
-		case <-idle.C:
+		case <-idle:
 			j.sync()
 		case <-j.quit:
-			for {
-				select {
-				case r := <-j.reqs:
-					j.batch(r)
-					continue
-				default:
-				}
-				break
+			for len(j.reqs) > 0 {
+				j.batch(<-j.reqs)
 			}
 			j.sync()
 			j.file.Close()
@@ -259,47 +250,39 @@ func (j *journal) write() {
 // batch writes r and what waits behind it.
 func (j *journal) batch(r *appendRequest) {
 	batch := []*appendRequest{r}
-	for len(batch) < journalBatch {
-		select {
-		case n := <-j.reqs:
-			batch = append(batch, n)
-			continue
-		default:
-		}
-		break
+	for len(batch) < journalBatch && len(j.reqs) > 0 {
+		batch = append(batch, <-j.reqs)
 	}
 	var buf bytes.Buffer
 	for _, r := range batch {
 		buf.Write(r.line)
 	}
 	err := j.put(buf.Bytes())
-	if err == nil {
-		j.finish(batch, nil, false)
-		for _, r := range batch {
-			if r != nil && r.sync {
-				err = j.sync()
-				break
-			}
+	var syncing []*appendRequest
+	for _, r := range batch {
+		if r.sync && err == nil {
+			syncing = append(syncing, r)
+		} else {
+			j.finish(r, err)
 		}
 	}
-	j.finish(batch, err, true)
+	if len(syncing) > 0 {
+		err = j.sync()
+	}
+	for _, r := range syncing {
+		j.finish(r, err)
+	}
 }
 
-// finish answers the requests that want no sync, or all that are left.
-func (j *journal) finish(batch []*appendRequest, err error, all bool) {
-	for i, r := range batch {
-		if r == nil || !all && r.sync {
-			continue
-		}
-		batch[i] = nil
-		if r.reply == nil {
-			continue // of note: applied already
-		}
-		if err == nil {
-			j.apply(r.entry)
-		}
-		r.reply <- err
+// finish answers a request whose sender waits, and applies its entry if it was written.
+func (j *journal) finish(r *appendRequest, err error) {
+	if r.reply == nil { // of note: applied already
+		return
 	}
+	if err == nil {
+		j.apply(r.entry)
+	}
+	r.reply <- err
 }
 
 // put writes lines. After an error the file ends in half a line: a new one follows.

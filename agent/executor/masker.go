@@ -71,7 +71,7 @@ func (e *Executor) noteSecrets(req resources.Request) {
 	if added && e.cfg.Given != "" {
 		text, _ := json.Marshal(g.values) // strings cannot fail
 		if err := statefile.Write(e.cfg.Given, 0o600, g.seal.Seal(nil, nil, text, nil)); err != nil {
-			e.log.Warn("changed secrets may not be masked after a restart of the daemon", "cause", err)
+			e.cfg.Logger.Warn("changed secrets may not be masked after a restart of the daemon", "cause", err)
 		}
 	}
 }

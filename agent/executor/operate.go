@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,8 +86,8 @@ func (e *Executor) forbidden(j *job) string {
 // begin writes that an operation begins. Without that only a stop may go on; note then says so.
 func (e *Executor) begin(j *job) (note string, ok bool) {
 	op := j.action.Operation
-	entry := Entry{Kind: KindBegin, Resource: j.action.Resource, Operation: op, IntervalMS: j.action.IntervalMS,
-		CallID: j.call, Numbers: &j.numbers, Action: j.action, SelfStop: j.kind == jobAlone, Reason: j.why}
+	entry := entryOf(KindBegin, j.action, j.call)
+	entry.Numbers, entry.Action, entry.SelfStop, entry.Reason = &j.numbers, j.action, j.kind == jobAlone, j.why
 	wait, stops := journalWait, op == resources.Stop || j.kind == jobAlone && op != resources.Start
 	if stops {
 		wait = journalWaitStop
@@ -99,7 +100,7 @@ func (e *Executor) begin(j *job) (note string, ok bool) {
 		}
 		return "", true
 	}
-	e.log.Error("cannot write the operation log", "node", e.cfg.Node, "res", j.action.Resource, "op", op, "cause", err)
+	e.log.Error("cannot write the operation log", "res", j.action.Resource, "op", op, "cause", err)
 	if stops {
 		e.j.force(entry)
 		return fmt.Sprintf("ran without an entry in the operation log: %v", err), true
@@ -128,8 +129,9 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 		}
 	}
 	if e.interrupted(j) {
-		e.j.note(Entry{Kind: KindEnd, Resource: j.action.Resource, Operation: j.action.Operation, IntervalMS: j.action.IntervalMS,
-			CallID: j.call, BeganMS: e.mono(began), Reason: "the daemon aborted the operation; its progress is unknown"})
+		entry := entryOf(KindEnd, j.action, j.call)
+		entry.BeganMS, entry.Reason = e.mono(began), "the daemon aborted the operation; its progress is unknown"
+		e.j.note(entry)
 		return
 	}
 	e.timings.add(j.action, time.Since(began))
@@ -166,8 +168,7 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 	if back != nil {
 		// Nobody waits for the agent any more, but nothing else may run on the resource before it is gone.
 		<-back
-		e.j.note(Entry{Kind: KindReturned, Resource: j.action.Resource, Operation: j.action.Operation,
-			IntervalMS: j.action.IntervalMS, CallID: j.call})
+		e.j.note(entryOf(KindReturned, j.action, j.call))
 	}
 }
 
@@ -179,7 +180,7 @@ func (e *Executor) interrupted(j *job) bool {
 }
 
 func agentOf(a *transition.Action) resources.Agent {
-	return resources.Agent{Class: a.Agent.Class, Provider: a.Agent.Provider, Type: a.Agent.Type}
+	return resources.Agent(a.Agent)
 }
 
 // runnerOf finds the agent of an action.
@@ -203,14 +204,10 @@ func (e *Executor) request(j *job) resources.Request {
 	if timeout <= 0 {
 		timeout = transition.TimeoutDefault
 	}
-	node := a.Node
-	if node == "" {
-		node = e.cfg.Node
-	}
 	return resources.Request{
 		Agent: agentOf(a), Resource: a.Resource, Operation: a.Operation,
 		Interval: time.Duration(a.IntervalMS) * time.Millisecond, Timeout: timeout,
-		Params: parametersOf(a), Meta: maps.Clone(a.Meta), Node: node, Revision: j.numbers.Revision,
+		Params: parametersOf(a), Meta: maps.Clone(a.Meta), Node: cmp.Or(a.Node, e.cfg.Node), Revision: j.numbers.Revision,
 	}
 }
 
@@ -258,14 +255,12 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 		return e.mask(out), nil
 	case <-ctx.Done():
 	}
-	t := time.NewTimer(runnerGrace)
-	defer t.Stop()
 	select {
 	case out = <-answer:
 		<-gone
 		out.TimedOut = out.TimedOut || errors.Is(ctx.Err(), context.DeadlineExceeded) && out.Code == resources.GenericError
 		return e.mask(out), nil
-	case <-t.C:
+	case <-time.After(runnerGrace):
 	}
 	out = resources.Errorf(resources.GenericError, "%s did not finish within %v, and was still running %v after it was canceled", req.Operation, req.Timeout, runnerGrace)
 	out.TimedOut = errors.Is(ctx.Err(), context.DeadlineExceeded)
@@ -323,7 +318,7 @@ func (e *Executor) settle(j *job, res transition.Result, began time.Time) {
 	answered := e.joinsAnswer(j, &res)
 	entry.Quiet = entry.Quiet || answered
 	if err := e.j.append(entry, false, journalWait); err != nil {
-		e.log.Error("cannot write the operation log", "node", e.cfg.Node, "res", res.Resource, "op", res.Operation, "cause", err)
+		e.log.Error("cannot write the operation log", "res", res.Resource, "op", res.Operation, "cause", err)
 		res.ExitReason = joinReason(res.ExitReason, fmt.Sprintf("its result is not in the operation log: %v", err))
 		e.j.force(entry)
 	}
@@ -362,4 +357,8 @@ func (e *Executor) forget(r *resource, j *job) {
 	e.mu.Unlock()
 	e.j.note(line)
 	e.settle(j, e.blank(j), time.Time{}) // RC 0, done
+}
+
+func entryOf(kind Kind, a *transition.Action, call int64) Entry {
+	return Entry{Kind: kind, Resource: a.Resource, Operation: a.Operation, IntervalMS: a.IntervalMS, CallID: call}
 }

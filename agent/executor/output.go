@@ -22,7 +22,7 @@ func (e *Executor) withOutput(j *job, res transition.Result, began time.Time) tr
 	if good || probe || res.Status == cib.OpCancelled || res.Operation == resources.Notify || j.kind == jobAlone || j.kind == jobProbe {
 		return res
 	}
-	runner, _ := e.cfg.Registry.Find(agentOf(j.action)) // a missing agent has no log
+	runner, _ := e.runnerOf(j.action) // a missing agent has no log
 	reader, ok := runner.(output.Reader)
 	if !ok {
 		return res

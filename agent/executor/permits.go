@@ -77,7 +77,7 @@ func (e *Executor) readPermits() permits {
 		return p
 	}
 	if err := durable.ReadJSON(e.cfg.Permits, &kept); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		e.log.Warn("this site's ticket leases are unknown until its coordinator reports them", "node", e.cfg.Node, "err", err)
+		e.log.Warn("this site's ticket leases are unknown until its coordinator reports them", "err", err)
 	} else if kept.Boot == e.cfg.Boot && kept.Until != nil {
 		p.until = kept.Until
 	}
@@ -97,7 +97,7 @@ func (e *Executor) savePermits() {
 		e.mu.Unlock()
 		if err := durable.WriteJSON(e.cfg.Permits, 0o600, kept); err != nil {
 			e.log.Error("cannot save the ticket leases; a daemon restart would stop the resources that depend on tickets",
-				"node", e.cfg.Node, "err", err)
+				"err", err)
 		}
 	}
 }
@@ -117,12 +117,8 @@ func (e *Executor) applyPermits(m *Permits) {
 			p.until[ticket] = now
 		}
 	}
-	e.permitsChanged()
+	watch.Wake(p.dirty)
 	watch.Wake(e.kick)
-}
-
-func (e *Executor) permitsChanged() {
-	watch.Wake(e.permits.dirty)
 }
 
 // answerPermits builds the response to Permits; e.mu is held.

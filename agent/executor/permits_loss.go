@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 // lossCheck is how often a node checks the resources of a lost ticket until they have stopped.
@@ -27,8 +28,7 @@ type ticketLoss struct {
 // loseTicket ensures that the resources of a ticket stop after its permit expired at uptime ended. ctx ends if the ticket is regained.
 func (e *Executor) loseTicket(ctx context.Context, ticket string, ended time.Duration) {
 	why := "this site no longer holds ticket " + ticket
-	tick := time.NewTicker(lossCheck)
-	defer tick.Stop()
+	tick := time.Tick(lossCheck)
 	var begun, stopping, overdue bool
 	for ctx.Err() == nil {
 		loss, since := e.lossOf(ticket), e.cfg.Uptime()-ended
@@ -38,7 +38,7 @@ func (e *Executor) loseTicket(ctx context.Context, ticket string, ended time.Dur
 		}
 		if !begun {
 			begun = true
-			e.log.Error("the resources of a lost ticket must stop", "node", e.cfg.Node, "ticket", ticket, "resources", loss.active)
+			e.log.Error("the resources of a lost ticket must stop", "ticket", ticket, "resources", loss.active)
 			if loss.suicide && e.cfg.Suicide != nil {
 				e.cfg.Suicide(why)
 			}
@@ -53,7 +53,7 @@ func (e *Executor) loseTicket(ctx context.Context, ticket string, ended time.Dur
 		}
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (e *Executor) stopForTicket(ctx context.Context, ticket, why string) {
 }
 
 func (e *Executor) ticketStopFailed(ticket, why string) {
-	e.log.Error("the resources of a lost ticket did not stop", "node", e.cfg.Node, "ticket", ticket, "cause", why)
+	e.log.Error("the resources of a lost ticket did not stop", "ticket", ticket, "cause", why)
 	if e.cfg.StopFailed != nil {
 		e.cfg.StopFailed(why)
 	}
@@ -136,7 +136,7 @@ func (e *Executor) forgetPermit(ticket string, ended time.Duration) {
 	defer e.mu.Unlock()
 	if e.permits.until[ticket] == ended {
 		delete(e.permits.until, ticket)
-		e.permitsChanged()
+		watch.Wake(e.permits.dirty)
 	}
 }
 

@@ -258,7 +258,7 @@ func (e *Executor) order(o *transition.Order) {
 // accept queues or refuses the job of an order, and ignores a duplicate; e.mu is held.
 func (e *Executor) accept(j *job) {
 	if e.seen[j.numbers] || e.seenBefore[j.numbers] {
-		e.log.Debug("ignoring a duplicate request", "res", j.action.Resource, "op", j.action.Operation)
+		e.cfg.Logger.Debug("ignoring a duplicate request", "res", j.action.Resource, "op", j.action.Operation)
 		return
 	}
 	if len(e.seen) >= seenMax {

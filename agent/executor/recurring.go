@@ -23,7 +23,6 @@ type monitorKey struct {
 // monitor is a recurring monitor, or, with an interval of 0, one that only events cause. Its runs never overlap: each is a job of
 // its resource.
 type monitor struct {
-	key      monitorKey
 	action   *transition.Action
 	numbers  transition.Numbers
 	event    string // why it is due, if that is an event
@@ -40,11 +39,9 @@ type monitor struct {
 }
 
 func (r *resource) keys() []monitorKey {
-	out := slices.Collect(maps.Keys(r.monitors))
-	slices.SortFunc(out, func(a, b monitorKey) int {
+	return slices.SortedFunc(maps.Keys(r.monitors), func(a, b monitorKey) int {
 		return cmp.Or(cmp.Compare(a.operation, b.operation), cmp.Compare(a.intervalMS, b.intervalMS))
 	})
-	return out
 }
 
 // due returns the monitor whose turn it is: of several, the one that waits longest; e.mu is held.
@@ -78,7 +75,7 @@ func (m *monitor) watches() bool { return m.action.TargetRC != int(resources.Not
 func (e *Executor) monitor(r *resource, a *transition.Action, n transition.Numbers, rc, status int) *monitor {
 	key := monitorKey{a.Operation, a.IntervalMS}
 	e.dropMonitor(r, key)
-	m := &monitor{key: key, action: a, numbers: n, rc: rc, status: status}
+	m := &monitor{action: a, numbers: n, rc: rc, status: status}
 	r.monitors[key] = m
 	m.timer = time.AfterFunc(cmp.Or(m.interval(), never), func() {
 		e.mu.Lock()
@@ -257,7 +254,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 		res.CallID = e.j.nextCall()
 		e.settle(j, e.withOutput(j, res, began), began)
 		if failed {
-			e.log.Info("monitor detected a failure", "node", e.cfg.Node, "res", res.Resource, "rc", res.RC, "cause", res.ExitReason, "event", res.Event)
+			e.log.Info("monitor detected a failure", "res", res.Resource, "rc", res.RC, "cause", res.ExitReason, "event", res.Event)
 		}
 	}
 	e.mu.Lock()
@@ -327,7 +324,7 @@ func (e *Executor) event(r *resource, why string) {
 		}
 		m.due = true
 	}
-	e.log.Debug("resource event", "node", e.cfg.Node, "res", r.name, "cause", why)
+	e.log.Debug("resource event", "res", r.name, "cause", why)
 	e.pump(r)
 }
 
@@ -384,7 +381,7 @@ func (e *Executor) watch(ctx context.Context, r *resource, w resources.Watcher, 
 		if time.Since(began) > watchRetryMax {
 			pause = watchRetryMin
 		}
-		e.log.Debug("resource events are temporarily unavailable; the monitor keeps running", "res", r.name, "cause", full.Hide(fmt.Sprint(err)))
+		e.cfg.Logger.Debug("resource events are temporarily unavailable; the monitor keeps running", "res", r.name, "cause", full.Hide(fmt.Sprint(err)))
 		if !clock.Sleep(ctx, pause) {
 			return
 		}

@@ -37,13 +37,11 @@ func (e *Executor) reloading(runner resources.Runner, j *job) func(limit time.Du
 		if probe {
 			e.wg.Go(ask)
 		}
-		t := time.NewTimer(limit)
-		defer t.Stop()
 		select {
 		case x := <-answer:
 			got = &x
 			return x
-		case <-t.C:
+		case <-time.After(limit):
 			return none
 		}
 	}
@@ -54,7 +52,7 @@ func (e *Executor) askReloading(runner resources.Runner, a resources.Agent) relo
 	defer cancel()
 	m, err := resources.Describe(ctx, runner, a)
 	if err != nil {
-		e.log.Debug("the agent does not report its reloadable parameters; a parameter change restarts the resource", "agent", a.String(), "cause", err)
+		e.cfg.Logger.Debug("the agent does not report its reloadable parameters; a parameter change restarts the resource", "agent", a.String(), "cause", err)
 		return reloading{operation: resources.ReloadAgent}
 	}
 	op, restart := m.Reloading()

@@ -214,7 +214,7 @@ func (e *Executor) finishRun(r *jobRun, res RunResult) {
 	res.Resource, res.Key = r.Resource, r.Key
 	line := Entry{Kind: KindRunEnd, Resource: r.Resource, Run: &JobRun{Key: r.Key, Due: r.Due, Result: &res}}
 	if err := e.j.append(line, false, journalWait); err != nil {
-		e.log.Error("cannot write the operation log", "node", e.cfg.Node, "res", r.Resource, "op", "run", "cause", err)
+		e.log.Error("cannot write the operation log", "res", r.Resource, "op", "run", "cause", err)
 		e.j.force(line)
 	}
 	e.mu.Lock()

@@ -66,7 +66,7 @@ func (e *Executor) reveal(j *job, runner resources.Runner, req resources.Request
 	case err == nil:
 		return full, nil, stale
 	case deactivates(req.Operation), req.Operation == resources.Monitor && req.Interval == 0:
-		e.log.Warn("running an agent without one of its secrets", "node", e.cfg.Node, "res", req.Resource, "op", req.Operation, "cause", err)
+		e.log.Warn("running an agent without one of its secrets", "res", req.Resource, "op", req.Operation, "cause", err)
 		j.noSecret = err
 		return req, nil, nil
 	case req.Operation == resources.Monitor && req.Agent.Class != "stonith":

@@ -131,15 +131,14 @@ func stopsOrDemotes(j *job) bool { return deactivates(j.action.Operation) }
 
 // awaitAttempt waits for a job. One that has not ended within limit has failed: its agent, or the one before it, does not return.
 func (e *Executor) awaitAttempt(ctx context.Context, j *job, limit time.Duration) transition.Attempt {
-	began, t := time.Now(), time.NewTimer(limit)
-	defer t.Stop()
+	began := time.Now()
 	select {
 	case <-j.done:
 		r := j.result
 		if r.Status == cib.OpCancelled && j.kind == jobOrdered || succeeded(&r) {
 			return transition.AttemptNone
 		}
-	case <-t.C:
+	case <-time.After(limit):
 		// The job may not even have begun: a monitor that waits for a lock cannot be killed.
 		if e.repeating.Load() > 0 || e.blockedSince(j.action.Operation, began) && !e.stoppingAll() {
 			return e.awaitAttempt(ctx, j, limit)
@@ -158,13 +157,9 @@ func (e *Executor) selfStopJob(started *transition.Action, op transition.StopOpe
 			return j // of an earlier attempt, or of another self-stop
 		}
 	}
-	x := *started
-	x.Operation, x.IntervalMS, x.StartDelayMS, x.TargetRC = op.Operation, 0, 0, int(resources.OK)
-	x.TimeoutMS = op.Timeout.Milliseconds()
-	x.Own, x.Notify, x.NotifyLists = nil, "", nil
-	x.Meta = withoutNotifyMeta(x.Meta)
+	x := localAction(*started, op.Operation, op.Timeout)
 	x.Meta["timeout"] = strconv.FormatInt(x.TimeoutMS, 10)
-	j := &job{kind: jobAlone, action: &x, why: why}
+	j := &job{kind: jobAlone, action: x, why: why}
 	e.enqueue(r, j)
 	if p := r.running; p != nil && !stopsOrDemotes(p) {
 		p.preempted = true
@@ -172,15 +167,4 @@ func (e *Executor) selfStopJob(started *transition.Action, op transition.StopOpe
 	}
 	e.pump(r)
 	return j
-}
-
-// withoutNotifyMeta returns meta without the start's notification data about other clone instances, which is stale.
-func withoutNotifyMeta(meta map[string]string) map[string]string {
-	out := map[string]string{}
-	for k, v := range meta {
-		if !strings.HasPrefix(k, "notify_") {
-			out[k] = v
-		}
-	}
-	return out
 }

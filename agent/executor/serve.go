@@ -79,7 +79,7 @@ func (e *Executor) Serve(ctx context.Context, conn net.Conn) error {
 	welcome, refused := e.admit(s)
 	if refused != nil {
 		refused.Version, refused.Term = Version, hello.Term
-		e.log.Warn("session refused", "node", e.cfg.Node, "term", hello.Term, "cause", refused.Reason)
+		e.log.Warn("session refused", "term", hello.Term, "cause", refused.Reason)
 		e.j.note(Entry{Kind: KindRefused, Reason: refused.Reason, Session: sessionLine(*hello)})
 		if err := s.w.write(refused, handshakeMax); err != nil {
 			return err
@@ -111,12 +111,10 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		return nil, &Refused{Highest: h.Term, Reason: why}
 	}
 	watchdog := e.guard(h.Policy)
-	t := time.NewTimer(min(probeWait, h.NodeLease/4))
 	select {
 	case <-e.probed:
-	case <-t.C:
+	case <-time.After(min(probeWait, h.NodeLease/4)):
 	}
-	t.Stop()
 	before := Welcome{Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Works: true, Tickets: true, Batches: true, Releases: true}
 	e.j.view(func(x *State) { before.HighestTerm = x.Term })
 	if e.cfg.Attributes != nil {
@@ -131,9 +129,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		e.mu.Unlock()
 		return nil, &Refused{Highest: before.HighestTerm, Reason: "the daemon is exiting"}
 	}
-	if e.session != nil {
-		e.session.end("a newer session replaced it")
-	}
+	e.dropSession("a newer session replaced it")
 	if h.Term < e.term {
 		e.voidAll("refused: this node has joined another cluster")
 	}
@@ -161,7 +157,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	before.PillWait = e.announced
 	e.mu.Unlock()
 	before.Inventory = e.Inventory()
-	e.log.Info("session opened", "node", e.cfg.Node, "term", h.Term, "coordinator", h.Coordinator)
+	e.log.Info("session opened", "term", h.Term, "coordinator", h.Coordinator)
 	return &before, nil
 }
 
@@ -220,7 +216,7 @@ func (e *Executor) leave(s *nodeSession) {
 		return // the journal may be closed already; daemon-stop tells it
 	}
 	e.j.note(Entry{Kind: KindLost, Session: sessionLine(s.hello), Reason: s.why})
-	e.log.Info("session ended", "node", e.cfg.Node, "term", s.hello.Term, "cause", s.why)
+	e.log.Info("session ended", "term", s.hello.Term, "cause", s.why)
 }
 
 // wakeSession makes the session look for something to send; e.mu is held.

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -285,23 +286,11 @@ func (s *State) unmanaged(a *transition.Action, before bool) bool {
 	if s.Policy.Unmanaged != nil {
 		return s.Policy.leavesAlone(a.Resource)
 	}
-	managed, known := a.Meta["is-managed"], false
-	if managed == "" {
-		managed = a.Meta["is_managed"]
+	managed, maintenance := cmp.Or(a.Meta["is-managed"], a.Meta["is_managed"]), a.Meta["maintenance"]
+	if managed == "" && maintenance == "" {
+		return before
 	}
-	if managed != "" {
-		known = true
-	}
-	if m := a.Meta["maintenance"]; m != "" {
-		if settings.True(m, false) {
-			return true
-		}
-		known = true
-	}
-	if known {
-		return managed != "" && !settings.True(managed, false)
-	}
-	return before
+	return settings.True(maintenance, false) || managed != "" && !settings.True(managed, false)
 }
 
 // activates says whether an operation may make an inactive resource active.
@@ -324,7 +313,7 @@ func (s *State) begin(e Entry) {
 	case e.Operation == resources.Promote:
 		s.add(e, e.Action, RolePromoted)
 	case e.Operation == resources.Stop:
-		s.forgetRecurring(e.Resource)
+		s.Recurring = slices.DeleteFunc(s.Recurring, func(r Recurring) bool { return r.Action.Resource == e.Resource })
 	case e.Anew:
 		if x := s.find(e.Resource); x != nil {
 			x.Action, x.Doubtful = e.Action, true
@@ -338,10 +327,6 @@ func (s *State) begin(e Entry) {
 		// An order to change something is only given to what is managed; a monitor tells nothing if it says nothing.
 		x.Unmanaged = s.unmanaged(e.Action, x.Unmanaged && e.Operation == resources.Monitor)
 	}
-}
-
-func (s *State) forgetRecurring(resource string) {
-	s.Recurring = slices.DeleteFunc(s.Recurring, func(r Recurring) bool { return r.Action.Resource == resource })
 }
 
 func (s *State) end(e Entry) {

@@ -32,10 +32,10 @@ func (w *wire) send(m any, limit time.Duration, more bool) error {
 		w.held = line
 		return nil
 	}
-	if err := w.conn.SetWriteDeadline(time.Now().Add(limit)); err != nil {
-		return fmt.Errorf("send %s: %w", messageType(m), err)
+	if err = w.conn.SetWriteDeadline(time.Now().Add(limit)); err == nil {
+		_, err = w.conn.Write(line)
 	}
-	if _, err := w.conn.Write(line); err != nil {
+	if err != nil {
 		return fmt.Errorf("send %s: %w", messageType(m), err)
 	}
 	return nil
