@@ -47,7 +47,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		}
 		c.releaseName(now, m, old)
 	}
-	batch, told, based := c.namingChanges(m, st)
+	batch, told, base := c.namingChanges(m, st)
 	cause := "joined"
 	if st != nil && st.Boot != "" && st.Boot != s.Boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
@@ -69,11 +69,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 	if told != "" {
 		why += "; " + told
 	}
-	if based {
-		c.nodeCommitOn(c.snap.ConfigRevision, m.ID, why, batch)
-		return
-	}
-	c.nodeCommit(m.ID, why, batch)
+	c.nodeCommitOn(base, m.ID, why, batch)
 }
 
 // bar keeps out a node that is reachable in the boot that was fenced. Unless it was only to lose its storage, it is fenced again (safety rule 9).

@@ -291,9 +291,6 @@ func (c *Core) commitOnce(key string, changes ...cib.Change) {
 // commitOn asks for a change that holds for the configuration of a revision only; 0 is any.
 func (c *Core) commitOn(base uint64, ch cib.Change, then func(now time.Time, err error)) {
 	c.seq++
-	if then == nil {
-		then = func(time.Time, error) {}
-	}
 	c.commits[c.seq] = then
 	c.emit(Commit{Seq: c.seq, Change: ch, Base: base})
 }

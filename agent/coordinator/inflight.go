@@ -35,12 +35,8 @@ func (c *Core) inherit(now time.Time, s *session, e SessionUp) {
 }
 
 func (c *Core) expireInherited(now time.Time) {
-	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
-		switch s := c.sessions[name]; {
-		case !s.up || len(s.inFlight) == 0:
-		case now.Before(s.inFlightBy):
-			c.wakeAt(s.inFlightBy)
-		default:
+	for _, s := range c.sessions {
+		if s.up && len(s.inFlight) > 0 && !c.before(now, s.inFlightBy) {
 			s.inFlight, s.repeats = nil, nil
 		}
 	}
@@ -49,9 +45,8 @@ func (c *Core) expireInherited(now time.Time) {
 // awaitsResends reports whether a node is about to resend results. They arrive immediately, and change the status.
 func (c *Core) awaitsResends(now time.Time) bool {
 	waits := false
-	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
-		if s := c.sessions[name]; s.up && len(s.repeats) > 0 && now.Before(s.repeatsBy) {
-			c.wakeAt(s.repeatsBy)
+	for _, s := range c.sessions {
+		if s.up && len(s.repeats) > 0 && c.before(now, s.repeatsBy) {
 			waits = true
 		}
 	}
@@ -154,10 +149,7 @@ func (c *Core) dropStalePending(e SessionUp) {
 	if st == nil || st.Boot != e.Boot {
 		return
 	}
-	running := map[string]bool{}
-	for _, r := range e.Running {
-		running[r] = true
-	}
+	running := setOf(e.Running)
 	var batch []cib.Change
 	for _, h := range st.Resources {
 		if !running[h.ID] {

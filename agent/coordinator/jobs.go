@@ -14,7 +14,6 @@ import (
 	"paceline/agent/coordinator/jobs"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
-	"paceline/agent/transition"
 )
 
 // runPause delays the next attempt after a node has refused a run, so that its pending results arrive first.
@@ -79,7 +78,7 @@ func (c *Core) stepJobs(now time.Time) {
 			c.wakeAt(lifecycle.Earliest(now.Add(wake.Sub(x.Now)), now.Add(clockCheckInterval)))
 		}
 		if changed {
-			c.commitJob(j.ID, next)
+			c.commitOnce("job:"+j.ID, next.Change(j.ID))
 			c.logJob(now, j.ID, s, next)
 			continue
 		}
@@ -112,9 +111,8 @@ func (c *Core) observeJob(now time.Time, id string, s jobs.State) jobs.Observati
 			x.Granted = max(x.Granted, at)
 		}
 	}
-	if until := c.jobs.pause[id]; x.Node != "" && now.Before(until) {
+	if x.Node != "" && c.before(now, c.jobs.pause[id]) {
 		x.Node, x.Why = "", "its node did not start the run"
-		c.wakeAt(until)
 	}
 	if s.Open != nil && !c.isUp(s.Open.Node) {
 		x.Gone = c.isConfirmedDown(s.Open.Node) && !c.activeOn(id, s.Open.Node)
@@ -140,12 +138,9 @@ func (c *Core) whereStarted(id string) (node, why string) {
 	if c.plan == nil || c.dirty != "" {
 		return "", "the job's node was not known"
 	}
-	flying, waits := c.pending()
-	for _, list := range [][]*transition.Action{flying, waits} {
-		for _, a := range list {
-			if a.Resource == id && a.Operation != "monitor" {
-				return "", "the job was being started or stopped"
-			}
+	for _, a := range slices.Concat(c.pending()) {
+		if a.Resource == id && a.Operation != "monitor" {
+			return "", "the job was being started or stopped"
 		}
 	}
 	for _, p := range c.plan.Placements {
@@ -154,12 +149,6 @@ func (c *Core) whereStarted(id string) (node, why string) {
 		}
 	}
 	return "", "the job was not started on any node"
-}
-
-// commitJob commits a job's state. No further decision is made for the job until that completes.
-func (c *Core) commitJob(id string, s jobs.State) {
-	c.busy["job:"+id] = true
-	c.commit(s.Change(id), func(time.Time, error) { delete(c.busy, "job:"+id) })
 }
 
 // dispatchRun sends the committed run to its node, once per session.
@@ -197,7 +186,7 @@ func (c *Core) runReported(now time.Time, e RunReported) {
 		c.jobs.pause[j.ID] = now.Add(runPause)
 		c.say("info", "node did not start the job run", "res", j.ID, "node", e.Node, "cause", e.Run.Reason)
 	}
-	c.commitJob(j.ID, next)
+	c.commitOnce("job:"+j.ID, next.Change(j.ID))
 	c.logJob(now, j.ID, s, next)
 }
 

@@ -60,16 +60,16 @@ func (c *Core) releaseName(now time.Time, m membership.Member, old string) {
 	c.dropSession(now, old, "it was renamed to "+m.Name)
 }
 
-// namingChanges returns the changes that give a member its name in the configuration and the status, and a message for the operator. based
-// means that they are valid only for the current configuration.
-func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []cib.Change, message string, based bool) {
+// namingChanges returns the changes that give a member its name in the configuration and the status, and a message for the operator. base,
+// unless it is 0, is the only revision of the configuration for which they are valid.
+func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []cib.Change, message string, base uint64) {
 	conf := &c.snap.CIB.Configuration
 	known, holder := conf.NodeByID(m.ID), conf.NodeByName(m.Name)
 	if known == nil || known.Uname == m.Name {
 		if !c.configured(m) {
 			batch = append(batch, cib.Change{PutNode: &cib.PutNode{ID: m.ID, Uname: m.Name, Type: cib.NodeMember, Replace: true}})
 		}
-		return batch, "", false
+		return batch, "", 0
 	}
 	next := withNodeRenamed(conf, m.ID, m.Name)
 	message = fmt.Sprintf("%s was renamed to %s: constraints, rules, fencing levels and fence device host lists were updated",
@@ -85,7 +85,7 @@ func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []ci
 	if st != nil {
 		batch = append(batch, renameInMigrations(c.snap.CIB, known.Uname, m.Name)...)
 	}
-	return batch, message, true
+	return batch, message, c.snap.ConfigRevision
 }
 
 // renameInMigrations renames a node in the migration records, which the scheduler uses to locate a migrated resource.

@@ -212,8 +212,5 @@ func (c *Core) nodeCommitOn(base uint64, id, why string, batch []cib.Change) {
 // nodeName is the name of the node of that ID, which may carry what the commit is about after a colon.
 func (c *Core) nodeName(id string) string {
 	id, _, _ = strings.Cut(id, ":")
-	if st := c.snap.CIB.NodeState(id); st != nil {
-		return st.Uname
-	}
-	return ""
+	return nameIn(c.snap.CIB.NodeState(id))
 }

@@ -97,10 +97,7 @@ func (c *Core) pending() (flying, waits []*transition.Action) {
 	for _, m := range c.draining {
 		running := m.Flying(transition.KindResource)
 		flying = append(flying, running...)
-		isRunning := make(map[*transition.Action]bool, len(running)) // batches have thousands of probes in flight
-		for _, a := range running {
-			isRunning[a] = true
-		}
+		isRunning := setOf(running) // batches have thousands of probes in flight
 		waits = append(waits, slices.DeleteFunc(m.Outstanding(), func(a *transition.Action) bool { return isRunning[a] })...)
 	}
 	if c.machine == nil {

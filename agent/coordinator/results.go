@@ -18,7 +18,7 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 	c.session(r.Node).unsettle(r.Resource)
 	st := c.stateOf(r.Node)
 	if st == nil || st.Incarnation != "" && r.Incarnation != "" && st.Incarnation != r.Incarnation && st.Boot != c.session(r.Node).Boot {
-		c.say("warn", "dropped a result from a node that is not a member", "node", r.Node, "res", r.Resource, "op", r.Operation)
+		c.sayOf(r, "warn", "dropped a result from a node that is not a member")
 		return
 	}
 	if c.later(r, func(now time.Time) { c.reported(now, r) }) {
@@ -75,7 +75,7 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		if action != nil {
 			m.Fail(action.ID)
 		}
-		c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
+		c.sayOf(r, "warn", text)
 		c.replan(text)
 	}
 	if r.Stays {
@@ -180,18 +180,18 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 		switch {
 		case good && outcome.Forced(r.Operation, r.ExitReason):
 			text = r.Resource + " on " + r.Node + " was " + r.ExitReason
-			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
+			c.sayOf(r, "warn", text)
 			c.happened(HappenedFailure, now, r.Node, r.Resource, text)
 		case good && outcome.Degraded(r):
-			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation)
+			c.sayOf(r, "warn", text)
 		case good:
-			c.say("debug", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "took", r.TookMS)
+			c.sayOf(r, "debug", text, "took", r.TookMS)
 		case !outcome.IsFailure(r) && r.RC != int(resources.NotRunning):
 			c.say("info", r.Resource+" was found running on "+r.Node)
 		case !outcome.IsFailure(r) && (!r.Unasked || !outcome.IsConfigured(c.snap.CIB, &cib.ResourceHistory{ID: r.Resource, Agent: r.Agent})):
 			c.say("info", r.Resource+" was found stopped on "+r.Node)
 		default:
-			c.say("warn", text, "node", r.Node, "res", r.Resource, "op", r.Operation, "rc", r.RC, "reason", r.ExitReason)
+			c.sayOf(r, "warn", text, "rc", r.RC, "reason", r.ExitReason)
 			c.happened(HappenedFailure, now, r.Node, r.Resource, text)
 		}
 	}
@@ -240,4 +240,9 @@ func because(reason string) string {
 		return ""
 	}
 	return ": " + reason
+}
+
+// sayOf logs a message about a result.
+func (c *Core) sayOf(r transition.Result, level, text string, attrs ...any) {
+	c.say(level, text, append([]any{"node", r.Node, "res", r.Resource, "op", r.Operation}, attrs...)...)
 }

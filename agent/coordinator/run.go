@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -42,8 +43,7 @@ func (c *Core) advance(now time.Time) {
 	if c.machine != nil && c.machine.Aborted() == "" {
 		return
 	}
-	if c.dirty == "" && (c.recheck.IsZero() || now.Before(c.recheck)) {
-		c.wakeAt(c.recheck)
+	if c.dirty == "" && (c.recheck.IsZero() || c.before(now, c.recheck)) {
 		return
 	}
 	if len(c.commits) > 0 || !c.sessionsSettled(now) || c.awaitsResends(now) || c.settling(now) {
@@ -166,15 +166,8 @@ func (c *Core) gathering(now time.Time) bool {
 	if c.plans > 0 {
 		return false
 	}
-	if c.dirtySince.IsZero() {
-		c.dirtySince = now
-	}
-	until := c.dirtySince.Add(settings.Of(&c.snap.CIB.Configuration).Duration("transition-delay"))
-	if !now.Before(until) {
-		return false
-	}
-	c.wakeAt(until)
-	return true
+	c.dirtySince = cmp.Or(c.dirtySince, now)
+	return c.before(now, c.dirtySince.Add(settings.Of(&c.snap.CIB.Configuration).Duration("transition-delay")))
 }
 
 // finish ends a transition. One that ran to its end is followed by another plan, which is empty if all is well.

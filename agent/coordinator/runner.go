@@ -89,14 +89,9 @@ type Runner struct {
 	calm    time.Time // until when answers are gathered for the next step; of the loop alone
 
 	mu       sync.Mutex
-	sessions map[string]*liveSession
+	sessions map[string]Session
 	queue    []Commit
 	kick     chan struct{} // capacity 1: the queue is not empty
-}
-
-type liveSession struct {
-	Session
-	node string
 }
 
 // NewRunner returns a Runner for one term.
@@ -105,7 +100,7 @@ func NewRunner(cfg Config, out Outside, supervision Supervision, log *slog.Logge
 		core: NewCore(cfg), out: out, log: log, changed: changed,
 		supervision: supervision, lease: cfg.Timing.NodeLease, stalled: make(chan chan struct{}),
 		in: make(chan Event, queueMax), inspect: make(chan func(*Core)), dials: make(chan struct{}, dialsAtOnce),
-		sessions: map[string]*liveSession{}, kick: make(chan struct{}, 1),
+		sessions: map[string]Session{}, kick: make(chan struct{}, 1),
 	}
 }
 
@@ -234,7 +229,7 @@ func (r *Runner) step(ctx context.Context, timer *time.Timer, events ...Event) {
 		case ChangeVoters:
 			r.wg.Go(func() { r.changeVoters(ctx, e) })
 		case Wake:
-			timer.Reset(wait(now, e.At))
+			timer.Reset(e.In(now))
 		case Planned, Ended, Happened:
 			r.out.Record(e)
 		case Say:
@@ -247,12 +242,12 @@ func (r *Runner) step(ctx context.Context, timer *time.Timer, events ...Event) {
 	r.changed()
 }
 
-// wait returns how long to wait until at; an hour where nothing is to be waited for.
-func wait(now, at time.Time) time.Duration {
-	if at.IsZero() {
+// In returns the time for which to set the timer.
+func (w Wake) In(now time.Time) time.Duration {
+	if w.At.IsZero() {
 		return time.Hour
 	}
-	return max(at.Sub(now), time.Millisecond)
+	return max(w.At.Sub(now), time.Millisecond)
 }
 
 // Log writes what is to be said as one line of the log. A level that has no name counts as info.
@@ -267,9 +262,7 @@ func (s Say) Log(ctx context.Context, log *slog.Logger) {
 // with does something with a node's session. Sending must not hold up the loop: sessions queue by themselves; one that
 // refuses is lost, and the core learns it.
 func (r *Runner) with(ctx context.Context, node string, do func(Session) error) {
-	r.mu.Lock()
-	s := r.sessions[node]
-	r.mu.Unlock()
+	s := r.session(node)
 	why := "no session is open"
 	if s != nil {
 		err := do(s)
@@ -304,7 +297,6 @@ func (r *Runner) open(ctx context.Context, e OpenSession) {
 		r.Post(ctx, SessionDown{Node: e.Node, Why: err.Error()})
 		return
 	}
-	live := &liveSession{Session: s, node: e.Node}
 	r.mu.Lock()
 	if ctx.Err() != nil {
 		r.mu.Unlock()
@@ -314,7 +306,7 @@ func (r *Runner) open(ctx context.Context, e OpenSession) {
 		return
 	}
 	old := r.sessions[e.Node]
-	r.sessions[e.Node] = live
+	r.sessions[e.Node] = s
 	r.mu.Unlock()
 	if old != nil {
 		old.Close()
@@ -323,28 +315,22 @@ func (r *Runner) open(ctx context.Context, e OpenSession) {
 	r.Post(ctx, up)
 	for ev := range s.Events() {
 		if down, ok := ev.(SessionDown); ok {
-			if r.drop(e.Node, live) {
+			if r.drop(e.Node, s) {
 				r.Post(ctx, down)
 			}
 			break
 		}
 		// What an older session still holds is not told: the node says again, in the session that follows, what was not
 		// acknowledged. So no result of an earlier boot is taken for one of the boot that has joined since.
-		if r.current(e.Node, live) {
+		if r.session(e.Node) == s {
 			r.Post(ctx, ev)
 		}
 	}
 	s.Close()
 }
 
-func (r *Runner) current(node string, s *liveSession) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.sessions[node] == s
-}
-
 // drop forgets a session and closes it. With s given it does so only if s is still the node's session.
-func (r *Runner) drop(node string, s *liveSession) bool {
+func (r *Runner) drop(node string, s Session) bool {
 	r.mu.Lock()
 	cur := r.sessions[node]
 	if cur == nil || s != nil && cur != s {
@@ -377,7 +363,7 @@ func (r *Runner) nodes() []string {
 func (r *Runner) closeSessions() {
 	r.mu.Lock()
 	all := r.sessions
-	r.sessions = map[string]*liveSession{}
+	r.sessions = map[string]Session{}
 	r.mu.Unlock()
 	for _, s := range all {
 		s.Close()
@@ -449,4 +435,10 @@ func (r *Runner) commitAll(ctx context.Context, batch []Commit) {
 	if refused {
 		clock.Sleep(ctx, refusedPause)
 	}
+}
+
+func (r *Runner) session(node string) Session {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sessions[node]
 }

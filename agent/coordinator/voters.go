@@ -20,10 +20,10 @@ func (c *Core) reconcileVoters(now time.Time) {
 		st := c.nodes().state(m.ID)
 		cand := quorum.Candidate{ID: m.ID, Name: m.Name, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
 		cand.Heard = m.Status == membership.Alive
-		cand.Alive = m.Status == membership.Alive && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
+		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
-		cand.Gone = m.Status != membership.Alive && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
-		if m.Status == membership.Alive && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
+		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
+		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
 		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
@@ -64,8 +64,8 @@ func (c *Core) votersAre(e VotersAre) {
 	c.voters = setOf(e.IDs)
 }
 
-func setOf(ids []string) map[string]bool {
-	set := map[string]bool{}
+func setOf[T comparable](ids []T) map[T]bool {
+	set := map[T]bool{}
 	for _, id := range ids {
 		set[id] = true
 	}

@@ -51,9 +51,6 @@ func (c *Core) awaitAll() bool {
 			c.say("warn", "the cluster is starting and waits for all nodes (wait-for-all)", "nodes", names)
 		}
 	}
-	if len(names) > 0 {
-		return true
-	}
-	c.comesUp = false
-	return false
+	c.comesUp = len(names) > 0
+	return c.comesUp
 }

@@ -65,7 +65,7 @@ func (f *Fencer) SyncAgents(now time.Time) bool {
 
 // retryAgents records the metadata that was unavailable for the last plan.
 func (f *Fencer) retryAgents(now time.Time) {
-	if at := f.agents.retryAt; !at.IsZero() && !f.Cluster().Committing && (f.checks.pruned != f.state() || !f.before(now, at)) {
+	if at := f.agents.retryAt; !at.IsZero() && !f.Cluster().Committing && (f.checks.pruned != f.state() || !f.Before(now, at)) {
 		if methods, _ := f.readAgents(now); !maps.Equal(methods, f.state().FenceAgentFacts()) {
 			f.commitAgents(methods)
 		}

@@ -123,7 +123,7 @@ func (f *Fencer) online() []string {
 
 func (f *Fencer) stepChecks(now time.Time) {
 	c, s := f.Cluster(), &f.checks
-	if c.Describe == nil || !c.Ready || c.Replanning || f.devicesBusy() || c.Transition && f.before(now, s.lastRun.Add(checksBusy)) {
+	if c.Describe == nil || !c.Ready || c.Replanning || f.devicesBusy() || c.Transition && f.Before(now, s.lastRun.Add(checksBusy)) {
 		return
 	}
 	s.lastRun = now
@@ -158,7 +158,7 @@ func (f *Fencer) checkDue(now time.Time, k settings.Check, nodes []string) strin
 		}
 		node, pause = nodes[t.rounds%len(nodes)], backoff(checkPauseMin, checkPauseMax, t.rounds)
 	}
-	if f.before(now, t.last.Add(pause)) {
+	if f.Before(now, t.last.Add(pause)) {
 		return ""
 	}
 	return node

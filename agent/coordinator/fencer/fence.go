@@ -186,7 +186,7 @@ func (f *Fencer) stepFences(now time.Time) {
 			f.Say("info", "fencing canceled", "node", x.Target, "cause", x.canceled)
 			delete(f.fences, x.Target)
 			f.Replan("fencing of " + x.Target + " was canceled")
-		case f.before(now, x.notBefore), !x.manual && f.before(now, f.Link(x.Target).Spared):
+		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
 		default:
@@ -198,7 +198,7 @@ func (f *Fencer) stepFences(now time.Time) {
 func (f *Fencer) startFence(now time.Time, x *fence) {
 	st := f.node(x.Target)
 	devices := f.devices(now, x, st)
-	if until := unfencedUntil(now, f.state(), x.Target, devices); !x.unfences() && !x.waited && f.before(now, until) {
+	if until := unfencedUntil(now, f.state(), x.Target, devices); !x.unfences() && !x.waited && f.Before(now, until) {
 		x.waited, x.notBefore, x.Detail = true, until, "waiting until an earlier unfencing of the node can no longer take effect"
 		return
 	}

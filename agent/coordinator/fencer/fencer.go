@@ -21,8 +21,10 @@ type Host struct {
 	// Live returns the members that have a session, best first.
 	Live func() []string
 	// Commit commits changes together. then may be nil.
-	Commit     func(then func(time.Time, error), changes ...cib.Change)
-	Say        func(level, text string, attrs ...any)
+	Commit func(then func(time.Time, error), changes ...cib.Change)
+	Say    func(level, text string, attrs ...any)
+	// Before reports whether now is before at, and if so asks for a step at that time.
+	Before     func(now, at time.Time) bool
 	WakeAt     func(time.Time)
 	Replan     func(why string)
 	Disconnect func(now time.Time, node, why string)
@@ -100,14 +102,6 @@ func (f *Fencer) Step(now time.Time) {
 func (f *Fencer) state() *cib.CIB { return f.Cluster().CIB }
 
 func (f *Fencer) node(name string) *cib.NodeState { return settings.StateOf(f.state(), name) }
-
-// before reports whether a time is still ahead, and asks for a Step then.
-func (f *Fencer) before(now, at time.Time) bool {
-	if now.Before(at) {
-		f.WakeAt(at)
-	}
-	return now.Before(at)
-}
 
 // Request returns the request for an attempt, with a new number.
 func (t *Tasks) Request(c *cib.CIB, s Status, devices []fencing.Device, self string, live []string) fencing.Request {

@@ -127,7 +127,7 @@ func (f *Fencer) loadPowerOns(now time.Time) {
 // stepPowerOns starts the power-ons that are due. None starts during a fencing, because many devices accept one login at a time.
 func (f *Fencer) stepPowerOns(now time.Time) {
 	f.loadPowerOns(now)
-	f.dropOnOrders(func(o *onOrder) bool { return !o.until.IsZero() && (!f.isRecorded(o) || !f.before(now, o.until)) })
+	f.dropOnOrders(func(o *onOrder) bool { return !o.until.IsZero() && (!f.isRecorded(o) || !f.Before(now, o.until)) })
 	for _, target := range slices.Sorted(maps.Keys(f.power.jobs)) {
 		p, st := f.power.jobs[target], f.node(target)
 		switch {
@@ -140,7 +140,7 @@ func (f *Fencer) stepPowerOns(now time.Time) {
 		case p.task.running():
 		case !now.Before(p.Since.Add(settings.PowerOnWindow)):
 			p.Failure = cmp.Or(p.Failure, "no coordinator could attempt it in time")
-		case !f.before(now, p.notBefore) && f.Cluster().Ready && !slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) }):
+		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) }):
 			f.startPowerOn(now, target, p)
 		}
 		if update := facts.PowerOn.Update(st, p.PendingOn); update != nil && !p.writing {

@@ -60,7 +60,7 @@ func (f *Fencer) stepSurvey(now time.Time) {
 	if s.searched != c.CIB {
 		due = s.searchedAt.Add(surveyEvery)
 	}
-	if !due.IsZero() && !f.before(now, due) {
+	if !due.IsZero() && !f.Before(now, due) {
 		s.searched, s.searchedAt, s.retryAt = c.CIB, now, time.Time{}
 		f.searchUntrusted(now, c.CIB)
 	}
@@ -79,7 +79,7 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
-			if last := s.retries[key]; f.before(now, last.at) {
+			if last := s.retries[key]; f.Before(now, last.at) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
 				s.searched, s.searchedAt = nil, time.Time{}

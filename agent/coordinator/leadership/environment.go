@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,11 +98,9 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 		conn, heard = p, func() time.Time { return m.c.Store.Heard(p.Peer().ID) }
 		// A relayed session stays relayed when its node becomes a voter, and must be replaced in time if the relay fails.
 		relayable = func() bool { return relayed || !slices.Contains(m.Voters(), p.Peer().ID) }
-		if before := c.NodeByID(p.Peer().ID); before != nil {
-			known = before // it may have been renamed
-		}
+		known = cmp.Or(c.NodeByID(p.Peer().ID), known) // it may have been renamed
 	}
-	hello := executor.Hello{Term: term, Coordinator: m.c.Name, Cluster: m.c.Cluster, NodeLease: m.c.Lease, Heard: heard, Relayable: relayable}
+	hello := executor.Hello{Term: term, Heard: heard, Relayable: relayable}
 	configured := name
 	if known != nil {
 		hello.Voteless, configured = !slices.Contains(m.Voters(), known.ID), known.Uname
@@ -112,7 +111,8 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 
 // open performs the handshake with a node's executor.
 func (e *environment) open(ctx context.Context, conn net.Conn, name string, hello executor.Hello) (coordinator.Session, coordinator.SessionUp, error) {
-	hello.Uptime = e.m.c.Uptime
+	c := &e.m.c
+	hello.Coordinator, hello.Cluster, hello.NodeLease, hello.Uptime = c.Name, c.Cluster, c.Lease, c.Uptime
 	s, w, err := executor.Dial(ctx, conn, hello)
 	if err != nil {
 		conn.Close()
@@ -238,7 +238,7 @@ func (e *environment) dialRemote(ctx context.Context, c *cib.CIB, r settings.Rem
 		silence = m.c.Lease // its host may pause it for a few seconds
 	}
 	s, up, err := e.open(ctx, conn, r.Name, executor.Hello{
-		Term: term, Coordinator: m.c.Name, Cluster: m.c.Cluster, NodeLease: m.c.Lease, Policy: m.policyOf(c, r.Name), Voteless: true,
+		Term: term, Policy: m.policyOf(c, r.Name), Voteless: true,
 		Silence: silence,
 	})
 	up.Node, up.ID, up.Via = r.Name, r.ID, via

@@ -145,15 +145,12 @@ func (m *Monitor) syncLeaderPatience() {
 
 // watchElections runs a coordinator while this node leads.
 func (m *Monitor) watchElections() {
-	var stop context.CancelFunc
-	var done chan struct{}
 	elections := m.c.Store.Leader()
+	var leading sync.WaitGroup
+	stop := func() {}
 	end := func() {
-		if stop != nil {
-			stop()
-			<-done
-			stop = nil
-		}
+		stop()
+		leading.Wait()
 	}
 	defer end()
 	for {
@@ -178,11 +175,8 @@ func (m *Monitor) watchElections() {
 				continue
 			}
 			ctx, cancel := context.WithCancel(m.ctx)
-			stop, done = cancel, make(chan struct{})
-			m.wg.Go(func() {
-				defer close(done)
-				m.lead(ctx, l.Term)
-			})
+			stop = cancel
+			leading.Go(func() { m.lead(ctx, l.Term) })
 		}
 	}
 }
@@ -208,7 +202,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	m.runner = r
 	// The previous coordinator may have committed the success of an adopted fencing after all.
 	fenced := slices.DeleteFunc(m.fenced, func(f cib.FenceEvent) bool {
-		return known != nil && slices.ContainsFunc(known.Status.Fencing, func(e *cib.FenceEvent) bool {
+		return slices.ContainsFunc(known.Status.Fencing, func(e *cib.FenceEvent) bool {
 			return e.Target == f.Target && e.Started == f.Started && e.State == f.State
 		})
 	})

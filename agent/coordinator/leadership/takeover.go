@@ -146,11 +146,7 @@ func (m *Monitor) takeoverEffect(e coordinator.Effect, timer *time.Timer) {
 	case coordinator.Unrecorded:
 		m.wg.Go(func() { m.recordFence(e.Event) })
 	case coordinator.Wake:
-		if e.At.IsZero() {
-			timer.Reset(time.Hour)
-		} else {
-			timer.Reset(max(time.Until(e.At), time.Millisecond))
-		}
+		timer.Reset(e.In(time.Now()))
 	case coordinator.Say:
 		e.Log(m.ctx, m.log)
 	}
