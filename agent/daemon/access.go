@@ -25,8 +25,8 @@ func (n *node) serveAccess(web chan<- string) {
 	var stop context.CancelFunc
 	for {
 		p := n.exec.Policy()
-		if c := n.State(); c != nil && n.Snapshot().Revision >= p.Revision {
-			p.WebListen, p.Tokens = settings.RemoteAccess(c)
+		if s := n.Snapshot(); s.Revision >= p.Revision {
+			p.WebListen, p.Tokens = settings.RemoteAccess(s.CIB)
 		}
 		if p.Tokens != known {
 			known = p.Tokens

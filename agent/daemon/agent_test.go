@@ -605,13 +605,13 @@ func TestBootIdentity(t *testing.T) {
 		if err := o.forgetOldBoot(start); err != nil {
 			t.Fatal(err)
 		}
-		name, err := loadOrCreateName(o.bootPath(), 8)
+		name, err := loadOrCreateName(o.bootPath())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return name
 	}
-	older, err := loadOrCreateName(o.bootPath(), 8) // of a release that noted no start
+	older, err := loadOrCreateName(o.bootPath()) // of a release that noted no start
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,11 @@ func (n member) Route(ctx context.Context) (server.Route, error) {
 	kick := n.d.notify.Subscribe(ctx)
 	for {
 		if name, local := n.leadership.Coordinator(); name != "" {
-			return n.route(name, local), nil
+			r := server.Route{Coordinator: name, Local: local}
+			if !local {
+				r.Transport = n.Transport(name)
+			}
+			return r, nil
 		}
 		select {
 		case <-kick:
@@ -76,14 +80,6 @@ func (n member) Route(ctx context.Context) (server.Route, error) {
 			return server.Route{}, api.Errorf(api.CodeNoCoordinator, "find the coordinator", "%s", n.verdictText())
 		}
 	}
-}
-
-func (n *node) route(name string, here bool) server.Route {
-	r := server.Route{Coordinator: name, Local: here}
-	if !here {
-		r.Transport = n.Transport(name)
-	}
-	return r
 }
 
 func (n *node) role() string {
@@ -99,11 +95,7 @@ func (n *node) role() string {
 // Snapshot returns the newest state known here.
 func (n member) Snapshot(context.Context) (status.Snapshot, error) {
 	s := n.store.Snapshot()
-	c := s.CIB
-	if c == nil {
-		c = &cib.CIB{}
-	}
-	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: c, Behind: n.behind()}, nil
+	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: s.CIB, Behind: n.behind()}, nil
 }
 
 // behind reports whether this node's copy of the state is known not to be current. A node that was replaced while it was down still has a
@@ -163,13 +155,10 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 			Target: f.Target, Action: f.Action, Since: f.Since, Attempt: f.Attempt, Detail: f.Detail, Blocked: f.Blocked,
 		})
 	}
-	voters := map[string]bool{}
-	for _, id := range n.leadership.Voters() {
-		voters[id] = true
-	}
+	voters := n.leadership.Voters()
 	for _, m := range view.Members {
 		l.Members = append(l.Members, n.memberOf(m, voters, sessions))
-		if m.Role == membership.RoleWitness && voters[m.ID] {
+		if m.Role == membership.RoleWitness && slices.Contains(voters, m.ID) {
 			l.Quorum.Witness = m.Name
 		}
 	}
@@ -199,7 +188,7 @@ func (n member) Planned(ctx context.Context) (*scheduler.Result, uint64) {
 	return p.Plan, p.Planned
 }
 
-func (n *node) memberOf(m membership.Member, voters, sessions map[string]bool) status.Member {
+func (n *node) memberOf(m membership.Member, voters []string, sessions map[string]bool) status.Member {
 	out := status.Member{
 		Name: m.Name, ID: m.ID, Role: api.RoleMember, State: status.MemberFailed, Incarnation: m.Incarnation, Version: m.Version,
 		Address: net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), Since: m.Since, Session: sessions[m.Name],
@@ -210,7 +199,7 @@ func (n *node) memberOf(m membership.Member, voters, sessions map[string]bool) s
 	switch {
 	case m.Role == membership.RoleWitness:
 		out.Role = api.RoleWitness
-	case voters[m.ID]:
+	case slices.Contains(voters, m.ID):
 		out.Role = api.RoleVoter
 	}
 	switch m.Status {
@@ -271,16 +260,6 @@ func (n member) At(_ context.Context, revision uint64) (*cib.Configuration, erro
 			WithHint("`paceline configure commit-history` lists the available revisions")
 	}
 	return c, err
-}
-
-// Init makes this node the first of a new cluster.
-func (b backend) Init(ctx context.Context, req api.InitRequest) (api.InitReply, error) {
-	return b.d.init(ctx, req)
-}
-
-// Join makes this node a member.
-func (b backend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
-	return b.d.join(ctx, req)
 }
 
 // Token issues a join token.

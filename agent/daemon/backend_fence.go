@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
@@ -27,15 +29,11 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		return n.testLogin(ctx, req), nil
 	}
 	_, here := n.leadership.Coordinator()
-	action := req.Action
-	c := n.State()
-	if action == "" && c != nil {
-		action = settings.FencingAction(c)
-	}
+	action := cmp.Or(req.Action, settings.FencingAction(n.State()))
 	origin := "user " + req.User
 	began := time.Now()
 	if !here {
-		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1 && c != nil) {
+		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1) {
 			return n.continueWithout(ctx, req)
 		}
 		if req.Confirmed { // the survivor of two voters is waiting for this confirmation
@@ -53,7 +51,7 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		return api.FenceReply{}, api.Errorf(api.CodeNoCoordinator, "fence "+req.Node, "%s", n.verdictText())
 	}
 	if req.Action == fencing.Test {
-		if c := n.State(); c != nil && settings.NeedsSBD(c) { // sbd may have stopped since the last scan, as it does during a take-over
+		if settings.NeedsSBD(n.State()) { // sbd may have stopped since the last scan, as it does during a take-over
 			n.software.Renew(ctx, req.Node)
 		}
 		n.leadership.Post(ctx, coordinator.FenceRehearsed{Target: req.Node, Origin: origin})
@@ -99,26 +97,22 @@ func (n *node) whyConfirmationFails(target string) string {
 // waitFence waits for the result of a fencing that completes after since. A confirmation waits for its own record.
 func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action string, since time.Time) (api.FenceReply, error) {
 	target := req.Node
-	limit := fenceWait
-	if c := n.State(); c != nil {
-		limit += settings.FencingTimeout(c)
-	}
+	limit := fenceWait + settings.FencingTimeout(n.State())
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	kick := n.d.notify.Subscribe(ctx)
 	for {
-		if c := n.State(); c != nil {
-			var ended []*cib.FenceEvent
-			for _, e := range n.leadership.Unrecorded() {
-				ended = append(ended, &e)
+		c := n.State()
+		var ended []*cib.FenceEvent
+		for _, e := range n.leadership.Unrecorded() {
+			ended = append(ended, &e)
+		}
+		for _, e := range slices.Backward(append(ended, c.Status.Fencing...)) {
+			if e.Target != target || e.State == fencing.StatePending || e.Completed < since.UnixMilli() || (e.Action == fencing.Test) != (action == fencing.Test) ||
+				(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device {
+				continue
 			}
-			for _, e := range slices.Backward(append(ended, c.Status.Fencing...)) {
-				if e.Target != target || e.State == fencing.StatePending || e.Completed < since.UnixMilli() || (e.Action == fencing.Test) != (action == fencing.Test) ||
-					(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device {
-					continue
-				}
-				return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
-			}
+			return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
 		}
 		select {
 		case <-kick:
@@ -138,7 +132,7 @@ func (n *node) fenceRecorder() func(context.Context, cib.FenceEvent) error {
 		if coordinator.Recorded(n.State(), ev.Target, ev.Started) {
 			return nodeapi.None{}, nil
 		}
-		return nodeapi.None{}, n.commitHere(ctx, "fencing of "+ev.Target+" finished", cib.Change{RecordFence: &cib.RecordFence{Event: ev}})
+		return nodeapi.None{}, n.commitHere(ctx, "fencing of "+ev.Target+" finished", fencer.Record(ev))
 	})
 	return func(ctx context.Context, ev cib.FenceEvent) error {
 		_, err := askRecordFence.Ask(ctx, n, ev)

@@ -70,11 +70,8 @@ func (n *node) source() diagnostics.Source {
 	opt := &n.d.opt
 	s := diagnostics.Source{Node: n.file.Node, Version: opt.Version, ConfigFile: opt.filePath(), DataDir: opt.DataDir,
 		TraceDir: opt.traceDir(), JobLogs: opt.jobLogs(), Given: n.exec.Given()}
-	if c := n.currentState(); c != nil {
-		s.Secrets = c.Secrets()
-	}
 	stored, _ := n.secrets.SecretValues() // no agent has seen a value that cannot be decrypted
-	s.Secrets = slices.AppendSeq(s.Secrets, maps.Values(stored))
+	s.Secrets = slices.AppendSeq(n.currentState().Secrets(), maps.Values(stored))
 	slices.SortFunc(s.Secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may contain another
 	return s
 }

@@ -87,7 +87,7 @@ func (n *node) UseKeys(r peer.Ring) error {
 	return err
 }
 
-// State returns the latest committed state known here; it may be nil.
+// State returns the latest committed state known here; it is never nil.
 func (n *node) State() *cib.CIB { return n.store.Snapshot().CIB }
 
 // Snapshot is State with its revisions.

@@ -31,11 +31,7 @@ func (m *commitChanges) of(c store.Commit) []api.Change {
 	changes, ok := m.known[key]
 	m.mu.Unlock()
 	if !ok {
-		before := c.Before
-		if before == nil {
-			before = &cib.Configuration{}
-		}
-		changes = status.Differences(before, c.After)
+		changes = status.Differences(cmp.Or(c.Before, &cib.Configuration{}), c.After)
 		m.remember(key, changes)
 	}
 	return slices.Clone(changes)

@@ -53,7 +53,7 @@ func (h agentHost) Coordinating(attribute string) (cluster.Term, <-chan struct{}
 		return cluster.Term{}, changed
 	}
 	snap := h.n.Snapshot()
-	if snap.CIB == nil || snap.Term > term || h.n.leadership.Term() != term {
+	if snap.Term > term || h.n.leadership.Term() != term {
 		return cluster.Term{}, changed
 	}
 	return cluster.Term{Number: term, Fencing: settings.FencingEnabled(snap.CIB), Members: membersOf(snap.CIB, h.n.View(), attribute)}, changed

@@ -119,14 +119,8 @@ func (d *Daemon) startConfigured() error {
 	if err != nil {
 		return err
 	}
-	n, err := startNode(d, f, ring, nil, true)
-	if err != nil {
-		return err
-	}
-	d.mu.Lock()
-	d.node = n
-	d.mu.Unlock()
-	return nil
+	_, err = startNode(d, f, ring, nil, true)
+	return err
 }
 
 // current returns the running node, nil while unconfigured.
@@ -185,9 +179,6 @@ func (d *Daemon) adopt(f config.File, key peer.Key, contacts []string) (*node, e
 		d.forgetCluster()
 		return nil, err
 	}
-	d.mu.Lock()
-	d.node = n
-	d.mu.Unlock()
 	d.notify.Notify()
 	return n, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
@@ -111,8 +112,9 @@ func nodeNames(c *cib.CIB, ids []string) string {
 
 // handleForce serves askForce. The election continues if the caller stops waiting.
 func (n *node) handleForce(_ context.Context, _ peer.Identity, confirmation manual.Confirmation) (done, error) {
-	m, known := n.View().Member(confirmation.Node)
-	if err := confirmation.Check(known && m.Status == membership.Alive); err != nil {
+	m, _ := n.View().Member(confirmation.Node)
+	fenced, err := fencer.Manual(confirmation.At, confirmation.Node, "user "+confirmation.User, m.Status == membership.Alive)
+	if err != nil {
 		return done{}, err
 	}
 	if name, _ := n.leadership.Coordinator(); name != "" || n.Leads() {
@@ -120,8 +122,5 @@ func (n *node) handleForce(_ context.Context, _ peer.Identity, confirmation manu
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, fenceWait)
 	defer cancel()
-	r := confirmation.Record()
-	return done{}, n.leadership.ForceQuorum(ctx, cib.FenceEvent{
-		Target: r.Target, Action: r.Action, Device: r.Device, Origin: r.Origin, State: r.State, Detail: r.Detail, Started: r.Started, Completed: r.Completed,
-	})
+	return done{}, n.leadership.ForceQuorum(ctx, fenced)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/network/peer"
 	"paceline/agent/scheduler"
 	"paceline/agent/server"
 	"paceline/agent/server/status"
@@ -33,7 +34,7 @@ func (h agentHost) Password(purpose string) string {
 }
 
 func (h agentHost) Dial(ctx context.Context, node string) (net.Conn, error) {
-	return h.n.dialMove(ctx, node)
+	return h.n.dialWatched(ctx, node, peer.ALPNMove, func() bool { return true })
 }
 
 func (h agentHost) SetDampened(ctx context.Context, name, value string, delay time.Duration) error {

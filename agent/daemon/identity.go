@@ -22,15 +22,15 @@ type identity struct {
 }
 
 func (o *Options) identity() (identity, error) {
-	id := identity{Incarnation: randomName(8)}
+	id := identity{Incarnation: randomName()}
 	var err error
-	if id.ID, err = loadOrCreateName(o.idPath(), 8); err != nil {
+	if id.ID, err = loadOrCreateName(o.idPath()); err != nil {
 		return id, err
 	}
 	if err := o.forgetOldBoot(machineStart()); err != nil {
 		return id, err
 	}
-	id.Boot, err = loadOrCreateName(o.bootPath(), 8)
+	id.Boot, err = loadOrCreateName(o.bootPath())
 	return id, err
 }
 
@@ -73,16 +73,16 @@ func readName(path string) (string, error) {
 }
 
 // loadOrCreateName returns the name in a file; if the file is missing, it generates and stores one.
-func loadOrCreateName(path string, bytes int) (string, error) {
+func loadOrCreateName(path string) (string, error) {
 	if name, err := readName(path); !errors.Is(err, fs.ErrNotExist) {
 		return name, err
 	}
-	name := randomName(bytes)
+	name := randomName()
 	return name, durable.Write(path, 0o640, []byte(name+"\n"))
 }
 
-func randomName(bytes int) string {
-	b := make([]byte, bytes)
+func randomName() string {
+	b := make([]byte, 8)
 	rand.Read(b) // never fails (crypto/rand)
 	return hex.EncodeToString(b)
 }

@@ -30,10 +30,10 @@ func (n *node) serveJoins(l net.Listener) {
 }
 
 func (n *node) admit(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
 	refuse := func(status int, e *api.Error) {
 		n.log.Warn("join refused", "from", r.RemoteAddr, "cause", e.Why)
 		e.Where = n.file.Node
-		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(e)
 	}
@@ -80,7 +80,6 @@ func (n *node) admit(w http.ResponseWriter, r *http.Request) {
 	gossip := append(n.addressesWithPort(n.file.GossipPort), n.contact.Known()...)
 	n.log.Info("join accepted", "name", req.Name, "id", req.ID, "address", req.Address)
 	n.contact.Expect(req.ID, req.Name, net.JoinHostPort(req.Address, strconv.Itoa(req.GossipPort)))
-	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(peer.JoinReply{
 		Cluster: n.file.Cluster, Key: n.keys.Current().Current.Hex(), Profile: n.file.Profile, Gossip: gossip, Node: n.file.Node,
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"time"
 
 	"paceline/agent/api"
@@ -15,26 +14,27 @@ import (
 	"paceline/agent/services/config"
 	"paceline/agent/services/selffencing"
 	"paceline/agent/services/stonith"
-	"paceline/agent/store"
 )
 
-func (d *Daemon) init(ctx context.Context, req api.InitRequest) (api.InitReply, error) {
+// Init makes this node the first of a new cluster.
+func (b backend) Init(ctx context.Context, req api.InitRequest) (api.InitReply, error) {
+	d := b.d
 	release, err := d.reserve("cluster init", false)
 	if err != nil {
 		return api.InitReply{}, err
 	}
 	defer release()
 	f, err := config.New(req.Cluster, req.Node, req.Address, req.Links, req.GossipPort, req.PeerPort, req.Profile)
+	if err == nil {
+		err = selffencing.ConfigureWatchdog(&f, req.Watchdog, req.WatchdogTimeout)
+	}
+	if err == nil {
+		err = selffencing.ConfigureDisks(ctx, &f, req.SBD)
+	}
 	if err != nil {
 		return api.InitReply{}, api.Errorf(api.CodeUsage, "cluster init", "%v", err)
 	}
 	f.Bootstrap = true
-	if err := selffencing.ConfigureWatchdog(&f, req.Watchdog, req.WatchdogTimeout); err != nil {
-		return api.InitReply{}, api.Errorf(api.CodeUsage, "cluster init", "%v", err)
-	}
-	if err := selffencing.ConfigureDisks(ctx, &f, req.SBD); err != nil {
-		return api.InitReply{}, api.Errorf(api.CodeUsage, "cluster init", "%v", err)
-	}
 	n, err := d.adopt(f, peer.NewKey(), nil)
 	if err != nil {
 		return api.InitReply{}, api.Errorf(api.CodeFailed, "cluster init", "%v", err)
@@ -66,13 +66,12 @@ func (n *node) setDefaults(ctx context.Context, patient bool) error {
 		c.Options = []cib.NVSet{cib.NewClusterOptions()}
 	}
 	c.RscDefaults = []cib.NVSet{cib.NewClusterDefaults()}
-	_, err := n.Commit(ctx, store.Command{
-		Change: cib.Change{Configure: &cib.Configure{Configuration: c}}, User: "pacelined", Message: "defaults of a new cluster",
-	})
-	return err
+	return n.commitHere(ctx, "defaults of a new cluster", cib.Change{Configure: &cib.Configure{Configuration: c}})
 }
 
-func (d *Daemon) join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
+// Join makes this node a member.
+func (b backend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
+	d := b.d
 	release, err := d.reserve("cluster join", false)
 	if err != nil {
 		return api.JoinReply{}, err
@@ -89,13 +88,13 @@ func (d *Daemon) join(ctx context.Context, req api.JoinRequest) (api.JoinReply, 
 		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err).WithHint("run `paceline cluster token` on a cluster node to get a new token")
 	}
 	f, err := config.New("", req.Node, req.Address, req.Links, req.GossipPort, req.PeerPort, "")
+	if err == nil {
+		err = selffencing.ConfigureWatchdog(&f, req.Watchdog, req.WatchdogTimeout)
+	}
+	if err == nil {
+		err = selffencing.ConfigureDisks(ctx, &f, req.SBD)
+	}
 	if err != nil {
-		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err)
-	}
-	if err := selffencing.ConfigureWatchdog(&f, req.Watchdog, req.WatchdogTimeout); err != nil {
-		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err)
-	}
-	if err := selffencing.ConfigureDisks(ctx, &f, req.SBD); err != nil {
 		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err)
 	}
 	role := membership.RoleVoter
@@ -141,8 +140,7 @@ func (n *node) waitMember(ctx context.Context) error {
 	defer cancel()
 	began := time.Now()
 	kick := n.d.notify.Subscribe(ctx)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
+	tick := time.Tick(100 * time.Millisecond)
 	for {
 		// Without a coordinator all members are asked why: once, when the time is over.
 		name, _ := n.leadership.Coordinator()
@@ -157,7 +155,7 @@ func (n *node) waitMember(ctx context.Context) error {
 		}
 		select {
 		case <-kick:
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 		}
 	}
@@ -165,9 +163,7 @@ func (n *node) waitMember(ctx context.Context) error {
 
 // spareWitness says whether this node is a witness without a vote that others hear.
 func (n *node) spareWitness() bool {
-	return n.file.Witness && !n.Voter() && slices.ContainsFunc(n.View().Members, func(m membership.Member) bool {
-		return m.ID != n.d.id.ID && m.Status == membership.Alive
-	})
+	return n.file.Witness && !n.Voter() && len(n.othersAlive()) > 0
 }
 
 // keptOut asks the living members why this node is not taken in: the one that coordinates knows, and has no session to it.

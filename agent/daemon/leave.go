@@ -30,10 +30,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
 		return
 	}
-	// A coordinator of a release that announces no log format would still count on the watchdog.
-	if !slices.ContainsFunc(n.View().Members, func(m membership.Member) bool { return m.Status == membership.Alive && m.LogFormat == 0 }) {
-		n.guard.Release()
-	}
+	n.guard.Release()
 	n.goodbye(ctx)
 }
 
@@ -130,9 +127,9 @@ func (n *node) handOver(ctx context.Context) {
 func (n *node) heirs() []string {
 	voters := n.leadership.Voters()
 	var nodes, witnesses []string
-	for _, m := range n.View().Members {
+	for _, m := range n.othersAlive() {
 		switch {
-		case m.Status != membership.Alive || m.ID == n.id.ID || !slices.Contains(voters, m.ID):
+		case !slices.Contains(voters, m.ID):
 		case m.Role == membership.RoleWitness:
 			witnesses = append(witnesses, m.ID)
 		default:
@@ -182,7 +179,7 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 // refuseUnmanaged refuses to remove this node while an unmanaged resource may be active on it: the record of that would go with the node, and
 // the resource would be started a second time. The last node may leave, because no other is left to start anything.
 func (n *node) refuseUnmanaged(what, first string) error {
-	if c := n.State(); c != nil && len(c.Configuration.Nodes) == 1 && c.NodeByID(n.id.ID) != nil {
+	if c := n.State(); len(c.Configuration.Nodes) == 1 && c.NodeByID(n.id.ID) != nil {
 		return nil
 	}
 	var names []string
@@ -221,11 +218,10 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	c := n.State()
 	known := c.NodeByName(name)
 	if id := n.lostWitness(name); known == nil && id != "" {
-		reply, err := n.removeWitness(ctx, name, id)
-		if err == nil {
-			err = n.commitHere(ctx, "remove witness "+name, cib.Change{Batch: c.MarkRemoved(id)})
+		if err := n.removeWitness(ctx, id); err != nil {
+			return api.LeaveReply{}, err
 		}
-		return reply, err
+		return api.LeaveReply{Node: name}, n.commitHere(ctx, "remove witness "+name, cib.Change{Batch: c.MarkRemoved(id)})
 	}
 	if known == nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeNotFound, what, "no such node")
@@ -240,12 +236,8 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	} else if err := refuseLockHolder(st); err != nil {
 		return api.LeaveReply{}, err
 	}
-	for _, id := range n.leadership.Voters() {
-		if id == known.ID {
-			if err := n.store.Remove(ctx, id); err != nil {
-				return api.LeaveReply{}, err
-			}
-		}
+	if err := n.removeVoter(ctx, known.ID); err != nil {
+		return api.LeaveReply{}, err
 	}
 	batch := []cib.Change{{DropNode: &cib.DropNode{Uname: name}}}
 	if known.Type != cib.NodeRemote {
@@ -255,4 +247,11 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 		return api.LeaveReply{}, err
 	}
 	return api.LeaveReply{Node: name}, nil
+}
+
+func (n *node) removeVoter(ctx context.Context, id string) error {
+	if !slices.Contains(n.leadership.Voters(), id) {
+		return nil
+	}
+	return n.store.Remove(ctx, id)
 }

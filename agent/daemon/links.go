@@ -105,9 +105,7 @@ func (n *node) linkChanged(c links.Change) {
 	} else {
 		n.log.Info("link is up again", "peer", c.Node, "link", c.Link, "addr", c.Address)
 	}
-	if n.past != nil {
-		n.past.Note(timeline.Event{Time: time.Now(), Kind: timeline.Link, Node: c.Node, Text: text})
-	}
+	member{n}.Note(timeline.Event{Time: time.Now(), Kind: timeline.Link, Node: c.Node, Text: text})
 	n.d.notify.Notify()
 }
 
@@ -148,7 +146,9 @@ func (n *node) linkStates() []api.Link {
 
 // raftAddresses returns where a voter's peer port is, the best link first; nothing where gossip does not know.
 func (n *node) raftAddresses(id string) []string {
-	at := n.peerAddress(id)
+	n.mu.Lock()
+	at := n.peers[id]
+	n.mu.Unlock()
 	if at == "" {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/network/membership"
 	"paceline/agent/server/metrics"
 	"paceline/agent/server/metrics/scrape"
 	"paceline/resources/builtin/extensions"
@@ -32,14 +31,7 @@ func (d *Daemon) facts(ctx context.Context) (*metrics.Facts, error) {
 		f.Timings = append(f.Timings, metrics.Timing(t))
 	}
 	for _, m := range n.View().Members {
-		switch m.Status {
-		case membership.Alive:
-			f.Members["alive"]++
-		case membership.Left:
-			f.Members["left"]++
-		default:
-			f.Members["failed"]++
-		}
+		f.Members[string(m.Status)]++
 	}
 	for _, x := range extensions.All {
 		for _, m := range x.NodeMetrics {

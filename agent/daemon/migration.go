@@ -14,17 +14,12 @@ import (
 	"paceline/resources/extension"
 )
 
-// dialMove connects to the VM agent on another node for a migration.
-func (n *node) dialMove(ctx context.Context, name string) (net.Conn, error) {
-	return n.dialWatched(ctx, name, peer.ALPNMove, func() bool { return true })
-}
-
 // dialWatched connects to a node. The connection is closed when it is no longer wanted or that node is lost, since a node without power sends
 // no reset.
 func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted func() bool) (net.Conn, error) {
 	m, known := n.View().Member(name)
-	if c := n.State(); !known && c != nil {
-		if _, remote := settings.RemoteNodeByName(c, name); remote {
+	if !known {
+		if _, remote := settings.RemoteNodeByName(n.State(), name); remote {
 			return nil, errors.New("it is a remote node, and live migration works only between cluster nodes: set meta allow-migrate=false to move the VM with a reboot")
 		}
 	}

@@ -107,14 +107,15 @@ type node struct {
 
 	unscraped atomic.Pointer[error] // why nobody can read this node's figures; nil: somebody can, or nobody is to
 
-	mu    sync.Mutex
-	view  membership.View
-	peers map[string]string // where the peer ports of those that are alive are, by ID
+	mu            sync.Mutex
+	lostWitnesses []api.Problem // unreachable from here, although gossip reports them as alive
+	view          membership.View
+	peers         map[string]string // where the peer ports of those that are alive are, by ID
 
 	confirmedOff map[string]time.Time // by ID; see unconfirmed
 }
 
-// startNode starts a member. contacts are gossip addresses to begin with, beside those remembered. With late the machine may not have the
+// startNode starts d.node. contacts are gossip addresses to begin with, beside those remembered. With late the machine may not have the
 // node's address yet: the node then begins without the others.
 func startNode(d *Daemon, f config.File, ring peer.Ring, contacts []string, late bool) (*node, error) {
 	if err := selffencing.MayJoin(d.opt.DataDir); err != nil {
@@ -131,6 +132,9 @@ func startNode(d *Daemon, f config.File, ring peer.Ring, contacts []string, late
 		n.stop()
 		return nil, err
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.node = n
 	return n, nil
 }
 
@@ -167,7 +171,6 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.contact = contact.New(contact.Config{
 		File: f, Path: filepath.Join(data, "peers.json"), View: n.View, Join: n.joinGossip, Unheard: n.keys.Fetch, Dial: n.plainDial(), Logger: n.log,
 	})
-	n.finders = append(n.finders, n.linkProblems, n.keys.Problems, n.contact.Problems, n.addressProblems)
 
 	listen := net.JoinHostPort(f.Address, strconv.Itoa(f.PeerPort))
 	n.peer, err = peer.New(peer.Config{
@@ -203,8 +206,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		Name: f.Node, ID: n.id.ID, Boot: n.id.Boot, File: filepath.Join(d.opt.RunDir, "private-attributes.json"), Node: n, Logger: n.log,
 	}, n.asked)
 	n.startRemotes()
-	fencer, err := n.startExecutor()
-	if err != nil {
+	if err := n.startExecutor(); err != nil {
 		return err
 	}
 	n.units = units.New(f.Node, n.overview.Units, n.registry, n.log)
@@ -214,7 +216,6 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.files = nodefiles.New(d.opt.ConfigDir, []string{d.opt.keyPath(), d.opt.filePath()}, n, n.asked)
 	n.software = n.newSoftware()
 	n.pair = n.newPair()
-	n.finders = append(n.finders, n.units.Problems)
 
 	role := membership.RoleVoter
 	if f.Witness {
@@ -229,15 +230,16 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		return fmt.Errorf("start membership: %w", err)
 	}
 	n.parts.onStop("membership", func() { n.members.Close() })
-	n.finders = append(n.finders, n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.timeoutProblems, n.metricsProblems)
-	witnesses := &witnessReach{}
-	n.finders = append(n.finders, witnesses.problems)
+	n.finders = []func() []api.Problem{
+		n.linkProblems, n.keys.Problems, n.contact.Problems, n.addressProblems, n.units.Problems,
+		n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.timeoutProblems, n.metricsProblems, n.witnessProblems,
+	}
 	n.reportLibraries(n.store.CheckLibrary(), n.members.CheckLibrary())
 
 	n.leadership = leadership.New(n.ctx, leadership.Config{
 		Name: f.Node, Cluster: f.Cluster, ID: n.id.ID, Incarnation: n.id.Incarnation,
 		Lease: n.profile.lease, Timing: n.profile.timing, Detect: n.profile.gossip.Detect(2),
-		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.Subscribe, FenceAgent: fencer.How,
+		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.Subscribe, FenceAgent: n.devices.How,
 		Dial: n.dialExecutor, DialRemote: n.dialRemote, Changed: d.notify.Notify, Uptime: d.opt.uptime, Logger: n.log,
 		Announce: n.members.SetStanding, CheckDisk: disk.check, RecordFence: n.fenceRecorder(),
 		DialPlain: n.links.Dial, TicketLease: n.ticketLease, CompactFrom: d.opt.compactFrom,
@@ -265,19 +267,19 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.wg.Go(n.watchViews)
 	n.wg.Go(n.announceLineage)
 	n.wg.Go(n.maintainWitnesses)
-	n.wg.Go(func() { n.checkWitnesses(witnesses) })
+	n.wg.Go(n.checkWitnesses)
 	n.wg.Go(n.notifyRemoved)
 	n.wg.Go(func() { n.contact.Run(n.ctx, contacts) })
 	n.wg.Go(n.leadership.Run)
 	n.wg.Go(n.attributes.Run)
-	n.runNetworkServices()
-	n.wg.Go(func() { n.sites.Run(n.ctx) })
-	n.wg.Go(func() { n.bulletins.Run(n.ctx) })
-	n.wg.Go(func() { n.units.Run(n.ctx) })
-	n.wg.Go(func() { n.units.Guard(n.ctx) })
-	n.wg.Go(func() { n.software.Run(n.ctx) })
-	n.wg.Go(func() { n.overview.Run(n.ctx) })
-	n.wg.Go(func() { n.alerts.Run(n.ctx) })
+	for _, m := range builtin.Runners[extension.Maintainer](n.registry) {
+		n.wg.Go(func() { m.Maintain(n.ctx) })
+	}
+	for _, run := range []func(context.Context){
+		n.pair.Run, n.reach.Run, n.sites.Run, n.bulletins.Run, n.units.Run, n.units.Guard, n.software.Run, n.overview.Run, n.alerts.Run,
+	} {
+		n.wg.Go(func() { run(n.ctx) })
+	}
 	n.wg.Go(n.serveMetrics)
 	n.wg.Go(func() { n.overview.Follow(n.ctx, n.store.Watch(n.ctx), n.viewed.Subscribe(n.ctx)) })
 	n.wg.Go(func() { diagnostics.ReportProblems(n.ctx, f.Node, n, n.problems, n.log) })
@@ -285,11 +287,11 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 }
 
 // startExecutor starts the executor, with the agents and fencing devices that it runs and what ends this machine if it has to.
-func (n *node) startExecutor() (*stonith.Fencer, error) {
+func (n *node) startExecutor() error {
 	opt := &n.d.opt
 	guard, err := selffencing.New(n.file, n.id.Boot, n.log)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	guard.Open = opt.watchdog
 	fencer := stonith.New(stonith.Config{
@@ -316,7 +318,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 		Permits: opt.permitsPath(), Given: opt.givenPath(), Screen: n.screen, Attributes: n.sessionAttributes, Secrets: n.secrets.Lookup,
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, b := range builtin.Runners[extension.Blocker](n.registry) {
 		c.Blocked = b.Blocked
@@ -325,7 +327,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 		c.Migrator = m
 	}
 	if n.exec, err = executor.New(c); err != nil {
-		return nil, fmt.Errorf("start the executor: %w", err)
+		return fmt.Errorf("start the executor: %w", err)
 	}
 	n.guard, guard.DataDir = guard, opt.DataDir
 	guard.Start(n.exec)
@@ -333,7 +335,7 @@ func (n *node) startExecutor() (*stonith.Fencer, error) {
 		closeExecutor(n.exec, n.log)
 		guard.Stop()
 	})
-	return fencer, nil
+	return nil
 }
 
 func closeExecutor(e *executor.Executor, log *slog.Logger) {
@@ -446,11 +448,4 @@ func (n *node) watchViews() {
 			n.contact.Learn(v, n.State())
 		}
 	}
-}
-
-// peerAddress returns where a node's peer port is, by its ID; "" if gossip does not know.
-func (n *node) peerAddress(id string) string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.peers[id]
 }

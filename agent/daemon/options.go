@@ -78,9 +78,7 @@ type network interface {
 func (o *Options) complete() {
 	o.ConfigDir, o.DataDir, o.RunDir = cmp.Or(o.ConfigDir, ConfigDir), cmp.Or(o.DataDir, DataDir), cmp.Or(o.RunDir, RunDir)
 	o.Version = cmp.Or(o.Version, "devel")
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Ready == nil {
 		o.Ready = func() {}
 	}

@@ -13,9 +13,7 @@ import (
 	"paceline/agent/services/pair"
 	"paceline/agent/services/reach"
 	"paceline/resources"
-	"paceline/resources/builtin"
 	"paceline/resources/cluster"
-	"paceline/resources/extension"
 )
 
 func (n *node) newPair() *pair.Pair {
@@ -41,15 +39,6 @@ func (n *node) newPair() *pair.Pair {
 			n.d.notify.Notify()
 		},
 	})
-}
-
-// runNetworkServices starts what looks after virtual IPs and load balancers on every node.
-func (n *node) runNetworkServices() {
-	n.wg.Go(func() { n.pair.Run(n.ctx) })
-	n.wg.Go(func() { n.reach.Run(n.ctx) })
-	for _, m := range builtin.Runners[extension.Maintainer](n.registry) {
-		n.wg.Go(func() { m.Maintain(n.ctx) })
-	}
 }
 
 // sessionAttributes implements executor.Config.Attributes.

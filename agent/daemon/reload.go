@@ -175,13 +175,14 @@ func (n *node) checkCompatibleFiles(f config.File, ring peer.Ring) error {
 		return nil // the node is out of the cluster anyway, and the change may be the fix
 	}
 	path := n.d.opt.filePath()
-	for _, setting := range []struct {
-		name    string
-		changed bool
-	}{{"address", f.Address != n.file.Address}, {"gossip_port", f.GossipPort != n.file.GossipPort}, {"peer_port", f.PeerPort != n.file.PeerPort}} {
-		if setting.changed {
-			return fmt.Errorf("%q in %s has changed, which a reload cannot apply; `systemctl restart pacelined` moves the services away first", setting.name, path)
-		}
+	const needsRestart = "%q in %s has changed, which a reload cannot apply; `systemctl restart pacelined` moves the services away first"
+	switch {
+	case f.Address != n.file.Address:
+		return fmt.Errorf(needsRestart, "address", path)
+	case f.GossipPort != n.file.GossipPort:
+		return fmt.Errorf(needsRestart, "gossip_port", path)
+	case f.PeerPort != n.file.PeerPort:
+		return fmt.Errorf(needsRestart, "peer_port", path)
 	}
 	if f.Cluster != n.file.Cluster {
 		return fmt.Errorf("%q in %s has changed, so the other nodes would reject this one; set it to %q again", "cluster", path, n.file.Cluster)

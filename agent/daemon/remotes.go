@@ -74,12 +74,8 @@ func (n *node) dialRemoteAddress(ctx context.Context, address string) (net.Conn,
 
 // knowsRemote reports whether a remote node of that name has connected before. A non-voter has no state and returns false.
 func (n *node) knowsRemote(name string) bool {
-	c := n.State()
-	if c == nil || !n.Voter() {
-		return false
-	}
-	st := c.NodeState(name)
-	return st != nil && st.Boot != ""
+	st := n.State().NodeState(name)
+	return n.Voter() && st != nil && st.Boot != ""
 }
 
 // relayRemotes lets the other members reach remote nodes through this one.
@@ -93,7 +89,7 @@ func (n *node) mayRelay(name, address string) error {
 	if m, member := n.View().Member(name); member && m.PeerAddress() == address || n.remotes.Holds(name, address) {
 		return nil
 	}
-	if c := n.State(); c != nil && slices.ContainsFunc(settings.RemoteNodes(c), func(r settings.RemoteNode) bool { return r.Name == name && r.Address == address }) {
+	if r, ok := settings.RemoteNodeByName(n.State(), name); ok && r.Address == address {
 		return nil
 	}
 	return fmt.Errorf("%s does not know a remote node %s at %s", n.file.Node, name, address)
@@ -118,7 +114,16 @@ func (n *node) remoteTransport(r settings.RemoteNode) (http.RoundTripper, error)
 // reachRemote opens a stream to a remote node: through the member that holds the connection, or else by any other route.
 func (n *node) reachRemote(ctx context.Context, r settings.RemoteNode, alpn string) (net.Conn, string, error) {
 	var routes []remote.Route
-	direct := remote.Route{Dial: func(ctx context.Context) (net.Conn, error) { return n.overRemote(ctx, r, alpn, n.dialRemoteAddress) }}
+	over := func(via string, dial func(context.Context, string) (net.Conn, error)) remote.Route {
+		return remote.Route{Via: via, Dial: func(ctx context.Context) (net.Conn, error) {
+			c, _, err := n.peer.DialRemote(ctx, dial, r.Address, r.Name, alpn, false)
+			if err != nil {
+				return nil, err
+			}
+			return c, nil
+		}}
+	}
+	direct := over("", n.dialRemoteAddress)
 	if slices.Contains(r.Via, n.file.Node) {
 		routes = append(routes, direct)
 	}
@@ -133,11 +138,9 @@ func (n *node) reachRemote(ctx context.Context, r settings.RemoteNode, alpn stri
 		if len(routes) == 1 && !slices.Contains(r.Via, n.file.Node) {
 			routes = append(routes, direct)
 		}
-		routes = append(routes, remote.Route{Via: m.Name, Dial: func(ctx context.Context) (net.Conn, error) {
-			return n.overRemote(ctx, r, alpn, func(ctx context.Context, address string) (net.Conn, error) {
-				return n.dialThrough(ctx, m, r.Name, address)
-			})
-		}})
+		routes = append(routes, over(m.Name, func(ctx context.Context, address string) (net.Conn, error) {
+			return n.dialThrough(ctx, m, r.Name, address)
+		}))
 	}
 	if len(routes) == 0 {
 		routes = append(routes, direct)
@@ -179,14 +182,6 @@ func index(list []string, name string) int {
 	return len(list)
 }
 
-func (n *node) overRemote(ctx context.Context, r settings.RemoteNode, alpn string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
-	c, _, err := n.peer.DialRemote(ctx, dial, r.Address, r.Name, alpn, false)
-	if err != nil {
-		return nil, err
-	}
-	return c, nil
-}
-
 // redeemRemote redeems a remote node's token by asking each member whether it issued it.
 func (n *node) redeemRemote(ctx context.Context, name, secret string) error {
 	select { // a member limits concurrent handshakes per host, and a hundred machines may join at once
@@ -196,7 +191,7 @@ func (n *node) redeemRemote(ctx context.Context, name, secret string) error {
 		return context.Cause(ctx)
 	}
 	q := remoteSecret{Hash: peer.HashRemoteSecret(name, secret)}
-	var silent []error
+	causes := []error{errors.New("its token was issued for another name, has already been used, has expired, or was issued by a node that is offline")}
 	for _, m := range n.View().Members {
 		if m.Status != membership.Alive {
 			continue
@@ -206,10 +201,10 @@ func (n *node) redeemRemote(ctx context.Context, name, secret string) error {
 			return nil
 		}
 		if err != nil {
-			silent = append(silent, fmt.Errorf("cannot query %s: %w", m.Name, err))
+			causes = append(causes, fmt.Errorf("cannot query %s: %w", m.Name, err))
 		}
 	}
-	return errors.Join(append([]error{errors.New("its token was issued for another name, has already been used, has expired, or was issued by a node that is offline")}, silent...)...)
+	return errors.Join(causes...)
 }
 
 // remoteLeaves moves the resources off a remote node that is shutting down.
@@ -225,15 +220,13 @@ func (n *node) tokenForRemote(ctx context.Context, name string, ttl time.Duratio
 		return api.TokenReply{}, api.Errorf(api.CodeUsage, what, "invalid node name: use at most 63 letters, digits, dots, dashes and underscores")
 	}
 	port := connection.DefaultPort
-	if c := n.currentState(); c != nil {
-		if known := c.NodeByName(name); known != nil && known.Type != cib.NodeRemote {
-			return api.TokenReply{}, api.Errorf(api.CodeRefused, what, "%s is already a cluster node", name).WithHint("give the remote node another name")
-		}
-		for _, r := range settings.RemoteNodes(c) {
-			if _, p, err := net.SplitHostPort(r.Address); err == nil && r.Name == name {
-				port = p
-			}
-		}
+	c := n.currentState()
+	if known := c.NodeByName(name); known != nil && known.Type != cib.NodeRemote {
+		return api.TokenReply{}, api.Errorf(api.CodeRefused, what, "%s is already a cluster node", name).WithHint("give the remote node another name")
+	}
+	r, _ := settings.RemoteNodeByName(c, name)
+	if _, p, err := net.SplitHostPort(r.Address); err == nil {
+		port = p
 	}
 	t, err := n.remoteToken(name, port, ttl)
 	return api.TokenReply{Token: t.Encode(), Expires: t.Expires}, err

@@ -56,7 +56,7 @@ func (n *node) sayRestart(ctx context.Context) error {
 
 // ticketLease returns the lease of the tickets that resources of this site depend on; 0 if there are none.
 func (n *node) ticketLease() time.Duration {
-	if c := n.State(); c == nil || len(settings.TicketDependencies(c)) == 0 {
+	if len(settings.TicketDependencies(n.State())) == 0 {
 		return 0
 	}
 	if v := n.sites.View(); v != nil {

@@ -93,10 +93,7 @@ func (n member) SiteToken(ctx context.Context, life time.Duration) (api.TokenRep
 
 // SiteTicket grants, moves or revokes a ticket. It waits for stops as long as their timeouts allow.
 func (n member) SiteTicket(ctx context.Context, ticket string, r api.SiteTicketRequest) error {
-	limit := api.WaitDefault
-	if c := n.State(); c != nil {
-		limit = max(limit, api.RequestMax+scheduler.StopOrder(c, time.Now()).Patience())
-	}
+	limit := max(api.WaitDefault, api.RequestMax+scheduler.StopOrder(n.State(), time.Now()).Patience())
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	switch {

@@ -36,7 +36,7 @@ func (o *Options) vitals(node string, addresses []string) settings.Vitals {
 func (n *node) allVitals() []settings.Vitals {
 	out, c := []settings.Vitals{n.vitals}, n.State()
 	for _, m := range n.View().Members {
-		configured := c != nil && c.NodeByID(m.ID) != nil || m.Role == membership.RoleWitness && m.Status != membership.Left
+		configured := c.NodeByID(m.ID) != nil || m.Role == membership.RoleWitness && m.Status != membership.Left
 		if m.ID != n.id.ID && (m.Status == membership.Alive || configured) {
 			out = append(out, settings.Vitals{Node: m.Name, Addresses: m.Addresses()})
 		}
@@ -47,7 +47,7 @@ func (n *node) allVitals() []settings.Vitals {
 // screen returns the result for an operation that would destroy this node or another; nil if the agent may run it. all lists the nodes, and
 // is called only for a start or promotion.
 func screen(req resources.Request, own settings.Vitals, all func() []settings.Vitals) *resources.Result {
-	a := cib.Agent{Class: req.Agent.Class, Provider: req.Agent.Provider, Type: req.Agent.Type}
+	a := cib.Agent(req.Agent)
 	switch req.Operation {
 	case resources.Start, resources.Promote:
 		for _, v := range all() {

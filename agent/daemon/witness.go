@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"paceline/agent/api"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
@@ -32,17 +31,15 @@ func (n *node) lostWitness(name string) string {
 }
 
 // removeWitness removes a lost witness's vote, on the coordinator. It ran nothing, so it needs no fencing.
-func (n *node) removeWitness(ctx context.Context, name, id string) (api.LeaveReply, error) {
-	if slices.Contains(n.leadership.Voters(), id) {
-		if err := n.store.Remove(ctx, id); err != nil {
-			return api.LeaveReply{}, err
-		}
+func (n *node) removeWitness(ctx context.Context, id string) error {
+	if err := n.removeVoter(ctx, id); err != nil {
+		return err
 	}
 	if m, ok := n.View().ByID(id); ok {
 		n.members.Forget(m.Name)
 	}
 	n.leadership.Post(ctx, coordinator.VotersAre{IDs: n.leadership.Voters()})
-	return api.LeaveReply{Node: name}, nil
+	return nil
 }
 
 // witnessPause is the minimum time between two rounds of maintainWitnesses.
@@ -80,8 +77,7 @@ func (n *node) dropReplacedWitness(ctx context.Context) error {
 		replaced := slices.ContainsFunc(alive, func(m membership.Member) bool { return m.ID != v.ID && m.PeerAddress() == v.Addr })
 		if replaced && n.lostWitness(v.ID) == v.ID {
 			n.log.Info("a witness was reinstalled: its former identity loses its vote", "address", v.Addr, "id", v.ID)
-			_, err := n.removeWitness(ctx, v.ID, v.ID)
-			return err
+			return n.removeWitness(ctx, v.ID)
 		}
 	}
 	return nil
@@ -108,7 +104,7 @@ func (n *node) yieldAsWitness(ctx context.Context) error {
 // nodes fails, the coordinator fences the other one, and nothing could run anywhere.
 func (n *node) yieldInStandby(ctx context.Context) error {
 	c := n.State()
-	if c == nil || len(n.leadership.Voters()) != 3 {
+	if len(n.leadership.Voters()) != 3 {
 		return nil
 	}
 	self := c.NodeState(n.id.ID)
@@ -119,9 +115,8 @@ func (n *node) yieldInStandby(ctx context.Context) error {
 	if len(heirs) != 2 || c.NodeByID(heirs[1]) != nil {
 		return nil
 	}
-	// A coordinator of a release that announces no log format would make its node drop the site's tickets.
 	peer, _ := n.View().ByID(heirs[0])
-	if peer.LogFormat == 0 || !settings.Online(c.NodeState(peer.ID)) || coordinator.RunsNothing(c, peer.Name) {
+	if !settings.Online(c.NodeState(peer.ID)) || coordinator.RunsNothing(c, peer.Name) {
 		return nil
 	}
 	if p, ok := n.leadership.Progress(ctx); !ok || !p.Idle {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"paceline/agent/api"
@@ -19,20 +18,14 @@ import (
 // witnessCheck is the time between two checks. A witness is reported after two failures in a row, which outlasts a reload.
 const witnessCheck = 10 * time.Second
 
-// witnessReach holds the witnesses that this node cannot reach although gossip reports them as alive.
-type witnessReach struct {
-	mu    sync.Mutex
-	found []api.Problem
+func (n *node) witnessProblems() []api.Problem {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.lostWitnesses)
 }
 
-func (r *witnessReach) problems() []api.Problem {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.found)
-}
-
-// checkWitnesses keeps r up to date until the node stops.
-func (n *node) checkWitnesses(r *witnessReach) {
+// checkWitnesses keeps lostWitnesses up to date until the node stops.
+func (n *node) checkWitnesses() {
 	var failing map[string]time.Time // since when, by ID
 	for {
 		select {
@@ -59,9 +52,9 @@ func (n *node) checkWitnesses(r *witnessReach) {
 				Hint: fmt.Sprintf("check the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
 			})
 		}
-		r.mu.Lock()
-		r.found = found
-		r.mu.Unlock()
+		n.mu.Lock()
+		n.lostWitnesses = found
+		n.mu.Unlock()
 	}
 }
 
