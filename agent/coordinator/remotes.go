@@ -58,8 +58,11 @@ func (c *Core) reconcileRemotes(now time.Time) {
 			c.disconnectRemote(now, r, st)
 			continue
 		}
-		delete(c.remotes.idle, r.Name)
-		if s := c.session(r.Name); !s.up {
+		s := c.session(r.Name)
+		if _, reconnected := c.remotes.idle[r.Name]; reconnected && !s.up {
+			s.downSince = now // each connection gets the whole time to open a session
+		}
+		if delete(c.remotes.idle, r.Name); !s.up {
 			c.connectRemote(now, r, s)
 		} else if c.remoteJoined(r, s) {
 			c.finishConnecting(r.Name, true)
