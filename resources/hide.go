@@ -10,11 +10,11 @@ import (
 
 const mask = "***"
 
-// Hide masks the request's secrets in a text for people. They may overlap. It also masks what is left of one after the text was cut, or
+// Hide masks the request's secrets in a text for people. They may overlap or be escaped. It also masks what is left of one after the text was cut, or
 // after an agent or a collector has masked another secret within it.
 func (r *Request) Hide(text string) string {
-	if text == "" {
-		return ""
+	if text == "" || len(r.Earlier)+len(r.Secret) == 0 {
+		return text
 	}
 	all := strings.Join(r.Earlier, "\n")
 	for _, name := range r.Secret {
@@ -23,6 +23,21 @@ func (r *Request) Hide(text string) string {
 	if strings.ContainsRune(all, utf8.RuneError) { // bytes that are not UTF-8 may have been replaced, here or in the text
 		all += "\n" + strings.ReplaceAll(string([]rune(all)), string(utf8.RuneError), "\n")
 	}
+	hidden := markSecrets(text, all)
+	markEscaped(hidden, text, all)
+	var out []byte
+	for i := range hidden {
+		if hidden[i] = hidden[i] || i > 0 && hidden[i-1] && text[i] == '*'; !hidden[i] {
+			out = append(out, text[i])
+		} else if !bytes.HasSuffix(out, []byte(mask)) {
+			out = append(out, mask...)
+		}
+	}
+	return string(out)
+}
+
+// markSecrets reports which bytes of a text belong to a line of all.
+func markSecrets(text, all string) []bool {
 	hidden, pieces := make([]bool, len(text)), piecesByEnds(text)
 	for line := range strings.Lines(all) { // texts for people are one line; of a secret of several lines each is one
 		if line = strings.TrimSpace(line); len(line) < SecretMin {
@@ -40,15 +55,7 @@ func (r *Request) Hide(text string) string {
 			}
 		}
 	}
-	var out []byte
-	for i := range hidden {
-		if hidden[i] = hidden[i] || i > 0 && hidden[i-1] && text[i] == '*'; !hidden[i] {
-			out = append(out, text[i])
-		} else if !bytes.HasSuffix(out, []byte(mask)) {
-			out = append(out, mask...)
-		}
-	}
-	return string(out)
+	return hidden
 }
 
 // piece is the part of a text between two masks or cuts, or between one and an end of the text.

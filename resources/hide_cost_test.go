@@ -17,7 +17,7 @@ func BenchmarkHideInAJobLog(b *testing.B) {
 		}
 		req.Earlier = append(req.Earlier, key)
 	}
-	for _, dots := range []string{"___", "..."} {
+	for _, dots := range []string{"___", "...", `"\"`} {
 		var text strings.Builder
 		for i := 0; text.Len() < 1<<20; i++ {
 			fmt.Fprintf(&text, "test%d%sok\n", i, dots)

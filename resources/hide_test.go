@@ -1,10 +1,16 @@
 package resources
 
 import (
+	"encoding/json"
+	"fmt"
+	"html"
 	"math/rand/v2"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // Secrets are drawn from a few words, so that they contain and overlap each other. None leaves a trace, wherever it is in the text.
@@ -40,4 +46,69 @@ func TestASecretDoesNotHideAForcedStop(t *testing.T) {
 	if got := req.HideIn(Result{Reason: ForcedStop + "planted"}).Reason; got != ForcedStop+"***" {
 		t.Errorf("the reason is %q", got)
 	}
+}
+
+// Programs print a password as their format requires, and a logger may escape that again.
+func TestHideMasksEscapedSecrets(t *testing.T) {
+	inJSON := func(s string) string {
+		text, _ := json.Marshal(s)
+		return string(text[1 : len(text)-1])
+	}
+	asciiJSON := func(s string) (out string) {
+		for _, unit := range utf16.Encode([]rune(inJSON(s))) {
+			if unit < utf8.RuneSelf {
+				out += string(rune(unit))
+			} else {
+				out += fmt.Sprintf(`\u%04x`, unit)
+			}
+		}
+		return out
+	}
+	bytesAs := func(format string) func(string) string {
+		return func(s string) (out string) {
+			for _, b := range []byte(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) {
+				if b < utf8.RuneSelf {
+					out += string(rune(b))
+				} else {
+					out += fmt.Sprintf(format, b)
+				}
+			}
+			return out
+		}
+	}
+	letters, r := []rune(`ZQK'"\&<>/ +$@:%üж🔑`), rand.New(rand.NewPCG(1, 2))
+	var secrets []string
+	for range 2000 {
+		value := "ZQ"
+		for range 1 + r.IntN(8) {
+			value += string(letters[r.IntN(len(letters))])
+		}
+		secrets = append(secrets, value+"QK")
+	}
+	for name, escape := range map[string]func(string) string{
+		"JSON": inJSON, "ASCII JSON": asciiJSON, "nested JSON": func(s string) string { return inJSON(asciiJSON(s)) },
+		"query": url.QueryEscape, "path": url.PathEscape, "XML": html.EscapeString, "octal": bytesAs(`\%03o`), "hex": bytesAs(`\x%02x`),
+		"shell trace": strings.NewReplacer(`'`, `'\''`).Replace, "shlex": strings.NewReplacer(`'`, `'"'"'`).Replace,
+		"SQL and CSV": strings.NewReplacer(`'`, `''`, `"`, `""`).Replace, "backslashes": strings.NewReplacer(`/`, `\/`, ` `, `\ `, `$`, `\$`).Replace,
+	} {
+		for _, value := range append(secrets, "пароль", "Z%41&Q<K") {
+			text := `login "` + escape(value) + `" is 100%25 wrong`
+			if got := (&Request{Earlier: []string{value}}).Hide(text); got != `login "***" is 100%25 wrong` {
+				t.Errorf("%s: with the secret %s, %s becomes %s", name, value, text, got)
+				break
+			}
+		}
+	}
+}
+
+func FuzzHide(f *testing.F) {
+	f.Add(`a\u00fcb%2&amp;\777\ud83d`, "aüb%2&")
+	f.Fuzz(func(t *testing.T, text, value string) {
+		if got := (&Request{Earlier: []string{""}}).Hide(text); got != text {
+			t.Errorf("without secrets, %q becomes %q", text, got)
+		}
+		if got := (&Request{Earlier: []string{value, "planted"}}).Hide(text + "planted"); strings.Contains(got, "planted") {
+			t.Errorf("%q is not masked", got)
+		}
+	})
 }
