@@ -41,6 +41,9 @@ func (s settings) wronglyWritable(e entry) string {
 
 // refuseSharing keeps a clone from writing to a local file system that all its nodes see. Other devices may be a different disk on each node.
 func (s settings) refuseSharing(sysfs fs.FS, path string) resources.Result {
+	if s.instances > 1 && s.access == diskaccess.Locking && !s.separate && s.options.flags&unix.MS_RDONLY == 0 {
+		return s.refuseLockless(path)
+	}
 	if s.instances < 2 || s.access != diskaccess.Exclusive {
 		return resources.Result{}
 	}
@@ -51,6 +54,32 @@ func (s settings) refuseSharing(sysfs fs.FS, path string) resources.Result {
 	return resources.Errorf(resources.NotConfigured,
 		"%s is in the shared volume group %s, and mounting it as %s on several nodes would corrupt it; use GFS2 or OCFS2, or do not clone this resource",
 		s.device, group, s.fstype)
+}
+
+// refuseLockless reads whether a cluster file system was made for a single node. The kernel mounts that on several, without any locks.
+func (s settings) refuseLockless(path string) resources.Result {
+	const gfs2Protocol, ocfs2Features, ocfs2Local = 0x10060, 0xe0, 0x8
+	head := make([]byte, gfs2Protocol+len("lock_nolock"))
+	f, err := os.Open(path)
+	if err == nil {
+		defer f.Close()
+		_, err = f.ReadAt(head, 0)
+	}
+	if err != nil {
+		return resources.Errorf(resources.GenericError, "read the superblock of %s: %v", s.device, err)
+	}
+	lockless := string(head[gfs2Protocol:]) == "lock_nolock" && !hasOption(s.options.data, "lockproto=lock_dlm")
+	for at := 2 * 512; at <= 2*4096 && s.fstype == "ocfs2"; at *= 2 { // its superblock is the third block, of any size
+		if string(head[at:at+6]) == "OCFSV2" {
+			lockless = head[at+ocfs2Features]&ocfs2Local != 0
+			break
+		}
+	}
+	if !lockless {
+		return resources.Result{}
+	}
+	return resources.Errorf(resources.NotConfigured, "%s has a file system without cluster locking, which a clone would corrupt; "+
+		"unmount it everywhere, and run `tunegfs2 -o lockproto=lock_dlm` or `tunefs.ocfs2 -M cluster`", s.device)
 }
 
 // sharedGroup returns the volume group of a logical volume if lvmlockd has a lockspace for it, and otherwise "".

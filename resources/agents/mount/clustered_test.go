@@ -2,6 +2,7 @@ package mount
 
 import (
 	"io/fs"
+	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -38,5 +39,39 @@ func TestCloneDoesNotMountALocalFileSystemOnASharedVolume(t *testing.T) {
 			t.Errorf("the start says %q", why)
 		}
 		run(t, r, req, resources.Stop, resources.OK)
+	}
+}
+
+// The offsets and values are those that mkfs.gfs2 and mkfs.ocfs2 write.
+func TestCloneDoesNotMountAClusterFileSystemWithoutLocking(t *testing.T) {
+	nolock := map[int]string{0x10060: "lock_nolock"}
+	for name, c := range map[string]struct {
+		disk                                 map[int]string
+		fstype, options, instances, separate string
+		refused                              bool
+	}{
+		"GFS2":                      {map[int]string{0x10060: "lock_dlm"}, "gfs2", "", "2", "false", false},
+		"lock_nolock":               {nolock, "gfs2", "noatime", "2", "false", true},
+		"overridden":                {nolock, "gfs2", "lockproto=lock_dlm", "2", "false", false},
+		"read-only":                 {nolock, "gfs2", "ro", "2", "false", false},
+		"not cloned":                {nolock, "gfs2", "", "", "false", false},
+		"separate disks":            {nolock, "gfs2", "", "2", "true", false},
+		"OCFS2":                     {map[int]string{0x2000: "OCFSV2", 0x20e0: "\x50\xb7"}, "ocfs2", "", "2", "false", false},
+		"local OCFS2":               {map[int]string{0x2000: "OCFSV2", 0x20e0: "\x58\xb7"}, "ocfs2", "", "2", "false", true},
+		"local OCFS2, small blocks": {map[int]string{0x400: "OCFSV2", 0x4e0: "\x58\xb7"}, "ocfs2", "", "2", "false", true},
+	} {
+		image, path := make([]byte, 1<<17), t.TempDir()+"/disk"
+		for offset, text := range c.disk {
+			copy(image[offset:], text)
+		}
+		if err := os.WriteFile(path, image, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		req := request("device", path, "directory", "/srv/files", "fstype", c.fstype, "options", c.options, "separate_disks", c.separate)
+		req.Meta = map[string]string{"clone_max": c.instances}
+		s, _ := read(req)
+		if res := s.refuseSharing(fstest.MapFS{}, path); res.Code != resources.OK != c.refused || c.refused && !strings.Contains(res.Reason, "without cluster locking") {
+			t.Errorf("%s: %+v", name, res)
+		}
 	}
 }

@@ -11,7 +11,7 @@ type Mode string
 const (
 	Exclusive Mode = ""
 	ReadOnly  Mode = ":ro"
-	locking   Mode = ":locking" // a cluster file system
+	Locking   Mode = ":locking" // a cluster file system
 	None      Mode = ":none"
 )
 
@@ -31,7 +31,7 @@ func OfMount(params map[string]string) Mode {
 		fstype == "" && strings.Contains(device, ":/") && !strings.HasPrefix(device, "secret:"):
 		return None
 	case (fstype == "gfs2" || fstype == "ocfs2") && !strings.Contains(params["options"], "lock_nolock"):
-		return locking
+		return Locking
 	case !writes, fstype == "squashfs", fstype == "iso9660", fstype == "erofs":
 		return ReadOnly
 	}
