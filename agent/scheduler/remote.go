@@ -112,7 +112,8 @@ func (w *world) keepOffRemotes() {
 		if !r.primitive() {
 			continue
 		}
-		if !(r.isRemote || r.guest != nil || r.agent.Class == "stonith" || holdsGuest(r) && !inBundle(r)) {
+		container := r.meta["remote-node"] != "" && r.inClone() == nil // also while its guest is still in a former one
+		if !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !container {
 			continue
 		}
 		for _, n := range w.nodes {
