@@ -159,7 +159,7 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	if !n.online || n.pending || n.unclean || !l.managed {
 		return
 	}
-	if w.fences[n] != nil && (n.kind != kindGuest || p.task != taskStart && p.task != taskPromote) {
+	if f := w.fences[n]; f != nil && (n.kind != kindGuest || !f.done() || p.task != taskStart && p.task != taskPromote) {
 		return // but a guest is there again when something starts on it
 	}
 	a := w.actionVariant(l, taskNotify, n, 0, when+"-"+p.task)
