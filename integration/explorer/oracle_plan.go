@@ -104,7 +104,11 @@ func (w *world) notePlan(p coordinator.Planned) {
 	}
 	var labels []string
 	for _, a := range p.Runs.Actions {
-		if a.Kind != transition.KindPseudo && (w.options.Detail == FullTrace || a.Operation != resources.Monitor && a.Operation != resources.Notify) {
+		switch {
+		case a.Kind == transition.KindPseudo:
+		case w.options.Detail == FullTrace:
+			labels = append(labels, "\n             "+a.Label()+": "+a.Reason)
+		case a.Operation != resources.Monitor && a.Operation != resources.Notify:
 			labels = append(labels, a.Label())
 		}
 	}
