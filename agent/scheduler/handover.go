@@ -42,28 +42,6 @@ func (w *world) completesMigration(r *rsc) bool {
 	return len(list) > 0 && r.at(list[0]) >= 0 && w.available(r, list[0]) // else it has to stop anyway
 }
 
-// waitsForHandover reports whether a resource that cannot follow those with which it is colocated stays where it is, because one of them has to
-// complete a migration first. The next plan can bring them back.
-func (w *world) waitsForHandover(r *rsc) bool {
-	n := r.current()
-	if r.refused == nil || len(r.running) != 1 || r.inClone() != nil || r.failed || r.restart ||
-		r.next == roleStopped || r.target == roleStopped || !n.online || n.unclean || n.shutdown || n.pending || n.stopsServices() {
-		return false
-	}
-	waits := false
-	for _, c := range r.withList() {
-		if !c.mandatory() || (c.score > 0) == places(c.pri, n, c.attr) {
-			continue
-		}
-		if c.score < 0 || !allMigrate(c.pri) || len(spread(c.pri)) == 0 || !followsHandover(c.pri, map[*rsc]bool{}) {
-			return false
-		}
-		waits = true
-	}
-	list, _ := w.candidates(r)
-	return waits && (len(list) == 0 || r.at(list[0]) < 0)
-}
-
 // holdApart blocks the start of a resource that was assigned away from its mandatory colocations for a handover, if an ordering restarts it after all.
 // The next plan starts it where it belongs.
 func (w *world) holdApart() (held bool) {
@@ -78,20 +56,6 @@ func (w *world) holdApart() (held bool) {
 		}
 	}
 	return held
-}
-
-// followsHandover reports whether a primitive in r completes a migration in this plan, or must run with one that does.
-func followsHandover(r *rsc, seen map[*rsc]bool) (found bool) {
-	r.leaves(func(l *rsc) {
-		if found || seen[l] {
-			return
-		}
-		seen[l] = true
-		found = l.assigned != nil && l.assigned == l.handoverNode() || slices.ContainsFunc(l.withList(), func(c *colocation) bool {
-			return c.score >= infinity && followsHandover(c.pri, seen)
-		})
-	})
-	return found
 }
 
 // allMigrate reports whether everything in r can migrate.

@@ -329,6 +329,13 @@ func (w *world) actMigration(r *rsc) {
 	w.order(mf, start, 0)
 	start.pseudo = true
 	w.migrationInputs(r, first, stop, start)
+	for _, c := range r.withList() { // else a VM would move ahead at every attempt of one that is rejected
+		c.pri.leaves(func(l *rsc) {
+			if r.isVM() && first != mf && c.score >= infinity && l.migrating {
+				w.order(w.action(l, taskMigrateFrom, l.assigned, 0), first, yields)
+			}
+		})
+	}
 }
 
 // migrationInputs lets a migration wait for what its start would wait for, and for the stops of what cannot migrate.

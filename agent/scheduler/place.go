@@ -89,9 +89,6 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	case w.completesMigration(r):
 		r.keptForHandover = true
 		w.assign(r, r.handoverNode(), "")
-	case w.waitsForHandover(r):
-		r.keptForHandover = true
-		w.assign(r, r.current(), "")
 	default:
 		w.choose(r, prefer)
 	}

@@ -236,6 +236,23 @@ func (d *drawer) virtualMachines() {
 	for _, id := range []string{"u", "v", "w"} {
 		d.primitive(id, agent, " allow-migrate="+strconv.FormatBool(!d.oneIn(8)), false)
 	}
+	machines := d.tieMachines()
+	if storage != nil {
+		d.tops = append(d.tops, storage)
+		d.putOnStorage(machines, storage.id)
+	}
+	d.tops, d.tied = append(d.tops, machines...), append(machines, storage)
+}
+
+func (d *drawer) putOnStorage(machines []*top, storage string) {
+	for _, t := range machines {
+		d.conf("order after%s Mandatory: %s %[1]s", t.id, storage)
+		d.conf("colocation on%s inf: %[1]s %s", t.id, storage)
+	}
+}
+
+// tieMachines groups or colocates u, v and w.
+func (d *drawer) tieMachines() []*top {
 	u, v, w := &top{"u", primitiveTop, []string{"u"}}, &top{"v", primitiveTop, []string{"v"}}, &top{"w", primitiveTop, []string{"w"}}
 	shapes := []struct {
 		statements string
@@ -252,12 +269,5 @@ func (d *drawer) virtualMachines() {
 	for statement := range strings.SplitSeq(shape.statements, " ; ") {
 		d.conf("%s", statement)
 	}
-	if storage != nil {
-		d.tops = append(d.tops, storage)
-		for _, t := range shape.tops {
-			d.conf("order after%s Mandatory: %s %[1]s", t.id, storage.id)
-			d.conf("colocation on%s inf: %[1]s %s", t.id, storage.id)
-		}
-	}
-	d.tops, d.tied = append(d.tops, shape.tops...), append(shape.tops, storage)
+	return shape.tops
 }
