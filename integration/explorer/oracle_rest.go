@@ -174,12 +174,8 @@ func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
 	}) {
 		return // the constraints leave out one service or another
 	}
-	health, _ := l.Option("node-health-strategy")
 	for _, p := range run.Rest.Initial {
 		if x := l.leaves[cib.BaseID(p.Resource)]; x != nil && len(w.running(x.service)) == 0 {
-			if stickiness, _ := l.Meta(x.Resource, x.ancestors, "resource-stickiness"); health == "progressive" && stickiness == "INFINITY" {
-				continue // what it must run with never leaves a node that has become too unhealthy for a start
-			}
 			w.violate(RuleStaysDown, c, "%s runs nowhere, and would run in a new cluster", x.ID)
 		}
 	}
