@@ -46,10 +46,22 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 		shutsDown := func(b *transition.Action) bool { return b.Operation == "do_shutdown" && b.Node == a.Node }
 		migrates := func(b *transition.Action) bool { return b.Resource == a.Resource && b.Operation == resources.MigrateTo }
 		if !slices.ContainsFunc(plan.Placements, placed) && !slices.ContainsFunc(plan.Graph.Actions, shutsDown) && wasRejected(c, a.Resource) &&
+			!w.layout(c).isDisplaced(l, a.Node, plan) &&
 			slices.ContainsFunc(scheduler.Plan(c, plan.Recheck).Graph.Actions, migrates) {
 			w.violate(RuleImpatient, c, "%s, although it could migrate later", a.Label())
 		}
 	}
+}
+
+// isDisplaced reports whether a plan gives a node to a service that a virtual machine, or what it needs, must avoid. The machine does not
+// wait then: docs/explanation/virtual-machines.md.
+func (l *layout) isDisplaced(vm *leaf, node string, plan *scheduler.Result) bool {
+	needed := func(x *leaf) bool { return x == vm || slices.Contains(l.dependents(x), vm) }
+	return slices.ContainsFunc(l.colocations, func(k colocation) bool {
+		return k.score == "-INFINITY" && slices.ContainsFunc(l.under[k.resource], needed) && slices.ContainsFunc(plan.Placements, func(p scheduler.Placement) bool {
+			return p.Node == node && (k.withRole != "Promoted" || p.Role == k.withRole) && slices.Contains(l.under[k.with], l.leaves[cib.BaseID(p.Resource)])
+		})
+	})
 }
 
 // checkWaitingGuests demands that a guest stays connected while its machine waits to migrate.
