@@ -56,14 +56,7 @@ func (w *world) learnFromRestarts() {
 		for _, x := range w.neededToStay(r) {
 			wait.held = append(wait.held, x.id)
 			if r.assigned == nil {
-				wait.why = cmp.Or(wait.why, w.awaitedRetry(x))
-				for _, c := range x.withList() { // it may have migrated ahead of these
-					c.pri.leaves(func(l *rsc) {
-						if c.score >= infinity && l.migratable && l.kept != "" {
-							wait.why = cmp.Or(wait.why, l.id+" waits for its live migration")
-						}
-					})
-				}
+				wait.why = cmp.Or(wait.why, w.awaitedMigration(x, map[*rsc]bool{}))
 			} else if c := x.uber(); r.isVM() && c.hasInstances() && w.startsInstance(c.id, r.assigned) {
 				wait.clone, wait.target, wait.why = c.id, r.assigned.name, r.id+" migrates when "+c.id+" has started on "+r.assigned.name
 			}
@@ -72,6 +65,25 @@ func (w *world) learnFromRestarts() {
 			w.waiting[r.id] = wait
 		}
 	}
+}
+
+// awaitedMigration names the migration that keeps r from any node for the moment: its own, or that of something with which it must run,
+// directly or not. It returns "" if there is none.
+func (w *world) awaitedMigration(r *rsc, seen map[*rsc]bool) (why string) {
+	r.leaves(func(l *rsc) {
+		if seen[l] || why != "" {
+			return
+		}
+		if seen[l], why = true, w.awaitedRetry(l); why == "" && l.migratable && (l.kept != "" || l.keptForHandover) {
+			why = l.id + " waits for its live migration"
+		}
+		for _, c := range l.withList() {
+			if c.score >= infinity {
+				why = cmp.Or(why, w.awaitedMigration(c.pri, seen))
+			}
+		}
+	})
+	return why
 }
 
 // startsInstance reports whether the plan brings an instance of a clone to a node.

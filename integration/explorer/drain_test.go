@@ -20,16 +20,18 @@ func TestADrainDuringABackupRebootsNothing(t *testing.T) {
 		for _, id := range []string{"u", "v", "w"} {
 			d.conf("primitive %s ocf:paceline:vm params svc=%[1]s disk=/%[1]s meta allow-migrate=true%s", id, monitorOps)
 		}
-		if tops := d.tieMachines(); d.oneIn(2) {
+		if d.tops = d.tieMachines(); d.oneIn(2) {
 			d.conf("primitive s ocf:x:S params svc=s%s", monitorOps)
 			d.conf("clone cs s meta interleave=%s", d.of("true", "false"))
-			d.putOnStorage(tops, "cs")
+			d.putOnStorage(d.tops, "cs")
 		}
 		d.do("pace "+d.of("2", "3", "100"), "settle")
 		for range 1 + d.IntN(2) {
 			d.do(words("fail", d.of("u", "v", "w"), "migrate_to", outcomeStays, d.of("1", "2", "4")))
 		}
-		d.do("standby on:u", "wait 8s", d.of("wait 8s", "online same"))
+		id := d.top().id
+		d.do(d.of("standby on:u", "standby on:u", "move "+id), d.of("wait 8s", "ops 1", "ops 2", "ops 4"))
+		d.do(d.of("wait 1s", "online same", "clear "+id, "elect", "refresh", "cleanup"), "wait 8s")
 		s, err := Parse(d.text.String())
 		must(t, err)
 		out := Run(t, s, Options{Detail: Trace})
