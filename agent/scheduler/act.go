@@ -128,6 +128,8 @@ func (w *world) actLeave(r *rsc, cur, to *node, restart, multi bool) {
 		stop.block("it is blocked by a failure: " + r.blockedWhy)
 	case r.frozen:
 		stop.block("it keeps running without its ticket")
+	case stop.futile:
+		stop.block("its dependents cannot stop first")
 	}
 	switch {
 	case to == nil || r.next == roleStopped:

@@ -7,7 +7,7 @@ import "slices"
 type lessons struct {
 	circular map[string]bool          // resources whose live migration would close a loop of orderings
 	pinned   map[string]string        // resources that stay on their node if they may, and why
-	futile   map[string]bool          // the keys of blocked starts and promotions, which are no reason to restart anything
+	futile   map[string]bool          // the keys of blocked actions, which are no reason to restart anything
 	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
 	stuck    map[string]bool          // primitives whose stop is blocked, so that their capacity stays in use
 	crowding map[[2]string]bool       // primitives, and the nodes on which their start would stop another
@@ -56,7 +56,7 @@ func (w *world) learnFromBlocks() {
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot(): // one that prefers the guest waits for it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
-		case a.restartsOthers:
+		case a.restartsOthers, a.task == taskStop && r.keepsExpected() && !slices.ContainsFunc(r.acting(taskStop), (*action).done):
 			w.futile[a.key] = true
 		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
 			w.crowding[[2]string{r.base, a.node.name}] = true
@@ -77,6 +77,11 @@ func (w *world) movesInVain(r *rsc) bool {
 		return false
 	}
 	return len(r.dependentList()) == 0 && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(forcedStops(r)) > 0)
+}
+
+// keepsExpected reports whether the plan stops only the unexpected copies of a primitive.
+func (r *rsc) keepsExpected() bool {
+	return r.recovery == multiStopUnexpected && r.isRunningOn(r.assigned) && !needsAny(r, taskStop, r.assigned)
 }
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.

@@ -129,7 +129,7 @@ func (a *action) forces(other *action) bool {
 	if a.rsc == nil || a.imposed {
 		return true
 	}
-	if a.isRemainder() {
+	if a.isRemainder() || a.futile && a.task == taskStop {
 		return false
 	}
 	if a.rsc.guest != nil && (a.rsc.container.migrating || a.rsc.guest.isDetached()) && !a.rsc.migrating {
