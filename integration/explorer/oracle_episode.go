@@ -95,10 +95,12 @@ func (w *world) checkEpisode(step Step) {
 	}
 }
 
-// checkBounce demands that a healthy service is not restarted in place, unless something happened to what it depends on.
+// checkBounce demands that a healthy service is not restarted in place, unless something happened to what it depends on, or the source of its
+// migration was fenced: docs/explanation/virtual-machines.md.
 func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	if slices.ContainsFunc(w.episode, func(c change) bool {
-		return slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
+		interrupted := w.fenced && c.service == x.service && c.operation == resources.MigrateTo && (c.on.boots != c.boot || !c.on.powered)
+		return interrupted || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
 	}) {
 		return
 	}
