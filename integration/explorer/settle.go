@@ -126,7 +126,7 @@ func (w *world) heal() {
 		if far := w.findMachine(remoteNode); far != nil && len(far.instances) > 0 {
 			if c := w.state(); stopsAll(&c.Configuration) {
 				w.expectReaction(4 * nodeLease) // without a connection, it stops them when its lease ends
-			} else if c.Configuration.Resource(remoteNode) == nil {
+			} else if c.Configuration.Resource(remoteNode) == nil || w.isCutOff(far) {
 				w.expectReaction(7 * nodeLease) // no member may connect to it: docs/how-to/remote-nodes.md
 			}
 		}
