@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -74,9 +75,11 @@ func (w *world) checkConnections() {
 }
 
 // onlyRetries reports whether the cluster does nothing but retry a fencing, or a remote node that it can neither reach nor fence. With
-// start-failure-is-fatal=false or reconnect_interval, it does so without a limit.
+// start-failure-is-fatal=false or reconnect_interval, it does so without a limit. So it does for a guest that is off while its container is unmanaged.
 func (w *world) onlyRetries() bool {
-	return (w.findMachine(remoteNode) != nil || len(w.progress().Fences) > 0) && w.impaired() && time.Since(w.lastChange) > time.Minute
+	guest := w.findMachine(guestNode)
+	leftOff := guest != nil && !guest.powered && unmanagedAnywhere(w.state(), facts.Container.Of(w.state().NodeState(guestNode)))
+	return (leftOff || (w.findMachine(remoteNode) != nil || len(w.progress().Fences) > 0) && w.impaired()) && time.Since(w.lastChange) > time.Minute
 }
 
 func (m *machine) outOfService() bool {
