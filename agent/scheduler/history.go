@@ -473,8 +473,8 @@ func (w *world) ranBeside(r, old *rsc) bool {
 		return false
 	}
 	for _, n := range r.running {
-		if !slices.ContainsFunc(sinceStop(r, n), func(k *record) bool {
-			began := k.task == taskStart || k.task == taskPromote || k.task == taskMigrateFrom || k.probe() && k.rc != rcNotRunning && !old.isRunningOn(n)
+		if n != r.partialTo && !slices.ContainsFunc(sinceStop(r, n), func(k *record) bool {
+			began := slices.Contains([]string{taskStart, taskPromote, taskMigrateTo, taskMigrateFrom}, k.task) || k.probe() && k.rc != rcNotRunning && !old.isRunningOn(n)
 			return began && !k.failed && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
 		}) {
 			return false
