@@ -32,14 +32,15 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 // node had left to an operator may be active there: a remote node is fenced unless it answers, and without fencing the resource waits.
 func (w *world) markUnreachable() {
 	for _, n := range w.nodes {
-		if n.online || n.stat == nil || n.stat.Boot == "" || n.kind != kindRemote && w.opts.fencing {
+		disconnected := n.kind == kindRemote || n.isDetached()
+		if n.online || n.stat == nil || n.stat.Boot == "" || !disconnected && w.opts.fencing {
 			continue
 		}
 		n.vanished = n.kind == kindMember && n.expectedUp || n.kind == kindRemote && n.conn != nil && n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves()
 		for _, r := range w.all {
 			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && r.agent.Class != "stonith" &&
 				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) && n.leftRunning(r)
-			if r.known.has(n) && n.kind == kindRemote && (hidden || n.stat.InCCM == "false") {
+			if r.known.has(n) && disconnected && (hidden || n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
@@ -100,8 +101,7 @@ func (w *world) orderAfterStale() {
 		if a.interval > 0 && a.cancelOf == "" && a.rsc != nil && a.node != nil && a.rsc.stale.has(a.node) {
 			w.order(w.existing(a.rsc, taskMonitor, a.node), a, 0)
 		}
-		// A probe that has to wait, for a connection, might wait for one of those actions.
-		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || !a.rsc.managed || w.ownsUnit(a.rsc)) && !slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
+		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || !a.rsc.managed || w.ownsUnit(a.rsc)) && (a.probeFlags() == 0 || a.node.remote() && a.rsc.isRunningOn(a.node)) {
 			probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
 			w.order(a, w.shutdownOf(a.node), 0)
 		}
@@ -117,11 +117,19 @@ func (w *world) orderAfterStale() {
 		t.eachTied(top, func(then *action) {
 			if then.done() && !then.pseudo && !then.isProbe() {
 				for _, probe := range probes[top] {
-					w.order(probe, then, 0)
+					w.order(probe, then, probe.probeFlags())
 				}
 			}
 		})
 	}
+}
+
+// probeFlags returns those of an ordering after a probe. One that has to wait, as for a connection, might wait for what follows it.
+func (a *action) probeFlags() edgeFlag {
+	if slices.ContainsFunc(a.in, func(e *edge) bool { return e.first.done() }) {
+		return yields
+	}
+	return 0
 }
 
 // shutdownOf returns the action that releases a node, or nil.
