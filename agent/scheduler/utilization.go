@@ -94,7 +94,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 // needsTogether sums what r and all that must be with it and is not placed yet need.
 func (w *world) needsTogether(r *rsc) map[string]int {
 	sum := map[string]int{}
-	seen := map[*rsc]bool{}
+	seen := map[*rsc]bool{r.inClone(): true} // r is the instance that its dependents need
 	var visit func(x *rsc)
 	visit = func(x *rsc) {
 		if seen[x] || x.placed && x != r {

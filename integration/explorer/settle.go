@@ -108,7 +108,7 @@ func (w *world) checkRepetition() {
 	for _, c := range recent {
 		key := change{operation: c.operation, service: c.service, on: c.on}
 		if counts[key]++; counts[key] > repeatMax {
-			w.violate(RuleEndless, w.lastInput, "%s of %s on %s repeats without a new cause", c.operation, c.service.name, c.on.name)
+			w.violate(RuleEndless, c.input, "%s of %s on %s repeats without a new cause", c.operation, c.service.name, c.on.name)
 		}
 	}
 }
