@@ -44,7 +44,7 @@ func (w *world) markUnreachable() {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
-			if hidden && w.opts.fencing {
+			if hidden && w.opts.fencing && (n.conn.active(false) || n.conn.failed || w.keepsFailing(n.conn)) { // a stopped connection is no sign of a failure
 				w.lostWith(n, r)
 			} else if hidden {
 				r.unanswered = n
