@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -82,9 +83,10 @@ func (c *Core) inheritMigrations(e SessionUp) {
 	}
 }
 
-// noteArrival forgets a migration once its target knows the service, or has none.
+// noteArrival forgets a migration once its target knows the service, or has none. A failed stop or probe shows neither.
 func (c *Core) noteArrival(r transition.Result) {
-	if r.Stays || arrives(c.definitions.migrating[r.Resource], r.Node, r.Operation, r.IntervalMS) {
+	known := r.Operation == resources.MigrateFrom || !outcome.IsFailure(r)
+	if r.Stays || known && arrives(c.definitions.migrating[r.Resource], r.Node, r.Operation, r.IntervalMS) {
 		delete(c.definitions.migrating, r.Resource)
 	}
 }
