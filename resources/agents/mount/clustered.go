@@ -56,6 +56,11 @@ func (s settings) refuseSharing(sysfs fs.FS, path string) resources.Result {
 		s.device, group, s.fstype)
 }
 
+// mayBeMountedElsewhere reports whether another node may use the disk, whose fstype is known by now. A repair would corrupt it then.
+func (s settings) mayBeMountedElsewhere() bool {
+	return !s.separate && (s.access != diskaccess.Exclusive || s.instances > 1 || s.fstype == "gfs2" || s.fstype == "ocfs2")
+}
+
 // refuseLockless reads whether a cluster file system was made for a single node. The kernel mounts that on several, without any locks.
 func (s settings) refuseLockless(path string) resources.Result {
 	const gfs2Protocol, ocfs2Features, ocfs2Local = 0x10060, 0xe0, 0x8

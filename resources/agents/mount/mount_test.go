@@ -455,6 +455,14 @@ func TestCheckBeforeMount(t *testing.T) {
 		return string(out)
 	}
 	spoil("set_super_value state 2") // it is said to have errors
+	reader, instance := request("device", dev, "directory", dir, "fsck", "yes", "options", "ro"), req
+	instance.Meta = map[string]string{"clone_max": "2"}
+	for _, shared := range []resources.Request{reader, instance} {
+		run(t, r, shared, "start", 0)
+		if run(t, r, shared, "stop", 0); !strings.Contains(state(), "with errors") {
+			t.Errorf("a disk that another node may have mounted was repaired: %+v", shared)
+		}
+	}
 	run(t, r, req, "start", 0)
 	run(t, r, req, "stop", 0)
 	if !strings.Contains(state(), "Filesystem state:         clean") {

@@ -34,7 +34,7 @@ var meta = resources.MetaData{
 		{Name: "directory", Required: true, Unique: true, ShortDesc: "Mount point; created if it does not exist"},
 		{Name: "fstype", ShortDesc: "File system type; ext, xfs and btrfs are detected automatically"},
 		{Name: "options", ShortDesc: "Mount options, as in fstab"},
-		{Name: "fsck", Type: "boolean", Default: "no", ShortDesc: "Run fsck on a block device before mounting it, and apply the repairs that are safe"},
+		{Name: "fsck", Type: "boolean", Default: "no", ShortDesc: "Run fsck on a block device before mounting it, and apply the repairs that are safe; skipped for GFS2, OCFS2, read-only mounts and clones, unless separate_disks is set"},
 		{
 			Name: "force_unmount", Type: "select", Default: "yes", Values: []string{"yes", "safe", "no"},
 			ShortDesc: "How a stop treats processes that keep the mount busy: yes sends SIGTERM, and SIGKILL after half of the timeout, safe sends only SIGTERM, no only waits",
@@ -182,7 +182,7 @@ func (s *settings) prepare(ctx context.Context, sysfs fs.FS) (source string, res
 	if res := s.refuseSharing(sysfs, path); res.Code != resources.OK {
 		return "", res
 	}
-	if s.fsck {
+	if s.fsck && !s.mayBeMountedElsewhere() {
 		return path, check(ctx, path, s.fstype)
 	}
 	return path, res
