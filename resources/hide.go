@@ -23,6 +23,9 @@ func (r *Request) Hide(text string) string {
 	if strings.ContainsRune(all, utf8.RuneError) { // bytes that are not UTF-8 may have been replaced, here or in the text
 		all += "\n" + strings.ReplaceAll(string([]rune(all)), string(utf8.RuneError), "\n")
 	}
+	if strings.Contains(all, `\`) { // the echo of some shells interprets a secret's backslashes
+		all += "\n" + echoEscape.ReplaceAllString(all, "\n")
+	}
 	hidden := markSecrets(text, all)
 	markEscaped(hidden, text, all)
 	var out []byte

@@ -112,3 +112,12 @@ func FuzzHide(f *testing.F) {
 		}
 	})
 }
+
+func TestHideMasksASecretWhoseBackslashesWereInterpreted(t *testing.T) {
+	for escape, printed := range map[string]string{`\t`: "\t", `\n`: "\n", `\\`: `\`, `\0101`: "A", `\x41`: "A", `\q`: "q", `\c`: ""} {
+		req := Request{Earlier: []string{"ZQmX2" + escape + "ZQ8pn"}}
+		if got := req.Hide("with ZQmX2" + printed + "ZQ8pn: denied"); strings.Contains(got, "ZQ") {
+			t.Errorf("%s: %q", escape, got)
+		}
+	}
+}

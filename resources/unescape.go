@@ -12,6 +12,9 @@ import (
 // escape matches an escape sequence of JSON, C, a URL or XML at the start of a text.
 var escape = regexp.MustCompile(`^(\\u[dD][89abAB]\w\w\\{1,4}u\w{4}|\\u[[:xdigit:]]{4}|(\\x|%)[[:xdigit:]]{2}|\\[0-3][0-7]{2}|&#?\w{1,8};)`)
 
+// echoEscape matches what echo replaces.
+var echoEscape = regexp.MustCompile(`\\([abcefnrtv\\]|0?[0-7]{1,3}|x[[:xdigit:]]{1,2})?`)
+
 // unquoted drops what shells, SQL and nested formats add to a text. A plus sign is a space in a query.
 var unquoted = strings.NewReplacer(`\`, "", `'`, "", `"`, "", "+", " ").Replace
 
