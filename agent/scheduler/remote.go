@@ -112,8 +112,7 @@ func (w *world) keepOffRemotes() {
 		if !r.primitive() {
 			continue
 		}
-		container := r.meta["remote-node"] != "" && r.inClone() == nil // also while its guest is still in a former one
-		if !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !container {
+		if !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !r.definesGuest() {
 			continue
 		}
 		for _, n := range w.nodes {
@@ -138,6 +137,9 @@ func (w *world) keepOutOfGuests() {
 		})
 	}
 }
+
+// definesGuest reports whether r is configured as the container of a guest, even if that still runs in a former one.
+func (r *rsc) definesGuest() bool { return r.meta["remote-node"] != "" && r.inClone() == nil }
 
 // holdsGuest tells whether a guest node runs inside of r.
 func holdsGuest(r *rsc) bool { return guestIn(r) != nil }
@@ -427,10 +429,10 @@ func (w *world) orderBehindConnection(a *action) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
 				// Without the connection, it would count as stopped, or its node would be fenced.
-				if conn.assigned == nil && (a.rsc.blocked && !w.opts.fencing || (s.node.standby || conn.target == roleStopped && a.rsc.managed) && !s.node.shutdown) {
+				if conn.assigned == nil && (a.rsc.blocked && !w.opts.fencing || (s.node.standby || w.opts.stopAll || conn.target == roleStopped && a.rsc.managed) && !s.node.shutdown) {
 					w.order(a, s, needsFirst)
 				}
-				if conn.assigned == nil && s.need && s.node.standby && !s.node.shutdown && a.rsc.isLeftOn(a.node) {
+				if conn.assigned == nil && s.need && (s.node.standby || w.opts.stopAll) && !s.node.shutdown && a.rsc.isLeftOn(a.node) {
 					s.block(a.rsc.id + " is left as it is on " + a.node.name)
 				}
 			}
