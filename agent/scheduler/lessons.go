@@ -141,7 +141,7 @@ func (w *world) learnFromEvictions() {
 	}
 	claims := map[*node]int{}
 	for _, n := range w.nodes {
-		claims[n] = n.evictedPriority()
+		claims[n] = w.evictedPriority(n)
 	}
 	for _, r := range slices.Backward(w.all) {
 		if n := r.assigned; n != nil && r.primitive() && !r.isRunningOn(n) && len(r.util) > 0 && r.uber().priority <= claims[n] {
@@ -161,7 +161,7 @@ func (n *node) isCrowded() bool {
 
 // evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
-func (n *node) evictedPriority() int {
+func (w *world) evictedPriority(n *node) int {
 	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, n.displaces)
 	for _, r := range n.running {
 		for name := range r.util {
@@ -169,7 +169,7 @@ func (n *node) evictedPriority() int {
 				return infinity
 			}
 		}
-		if crowded && r.assigned == nil && r.target != roleStopped && (n.displaces(r) || len(r.withList()) > 0) {
+		if crowded && (r.assigned == nil || w.inMaintenance && w.pinned[r.id] != "" && n.displaces(r)) && r.target != roleStopped && (n.displaces(r) || len(r.withList()) > 0) {
 			priority = max(priority, r.uber().priority)
 		}
 	}
