@@ -39,7 +39,7 @@ func (w *world) completesMigration(r *rsc) bool {
 		return false
 	}
 	list, _ := w.candidates(r)
-	return len(list) > 0 && r.at(list[0]) >= 0 && w.available(r, list[0]) // else it has to stop anyway
+	return len(list) > 0 && r.at(list[0]) >= 0 && w.available(r, list[0]) || w.awaitedMigration(r, map[*rsc]bool{}) != "" // else it has to stop anyway
 }
 
 // holdApart blocks the start of a resource that was assigned away from its mandatory colocations for a handover, if an ordering restarts it after all.

@@ -13,7 +13,7 @@ type lessons struct {
 	crowding map[[2]string]bool       // primitives, and the nodes on which their start would stop another
 	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
-	inVain   map[string]bool          // those of them whose wait would not end
+	inVain   map[string]bool          // those whose wait would not end
 	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
 	outages  map[[2]string]string     // see avoidOutages
 
@@ -25,9 +25,10 @@ func newLessons() lessons {
 		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, nil, false}
 }
 
+// count grows with every lesson. A wait in vain outweighs all the waits that are forgotten for it.
 func (l lessons) count() int {
 	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.stuck) + len(l.crowding) +
-		len(l.unready) + len(l.waiting) + len(l.inVain) + len(l.rebooted)
+		len(l.unready) + len(l.waiting) + len(l.inVain)<<24 + len(l.rebooted)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.

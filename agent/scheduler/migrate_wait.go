@@ -22,7 +22,7 @@ type migrationWait struct {
 func (w *world) placeAllButWaiting() {
 	for _, r := range w.all {
 		wait := w.waiting[r.id]
-		if len(wait.held) == 0 || w.inVain[r.id] {
+		if len(wait.held) == 0 {
 			continue
 		}
 		for _, x := range w.all {
@@ -42,14 +42,23 @@ func (r *rsc) staysToMigrate() bool {
 
 // learnFromRestarts finds the resources that this plan stops although they could migrate later, and those that wait in vain.
 func (w *world) learnFromRestarts() {
-	before := len(w.inVain)
+	known := w.count()
+	if w.findWaits(); w.count() > known {
+		return // the new waits may be what the earlier ones lacked
+	}
 	for _, r := range w.all {
-		if wait, known := w.waiting[r.id]; known && (needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target])) {
+		if wait, waits := w.waiting[r.id]; waits && (needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target])) {
 			w.inVain[r.id] = true
 		}
 	}
-	for _, r := range w.all { // a wait that is in vain is no reason for another
-		if w.waiting[r.id].why != "" || len(w.inVain) > before || !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {
+	if w.count() > known {
+		clear(w.waiting) // a wait that is in vain is no reason for another
+	}
+}
+
+func (w *world) findWaits() {
+	for _, r := range w.all {
+		if w.waiting[r.id].why != "" || w.inVain[r.id] || !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {
 			continue
 		}
 		var wait migrationWait
@@ -129,7 +138,8 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			}
 			for _, c := range p.with {
 				// Resources that belong together move one by one, so they may be apart. Only an ordering restarts r with its primary.
-				if c.score <= banned && c.depRole <= x.role && w.meets(n, c) || c.score >= infinity && (c.pri.failed || !add(c.pri)) && len(spread(c.pri)) == 0 {
+				alone := c.score >= infinity && (c.pri.failed || !add(c.pri) && w.awaitedMigration(c.pri, map[*rsc]bool{}) == "") && len(spread(c.pri)) == 0
+				if alone || c.score <= banned && c.depRole <= x.role && w.meets(n, c) {
 					return nil
 				}
 			}

@@ -20,7 +20,15 @@ func TestADrainDuringABackupRebootsNothing(t *testing.T) {
 		for _, id := range []string{"u", "v", "w"} {
 			d.conf("primitive %s ocf:paceline:vm params svc=%[1]s disk=/%[1]s meta allow-migrate=true%s", id, monitorOps)
 		}
-		if d.tops = d.tieMachines(); d.oneIn(2) {
+		if d.oneIn(2) {
+			d.tops = d.tieMachines()
+		} else {
+			d.tops = []*top{{id: "u"}, {id: "v"}, {id: "w"}}
+			d.conf("colocation v1 inf: v u")
+			d.conf("colocation v2 %s: w %s", d.of("inf", "inf", "100"), d.of("u", "v"))
+			d.conf("order v3 Mandatory: %s", d.of("v u", "w u", "w v", "w v u", "v u w", "u w", "v w"))
+		}
+		if d.oneIn(2) {
 			d.conf("primitive s ocf:x:S params svc=s%s", monitorOps)
 			d.conf("clone cs s meta interleave=%s", d.of("true", "false"))
 			d.putOnStorage(d.tops, "cs")
