@@ -10,7 +10,7 @@ type lessons struct {
 	futile   map[string]bool          // the keys of blocked actions, which are no reason to restart anything
 	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
 	stuck    map[string]bool          // primitives whose stop is blocked, so that their capacity stays in use
-	crowding map[[2]string]bool       // primitives, and the nodes on which their start would stop another
+	crowding map[[2]string]bool       // primitives, and the nodes on which they get only the room that nothing uses
 	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
 	inVain   map[string]bool          // those whose wait would not end
@@ -145,7 +145,7 @@ func (w *world) learnFromEvictions() {
 		claims[n] = w.evictedPriority(n)
 	}
 	for _, r := range slices.Backward(w.all) {
-		if n := r.assigned; n != nil && r.primitive() && !r.isRunningOn(n) && len(r.util) > 0 && r.uber().priority <= claims[n] {
+		if n := r.assigned; n != nil && r.primitive() && !r.isRunningOn(n) && len(r.util) > 0 && r.uber().priority <= claims[n] && !w.crowding[[2]string{r.base, n.name}] {
 			w.crowding[[2]string{r.base, n.name}] = true
 			claims[n] = absent // one may be enough
 		}

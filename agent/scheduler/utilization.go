@@ -24,13 +24,16 @@ func (w *world) release(r *rsc, n *node) {
 }
 
 // fitsOn tells whether a node has what is needed. The containers of bundles offer nothing, and what runs in them asks for nothing.
-func fitsOn(n *node, need map[string]int) bool {
+func fitsOn(n *node, need map[string]int) bool { return fitsBeside(n, need, n.unmanaged) }
+
+// fitsBeside is fitsOn if some resources keep their room, whether or not they are placed there.
+func fitsBeside(n *node, need map[string]int, staying []*rsc) bool {
 	if n.bundle {
 		return true
 	}
 	for k, v := range need {
 		left := n.capacity[k]
-		for _, r := range n.unmanaged {
+		for _, r := range staying {
 			if r.assigned != n {
 				left -= r.util[k]
 			}
@@ -44,7 +47,7 @@ func fitsOn(n *node, need map[string]int) bool {
 
 // hasRoom reports whether r fits on n without evicting another resource.
 func (w *world) hasRoom(n *node, r *rsc) bool {
-	return fitsOn(n, r.util) && (r.isRunningOn(n) || !w.crowding[[2]string{r.base, n.name}])
+	return fitsOn(n, r.util) && (r.isRunningOn(n) || !w.crowding[[2]string{r.base, n.name}] || fitsBeside(n, r.util, n.running))
 }
 
 // compareCapacity is positive when a has more capacity left than b, by the number of attributes in which it leads.
@@ -70,7 +73,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 	}
 	var own, together []*node
 	for _, n := range list {
-		if !fitsOn(n, need) && !slices.Contains(n.unmanaged, r) || !r.isRunningOn(n) && w.crowding[[2]string{r.base, n.name}] {
+		if !w.hasRoom(n, r) && !slices.Contains(n.unmanaged, r) {
 			continue
 		}
 		own = append(own, n)
