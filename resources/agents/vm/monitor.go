@@ -200,12 +200,17 @@ func (r *Runner) supervise(ctx context.Context, req resources.Request, changed f
 			}
 		case <-again.C:
 			r.resume(ctx, resource, q, changed, func() bool {
+				if ioTimeout <= 0 {
+					return false
+				}
 				if time.Since(lastError) > ioQuiet {
 					paused = 0
+					r.resuming.Store(resource, q)
 				}
 				lastError = time.Now()
 				paused += retryInterval
-				return paused-retryInterval < ioTimeout
+				_, unreported := r.resuming.Load(resource)
+				return paused-retryInterval < ioTimeout || !unreported // no recovery follows the report in maintenance
 			})
 			if err := r.reconnect(req); connected != (err == nil) {
 				connected = err == nil

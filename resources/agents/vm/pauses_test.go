@@ -19,6 +19,7 @@ func TestIOErrorsAreRetriedForABoundedTime(t *testing.T) {
 	m.finds(hear, resources.Degraded, "is retried")
 	hear("was resumed")
 	m.finds(hear, resources.GenericError, "returns I/O errors")
+	hear("was resumed") // as long as no recovery stops it
 	m.run("stop", 0, "")
 }
 
