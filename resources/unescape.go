@@ -45,10 +45,10 @@ func unescape(text string, origin func(index int, of piece)) string {
 // markEscaped adds the escaped secrets to what markSecrets has found.
 func markEscaped(hidden []bool, text, all string) {
 	plain := unescape(text, nil)
-	if plain == text {
+	if plain == text && !strings.ContainsAny(all, `\%&'"+`) {
 		return
 	}
-	spellings := slices.Compact([]string{unquoted(all), unescape(all, nil)}) // a secret may contain what looks like an escape sequence
+	spellings := slices.Compact([]string{unquoted(all), unescape(all, nil)}) // a secret may be escaped itself, or only look so
 	found, at := markSecrets(plain, strings.Join(spellings, "\n")), 0
 	unescape(text, func(i int, origin piece) {
 		if i == 0 || !found[i-1] { // else the quotes in between are hidden too

@@ -7,7 +7,10 @@ import (
 )
 
 // argument matches one word of a command line, quoted or not.
-const argument = `("(?:[^"\\]|\\.)*"|'[^']*'|[^\s"']+)`
+const argument = `("(?:[^"\\]|\\.)*"|'[^']*'(?:(?:\\'|"'")'[^']*')*|(?:\\[ \\"']|[^\s"'])+)`
+
+// separator may end a credential within such a word: in a shell, a query, a connection string or a list of options.
+var separator = regexp.MustCompile("[;&|<>(),`]")
 
 var (
 	// credentialPatterns find a credential by its context. It is their first group.
@@ -76,10 +79,27 @@ func pairCredentials(name, value string) []span {
 	return embeddedCredentials(value)
 }
 
-// Credentials lists what MaskValue hides in the value of a pair.
+// Credentials lists what MaskValue hides in the value of a pair. That may be more than a program gets, so its shorter readings are listed too.
 func Credentials(name, value string) (list []string) {
 	for _, s := range pairCredentials(name, value) {
-		list = append(list, value[s.from:s.to])
+		word := value[s.from:s.to]
+		if list = append(list, word); word != value {
+			list = append(list, shorterReadings(word)...)
+		}
+	}
+	return list
+}
+
+// shorterReadings returns the beginnings of a word up to each of its first separators, and the credentials that are assigned after them.
+func shorterReadings(word string) (list []string) {
+	length := -1
+	for _, part := range separator.Split(word, 16) {
+		if name, value, found := strings.Cut(part, "="); found && SecretName(name) {
+			list = append(list, value)
+		}
+		if length += 1 + len(part); length < len(word) {
+			list = append(list, word[:length])
+		}
 	}
 	return list
 }
