@@ -72,7 +72,7 @@ func (w *world) keepMonitorsOn(r *rsc, n *node) {
 	if n == r.assigned && r.role == r.next && !slices.ContainsFunc(r.acts, func(a *action) bool { return a.interval > 0 && !a.runnable }) {
 		return // actRecurring has seen to it
 	}
-	if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && needsAny(n.conn, taskStop, nil) || r.changes() {
+	if !n.reached() || n.pending || n.unclean || n.maintenance || n.conn != nil && n.conn.changes() || r.changes() {
 		return
 	}
 	for _, op := range r.ops {
