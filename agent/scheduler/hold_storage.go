@@ -3,7 +3,7 @@ package scheduler
 import "slices"
 
 // holdStorage blocks a stop or demotion under a dependent on the same node that cannot stop, as in maintenance, if either is an instance of a clone
-// or bundle. The ordering alone would not. Nor does a resource start where the instance that it must be with cannot.
+// or bundle, or the dependent is a VM. The ordering alone would not. Nor does a resource start where the instance that it must be with cannot.
 // It also abandons migrations to a node whose storage stops, and reports whether it changed anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
@@ -11,7 +11,7 @@ func (w *world) holdStorage() (held bool) {
 			continue
 		}
 		held = w.endArrivals(o) || held
-		if !o.then.hasInstances() && !o.first.hasInstances() || o.then.lacksTicket() { // another site may be waiting
+		if !o.then.hasInstances() && !o.first.hasInstances() && !o.first.anyLeaf((*rsc).isVM) || o.then.lacksTicket() { // another site may be waiting
 			continue
 		}
 		for _, stop := range leafActions(o.first, o.firstTask) {
