@@ -15,6 +15,7 @@ type lessons struct {
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
 	inVain   map[string]bool          // those whose wait would not end
 	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
+	forced   map[string]bool          // primitives whose expected copy must restart for another resource (multiple-active=stop_unexpected)
 	outages  map[[2]string]string     // see avoidOutages
 
 	managesAll bool // the plan is only made for the outlook allManaged
@@ -22,13 +23,13 @@ type lessons struct {
 
 func newLessons() lessons {
 	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, nil, false}
+		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, nil, false}
 }
 
 // count grows with every lesson. A wait in vain outweighs all the waits that are forgotten for it.
 func (l lessons) count() int {
 	return len(l.circular) + len(l.pinned) + len(l.futile) + len(l.starved) + len(l.stuck) + len(l.crowding) +
-		len(l.unready) + len(l.waiting) + len(l.inVain)<<24 + len(l.rebooted)
+		len(l.unready) + len(l.waiting) + len(l.inVain)<<24 + len(l.rebooted) + len(l.forced)
 }
 
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
@@ -83,6 +84,20 @@ func (w *world) movesInVain(r *rsc) bool {
 // keepsExpected reports whether the plan stops only the unexpected copies of a primitive.
 func (r *rsc) keepsExpected() bool {
 	return r.recovery == multiStopUnexpected && r.isRunningOn(r.assigned) && !needsAny(r, taskStop, r.assigned)
+}
+
+// learnFromForcers finds the expected copies that an ordering of the emitted graph restarts. They have no stop that it could require.
+func (w *world) learnFromForcers() {
+	for _, r := range w.all {
+		if !r.activeTwice() || !r.keepsExpected() {
+			continue
+		}
+		for _, first := range forcers(r, taskStart) {
+			if slices.ContainsFunc(leafActions(first.rsc, beginning(first.task)), (*action).holdable) {
+				w.forced[r.id] = true
+			}
+		}
+	}
 }
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.

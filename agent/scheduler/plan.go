@@ -143,6 +143,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderAfterStale()
 	w.skipLateProbes()
 	g, unsafe := w.verified(w.emit())
+	w.learnFromForcers()
 	res := &Result{Graph: g, Unsafe: unsafe, Initial: initial, Placements: w.active(true), Problems: w.problems, Recheck: w.recheck, world: w}
 	res.InitialInside, res.PlacementsInside = inside, w.inside(true)
 	if res.definitions = w.definitionUpdates(); len(g.Actions) == 0 { // no recovery waits for their commit
