@@ -218,7 +218,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 		if len(intents) > 0 {
 			c.commit(cib.Change{Batch: intents}, func(_ time.Time, err error) {
 				for _, o := range after {
-					if err == nil {
+					if _, awaited := m.InFlight(o.Numbers); err == nil && awaited { // else its session has ended, and the next may be with a new boot
 						c.send(o)
 					} else {
 						m.Fail(o.Action.ID)
