@@ -71,7 +71,8 @@ func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*
 		return r.managed || r.blocked || on.removed
 	}
 	return on.losesRoles() || on.removed && slices.ContainsFunc(r.dependencies, func(d transition.Dependency) bool {
-		return slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
+		surplusPrimary := on.role == rolePromoted && d.On == on.ref() && d.Flags&transition.DependencyOnPromoted != 0 // its clone has shrunk
+		return surplusPrimary || slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
 			due := next.inClone() == nil || next.assigned == n || next.probed.has(n)
 			return due && next.agent == on.agent && !next.hasStarted() && w.sameService(next, on, n)
 		})
