@@ -196,6 +196,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 		again = false
 		var intents []cib.Change
 		var after []transition.Order
+		boots := map[string]string{} // a node may reboot while the intents are committed
 		for _, o := range c.sendBatches(now, m.Ready(now)) {
 			c.issued = now
 			switch {
@@ -210,7 +211,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 				again = true
 			case c.intended(o.Action):
 				intents = append(intents, c.intent(now, o)...)
-				after = append(after, o)
+				after, boots[o.Action.Node] = append(after, o), c.sessions[o.Action.Node].Boot
 			default:
 				c.send(o)
 			}
@@ -218,7 +219,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 		if len(intents) > 0 {
 			c.commit(cib.Change{Batch: intents}, func(_ time.Time, err error) {
 				for _, o := range after {
-					if _, awaited := m.InFlight(o.Numbers); err == nil && awaited { // else its session has ended, and the next may be with a new boot
+					if node := o.Action.Node; err == nil && c.isUp(node) && c.sessions[node].Boot == boots[node] {
 						c.send(o)
 					} else {
 						m.Fail(o.Action.ID)
