@@ -53,11 +53,15 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 	}
 }
 
-// isDisplaced reports whether a plan gives a node to a service that a virtual machine, or what it needs, must avoid. The machine does not
-// wait then: docs/explanation/virtual-machines.md.
+// isDisplaced reports whether a plan gives a node to a service that a virtual machine, or what it needs, must avoid, or if what it needs there has
+// failed. The machine does not wait then: docs/explanation/virtual-machines.md.
 func (l *layout) isDisplaced(vm *leaf, node string, plan *scheduler.Result) bool {
 	needed := func(x *leaf) bool { return x == vm || slices.Contains(l.dependents(x), vm) }
-	return slices.ContainsFunc(l.colocations, func(k colocation) bool {
+	failed := func(a *transition.Action) bool {
+		x := l.leaves[cib.BaseID(a.Resource)]
+		return x != nil && x != vm && needed(x) && a.Node == node && a.ReasonCode == transition.ReasonFailure
+	}
+	return slices.ContainsFunc(plan.Graph.Actions, failed) || slices.ContainsFunc(l.colocations, func(k colocation) bool {
 		return k.score == "-INFINITY" && slices.ContainsFunc(l.under[k.resource], needed) && slices.ContainsFunc(plan.Placements, func(p scheduler.Placement) bool {
 			return p.Node == node && (k.withRole != "Promoted" || p.Role == k.withRole) && slices.Contains(l.under[k.with], l.leaves[cib.BaseID(p.Resource)])
 		})
