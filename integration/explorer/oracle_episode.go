@@ -21,6 +21,7 @@ type change struct {
 	number    string   // of a globally unique instance
 	healthy   bool     // the instance was, and had its configured parameters, when the operation began
 	input     *cib.CIB // what the operation was planned from
+	failure   *string  // its injected outcome, or ""
 }
 
 // stopRecord describes the last stop of a service.
@@ -36,7 +37,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	healthy := c.x.healthy() && (c.leaf == nil || c.x.place == c.old.Params(c.leaf.Resource)["place"])
-	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then})
+	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, &c.failure})
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0
 	} // a blocked start counts as load only while it is managed
@@ -77,6 +78,11 @@ func (w *world) checkEpisode(step Step) {
 		affected := slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool { return k.service.disturbed || slices.Contains(restarted, k) })
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
 			return k.service.disturbed && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
+		})
+		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may the failed start of the dependent for which it moves
+			return c.operation == resources.Start && *c.failure != "" && slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool {
+				return slices.Contains(l.dependents(k), l.leafOf(c.service))
+			})
 		})
 		fences := w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) || l.ticketFences && w.ticketLost
 		if _, isContainer := l.Meta(x.Resource, nil, "remote-node"); isContainer && fences {
