@@ -199,18 +199,15 @@ func (r *Runner) supervise(ctx context.Context, req resources.Request, changed f
 				changed(why)
 			}
 		case <-again.C:
+			if ioTimeout > 0 && time.Since(lastError) > ioQuiet {
+				paused = 0
+				r.resuming.Store(resource, q)
+			}
 			r.resume(ctx, resource, q, changed, func() bool {
-				if ioTimeout <= 0 {
-					return false
-				}
-				if time.Since(lastError) > ioQuiet {
-					paused = 0
-					r.resuming.Store(resource, q)
-				}
 				lastError = time.Now()
 				paused += retryInterval
 				_, unreported := r.resuming.Load(resource)
-				return paused-retryInterval < ioTimeout || !unreported // no recovery follows the report in maintenance
+				return paused-retryInterval < ioTimeout || ioTimeout > 0 && !unreported // no recovery follows the report in maintenance
 			})
 			if err := r.reconnect(req); connected != (err == nil) {
 				connected = err == nil
