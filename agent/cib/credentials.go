@@ -7,7 +7,7 @@ import (
 )
 
 // argument matches one word of a command line, quoted or not.
-const argument = `("(?:[^"\\]|\\.)*"|'[^']*'(?:(?:\\'|"'")'[^']*')*|(?:\\[ \\"']|[^\s"'])+)`
+const argument = `("(?:[^"\\]|\\.)*"|'[^']*'(?:(?:\\'|"'")'[^']*')*|(?:\\[ \\"']|[^\s"']|'[^'\s]+')+)`
 
 // separator may end a credential within such a word: in a shell, a query, a connection string or a list of options.
 var separator = regexp.MustCompile("[;&|<>(),`]")
@@ -16,6 +16,7 @@ var (
 	// credentialPatterns find a credential by its context. It is their first group.
 	credentialPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`://[^\s/:@"']*:([^\s/"']+)@`),
+		regexp.MustCompile(`://[\w.-]*:('[^']*'|"[^"]*"|\d*[^\d\s/@"'][^\s@"']*)@`), // quoted, or with a slash that follows no port
 		regexp.MustCompile(`(?i)https?://([^\s/:@"']+)@`),
 		// Services whose URL is the credential.
 		regexp.MustCompile(`(?i)://(?:[a-z0-9.-]+\.)?(?:hooks\.slack\.com|webhook\.office\.com|logic\.azure\.com|powerplatform\.com|discord(?:app)?\.com|` +
@@ -27,8 +28,13 @@ var (
 		regexp.MustCompile(`\bredis-cli\s(?:[^|;&\n]*\s)?-a\s+` + argument),
 		regexp.MustCompile(`\bcurl\s(?:[^|;&\n]*\s)?(?:-u\s*|--user[\s=]+)["']?[^\s:"']*:([^\s"']+)`),
 	}
-	// namedPatterns find a name that is followed by its value: NAME=VALUE and --NAME VALUE.
-	namedPatterns = []*regexp.Regexp{regexp.MustCompile(`([A-Za-z0-9_.-]+)=`), regexp.MustCompile(`(?:^|\s)--([A-Za-z][A-Za-z0-9_-]*)[ \t]+`)}
+	// namedPatterns find a name, and the value that follows it: NAME=VALUE, --NAME VALUE, and an assignment that is quoted as a whole.
+	namedPatterns = []struct{ name, value *regexp.Regexp }{
+		{regexp.MustCompile(`([A-Za-z0-9_.-]+)=`), firstArgument},
+		{regexp.MustCompile(`\B--([A-Za-z][A-Za-z0-9_-]*)(?:[ \t]|\\\n)+`), firstArgument},
+		{regexp.MustCompile(`(?:\benv|\bexport|\B-e)\s+'(\w+)=`), regexp.MustCompile(`^[^'"][^']*`)},
+		{regexp.MustCompile(`(?:\benv|\bexport|\B-e)\s+"(\w+)=`), regexp.MustCompile(`^[^'"][^"]*`)},
+	}
 	firstArgument = regexp.MustCompile(`^` + argument)
 	urlParts      = regexp.MustCompile(`(?s)^[A-Za-z][A-Za-z0-9+.-]*://(?:([^/?#]*)@)?[^/?#@]*(?:[/?#](.*))?$`)
 )
@@ -57,12 +63,12 @@ func embeddedCredentials(text string) []span {
 	}
 	for _, p := range namedPatterns {
 		done := 0
-		for _, m := range p.FindAllStringSubmatchIndex(text, -1) {
+		for _, m := range p.name.FindAllStringSubmatchIndex(text, -1) {
 			name := strings.ReplaceAll(strings.TrimLeft(text[m[2]:m[3]], "-"), "-", "_")
 			if m[1] < done || strings.HasPrefix(name, "no_") || !SecretName(name) {
 				continue
 			}
-			if value := firstArgument.FindString(text[m[1]:]); value != "" && !strings.HasPrefix(value, "--") {
+			if value := p.value.FindString(text[m[1]:]); value != "" && !strings.HasPrefix(value, "--") {
 				done = m[1] + len(value)
 				add(m[1], done)
 			}
