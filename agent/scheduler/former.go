@@ -22,6 +22,9 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 			if len(held) == 0 || r.base != oldBase && !w.sameService(r, old, n) {
 				continue
 			}
+			if !r.hasStarted() { // its failed probe may have found old
+				w.order(w.existing(old, taskStop, n), w.existing(r, taskStop, n), yields)
+			}
 			for _, a := range held {
 				if old.managed {
 					w.order(w.existing(old, taskStop, n), a, needsFirst)
