@@ -68,7 +68,7 @@ func embeddedCredentials(text string) []span {
 			if m[1] < done || strings.HasPrefix(name, "no_") || !SecretName(name) {
 				continue
 			}
-			if value := p.value.FindString(text[m[1]:]); value != "" && !strings.HasPrefix(value, "--") {
+			if value := p.value.FindString(text[m[1]:]); value != "" && (text[m[1]-1] == '=' || !strings.HasPrefix(value, "--")) {
 				done = m[1] + len(value)
 				add(m[1], done)
 			}

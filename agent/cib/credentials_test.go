@@ -54,3 +54,13 @@ func TestShellWord(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASeparateWordWithTwoDashesIsAFlag(t *testing.T) {
+	for text, want := range map[string]string{
+		"PGPASSWORD=--abcd dump": "PGPASSWORD=" + Mask + " dump", "dump --password=--abcd": "dump --password=" + Mask, "dump --password --gzip": "dump --password --gzip",
+	} {
+		if got := MaskText(text); got != want {
+			t.Errorf("%s becomes %s", text, got)
+		}
+	}
+}
