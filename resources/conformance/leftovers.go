@@ -75,6 +75,14 @@ func (t *tester) processes(ctx context.Context) string {
 	// No process bears this number: the tree is what carries the mark, and what that began.
 	tree := procfs.Tree{Root: procfs.ID{PID: -1, Start: self.Start}, Mark: t.mark}
 	ps, err := tree.Members()
+	if len(ps) > 0 { // a helper that ends with its agent may not have been scheduled yet
+		exiting, cancel := context.WithTimeout(ctx, exitGrace)
+		defer cancel()
+		for _, p := range ps {
+			_ = p.Wait(exiting) // what remains is listed below
+		}
+		ps, err = tree.Members()
+	}
 	if err != nil || len(ps) == 0 {
 		return ""
 	}

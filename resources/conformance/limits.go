@@ -16,4 +16,6 @@ const (
 	namedMax = 5
 	// closeGrace is how long output is waited for after the agent has ended: a daemon may hold it, which is a finding.
 	closeGrace = 500 * time.Millisecond
+	// exitGrace is how long processes may take to exit before they count as left behind.
+	exitGrace = time.Second
 )
