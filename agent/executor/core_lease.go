@@ -47,7 +47,7 @@ func (leaseHello) leaseEvent()  {}
 // leaseEffects are what a step requires, in this order. Each is empty if it is not due.
 type leaseEffects struct {
 	paused string // why orders that have not begun are void
-	closed string // why the session ends: it must be opened anew
+	closed string // why the session ends: it must be reopened
 	cutOff *cutOff
 }
 

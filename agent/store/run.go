@@ -176,7 +176,7 @@ func (s *Store) startRaft(r *run) error {
 	node.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.LeaderObservation, raft.RaftState:
-			r.nudge() // the state is read anew, so that dropped wake-ups do no harm
+			r.nudge() // the state is read again, so that dropped wake-ups do no harm
 		}
 		return false // there is no channel to deliver it to
 	}))
