@@ -177,6 +177,7 @@ func (n *node) isCrowded() bool {
 
 // evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
+// During maintenance, a pinned resource counts even if it finds another node.
 func (w *world) evictedPriority(n *node) int {
 	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, n.displaces)
 	for _, r := range n.running {

@@ -28,8 +28,9 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 	}
 }
 
-// markUnreachable makes all that is known of a disconnected remote node stale, so that a plan which connects to it probes it too. What a lost
-// node had left to an operator may be active there: a remote node is fenced unless it answers, and without fencing the resource waits.
+// markUnreachable makes all that is known of a disconnected remote or guest node stale, so that a plan which connects to it probes it too. What a lost
+// node had left to an operator may be active there: a remote node is fenced unless it answers. Without fencing, or while its
+// connection is stopped, the resource waits.
 func (w *world) markUnreachable() {
 	for _, n := range w.nodes {
 		disconnected := n.kind == kindRemote || n.isDetached()
