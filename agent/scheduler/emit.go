@@ -299,7 +299,7 @@ func (w *world) knownAs(a *action) string {
 	case taskMigrateFrom:
 		return ""
 	case taskStart, taskMonitor, taskPromote, taskNotify:
-		if start := w.existing(a.rsc, taskStart, a.node); start != nil && start.done() && !start.again {
+		if start := w.existing(a.rsc, taskStart, a.node); start != nil && start.done() && !start.again && !a.isProbe() {
 			return ""
 		}
 	}
