@@ -116,7 +116,7 @@ func (w *world) orderRenamed() {
 			for _, old := range removed[serviceOf(r, n)] {
 				w.orderNames(r, old, n)
 				held := slices.ContainsFunc(old.running, func(m *node) bool { return m.maintenance })
-				if held && r.managed && !old.blocked && n.checked() { // the other instances of a clone do not wait for that maintenance
+				if held && r.spreads() && r.managed && !old.blocked && n.checked() { // the other instances of a clone do not wait for that maintenance
 					w.forget(old, n, "it was renamed to "+r.id)
 				}
 				for _, a := range slices.Concat(r.acting(taskStop), r.acting(taskDemote)) {
