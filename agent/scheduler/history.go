@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -324,16 +325,16 @@ func (w *world) anonymousInstance(c, leaf *rsc, n *node, records []*record) *rsc
 	return leafOf(free, leaf.base)
 }
 
-// addFiller adds an instance for history beyond clone-max; nil if its name is taken.
+// addFiller adds an instance for history beyond clone-max, with the effects of the failures that were read before; nil if its name is taken.
 func (w *world) addFiller(c *rsc) *rsc {
 	kid := w.addInstance(c)
 	if kid != nil {
 		kid.filler = true
 		kid.leaves(func(l *rsc) {
-			if l.filler = true; c.kids[0] != kid {
-				if first := leafOf(c.kids[0], l.base); first != nil && first.target == roleStopped { // as after on-fail=stop
-					l.next, l.target, l.stopWhy = roleStopped, roleStopped, first.stopWhy
-				}
+			first := cmp.Or(leafOf(c.kids[0], l.base), l)
+			l.filler, l.scores, l.bans = true, copyScores(first.scores), maps.Clone(first.bans)
+			if first.target == roleStopped { // as after on-fail=stop
+				l.next, l.target, l.stopWhy = roleStopped, roleStopped, first.stopWhy
 			}
 		})
 	}
