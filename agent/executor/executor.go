@@ -230,11 +230,6 @@ func (e *Executor) recover() error {
 	if err := e.j.append(Entry{Kind: KindDaemonStart}, true, journalWait); err != nil {
 		return err
 	}
-	for _, o := range s.Open {
-		entry := entryOf(KindEnd, o.Action, o.CallID)
-		entry.BeganMS, entry.Reason = o.BeganMS, "the daemon exited during the operation; its result is unknown"
-		e.j.note(entry)
-	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range s.Recurring {
@@ -253,8 +248,13 @@ func (e *Executor) recover() error {
 		// What has migrated away only awaits its stop. A probe would end the pause of its monitors, whose failure restarts it on the target.
 		if (!e.watched(r) || interruptedOf(a.Resource, s.Open) != nil) && a.Ended != resources.MigrateTo {
 			e.probesLeft++
-			e.enqueue(r, recoveryProbe(a, s.Open))
+			probe := recoveryProbe(a, s.Open)
+			s.Open = slices.DeleteFunc(s.Open, func(o Open) bool { return probe.awaits != nil && o == *probe.awaits })
+			e.enqueue(r, probe)
 		}
+	}
+	for _, o := range s.Open {
+		e.closeInterrupted(o)
 	}
 	e.recoverRuns()
 	for _, name := range e.names() {

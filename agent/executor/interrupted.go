@@ -7,12 +7,13 @@ import (
 )
 
 // An agent's process outlives a daemon that crashes, and the next daemon's first probe of that resource waits for it. Meanwhile the operation
-// is reported as running, so that the coordinator holds back what depends on it.
+// is reported as running, so that the coordinator holds back what depends on it. It also stays open in the journal, in case this daemon
+// ends too.
 
 // interruptedOf returns the operation on a resource that the previous daemon did not finish, or nil. A recurring monitor does not count.
-func interruptedOf(resource string, open []Open) *transition.Action {
+func interruptedOf(resource string, open []Open) *Open {
 	if at := slices.IndexFunc(open, func(o Open) bool { return o.Action.Resource == resource && o.Action.IntervalMS == 0 }); at >= 0 {
-		return open[at].Action
+		return new(open[at])
 	}
 	return nil
 }
@@ -22,8 +23,8 @@ func interruptedOf(resource string, open []Open) *transition.Action {
 func recoveryProbe(a Active, open []Open) *job {
 	j := &job{kind: jobProbe, action: probeOf(a), role: a.Role}
 	if interrupted := interruptedOf(a.Resource, open); interrupted != nil {
-		j.action.TimeoutMS += interrupted.Budget().Milliseconds()
-		if changes(interrupted.Operation) {
+		j.action.TimeoutMS += interrupted.Action.Budget().Milliseconds()
+		if changes(interrupted.Action.Operation) {
 			j.awaits = interrupted
 		}
 	}
@@ -35,18 +36,28 @@ func (j *job) runningAs() *transition.Action {
 	switch {
 	case j.awaits != nil:
 		j.reported = true
-		return j.awaits
+		return j.awaits.Action
 	case j.kind == jobRecurring, j.kind == jobProbe, j.answered:
 		return nil
 	}
 	return j.action
 }
 
-// endAwaited tells the coordinator that an interrupted operation, which was reported as running, is over; e.mu is held.
+// closeInterrupted journals the end of an operation that an earlier daemon began.
+func (e *Executor) closeInterrupted(o Open) {
+	entry := entryOf(KindEnd, o.Action, o.CallID)
+	entry.BeganMS, entry.Reason = o.BeganMS, "the daemon exited during the operation; its result is unknown"
+	e.j.note(entry)
+}
+
+// endAwaited ends the interrupted operation that a probe has waited for, and tells the coordinator if it was reported as running; e.mu is held.
 func (e *Executor) endAwaited(probe *job) {
-	if !probe.reported || e.closing {
+	if probe.awaits == nil || e.closing {
 		return
 	}
-	j := e.prepare(&job{kind: jobOrdered, action: probe.awaits})
+	if e.closeInterrupted(*probe.awaits); !probe.reported {
+		return
+	}
+	j := e.prepare(&job{kind: jobOrdered, action: probe.awaits.Action})
 	e.answer(j, e.cancelled(j, "the daemon exited before it finished, so a probe has determined the resource's state"))
 }

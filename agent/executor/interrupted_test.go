@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -14,11 +15,13 @@ import (
 // The slow monitor stands for an agent that waits for the operation of the previous daemon.
 func TestAnOperationOutlivesACrashOfTheDaemon(t *testing.T) {
 	for _, operation := range []string{resources.Start, resources.Stop, resources.Promote, resources.Demote, resources.MigrateTo} {
-		t.Run(operation, func(t *testing.T) { crashDuring(t, operation) })
+		for crashes := 1; crashes <= 3; crashes++ {
+			t.Run(fmt.Sprint(operation, crashes), func(t *testing.T) { crashDuring(t, operation, crashes) })
+		}
 	}
 }
 
-func crashDuring(t *testing.T, operation string) {
+func crashDuring(t *testing.T, operation string, crashes int) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))
 		c := dial(t, e, hello(1))
@@ -28,32 +31,37 @@ func crashDuring(t *testing.T, operation string) {
 		slow := action("db", operation)
 		slow.TimeoutMS = (5 * time.Minute).Milliseconds()
 		c.send(slow)
-		synctest.Wait()
-		path := filepath.Join(dir, JournalName)
-		atCrash, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.close()
-		stopExecutor(t, e)
-		if err := os.WriteFile(path, atCrash, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		for i := range uint64(crashes) {
+			synctest.Wait()
+			path := filepath.Join(dir, JournalName)
+			atCrash, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.close()
+			stopExecutor(t, e)
+			if err := os.WriteFile(path, atCrash, 0o600); err != nil {
+				t.Fatal(err)
+			}
 
-		a.set("db", int(resources.NotRunning), false)
-		a.slow("db/monitor", 3*probeTimeout)
-		cfg := config(dir, a)
-		cfg.Incarnation = "inc2"
-		e = start(t, cfg)
-		c = dial(t, e, hello(2))
-		if running := c.welcome.Running; len(running) != 1 || running[0].Resource != "db" || running[0].Operation != operation {
-			t.Errorf("reported as running: %+v", running)
+			a.set("db", int(resources.NotRunning), false)
+			a.slow("db/monitor", 3*probeTimeout)
+			cfg := config(dir, a)
+			cfg.Incarnation = fmt.Sprint("inc", i+2)
+			e = start(t, cfg)
+			c = dial(t, e, hello(i+2))
+			if running := c.welcome.Running; len(running) != 1 || running[0].Resource != "db" || running[0].Operation != operation {
+				t.Errorf("reported as running: %+v", running)
+			}
 		}
 		if r := c.result(); r.Operation != resources.Monitor || r.Status != cib.OpDone || r.RC != int(resources.NotRunning) {
 			t.Errorf("the probe did not wait for the operation: %+v", r)
 		}
 		if r := c.result(); r.Operation != operation || r.Status != cib.OpCancelled || r.Unasked {
 			t.Errorf("the end of the operation is reported as %+v", r)
+		}
+		if open := e.j.snapshot().Open; len(open) > 0 {
+			t.Errorf("still open in the journal: %+v", open)
 		}
 		c.close()
 		stopExecutor(t, e)

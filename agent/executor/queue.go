@@ -26,15 +26,15 @@ type job struct {
 	action   *transition.Action
 	asked    *transition.Action // of an ordered probe: the action as the order has it
 	numbers  transition.Numbers
-	monitor  *monitor           // of jobRecurring
-	role     Role               // of jobProbe: what is expected
-	awaits   *transition.Action // of jobProbe: the previous daemon's unfinished operation, or nil
-	reported bool               // of jobProbe: awaits was reported as running
-	why      string             // of jobAlone; of jobRecurring the event that caused it, or empty
-	quiet    bool               // of jobAlone: its result is not sent
-	batch    *probeBatch        // of an ordered probe; nil if it came alone
-	answered bool               // its result goes into the answer of its batch
-	tickets  []string           // of jobOrdered: whose permits it needed when it was ordered
+	monitor  *monitor    // of jobRecurring
+	role     Role        // of jobProbe: what is expected
+	awaits   *Open       // of jobProbe: the previous daemon's unfinished operation, or nil
+	reported bool        // of jobProbe: awaits was reported as running
+	why      string      // of jobAlone; of jobRecurring the event that caused it, or empty
+	quiet    bool        // of jobAlone: its result is not sent
+	batch    *probeBatch // of an ordered probe; nil if it came alone
+	answered bool        // its result goes into the answer of its batch
+	tickets  []string    // of jobOrdered: whose permits it needed when it was ordered
 	call     int64
 	ctx      context.Context
 	cancel   context.CancelFunc
