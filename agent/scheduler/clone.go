@@ -223,10 +223,13 @@ const (
 	stuck           // active on a node that it cannot leave now
 	leaving         // active on another node, or nowhere
 	unwanted        // active where constraints do not want it
+	surplus         // inactive, and beyond clone-max
 )
 
 func standing(k *rsc) int {
 	switch n := currentOf(k); {
+	case n == nil && k.filler:
+		return surplus
 	case n == nil:
 		return leaving
 	case k.anyLeaf(func(l *rsc) bool { return !l.managed }) || !n.online || n.pending || n.unclean || n.maintenance:
@@ -259,7 +262,7 @@ func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
 	na, nb := currentOf(a), currentOf(b)
 	if x, y := standing(a), standing(b); x != y {
 		return x < y
-	} else if x == leaving {
+	} else if x == leaving || x == surplus {
 		if (na != nil) != (nb != nil) {
 			return na != nil
 		}

@@ -25,7 +25,7 @@ func (r *rsc) handoverNode() *node {
 // It is already running there: abandoning the migration would restart it, whereas the next plan can migrate it again.
 func (w *world) completesMigration(r *rsc) bool {
 	to := r.handoverNode()
-	if to == nil || r.inClone() != nil || r.failed || r.restart ||
+	if to == nil || r.bans[to] == occupied || r.failed || r.restart ||
 		r.next == roleStopped || r.target == roleStopped || !to.online || to.unclean || to.shutdown || to.pending {
 		return false
 	}

@@ -220,7 +220,10 @@ func (w *world) forgetRemoved(r *rsc) {
 		return // only its connection ties a former guest to its container
 	}
 	for _, n := range r.hist.nodes {
-		if !n.checked() || !r.managed && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil { // the source of a migration has yet to stop it
+		sends := func(m *node) bool { // only n's history shows that nothing has arrived
+			return m.lost() && slices.ContainsFunc(r.hist.on(m), func(k *record) bool { return k.op.MigrateTarget == n.name })
+		}
+		if slices.ContainsFunc(r.hist.nodes, sends) || !n.checked() || !r.managed && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil { // the source of a migration has yet to stop it
 			continue
 		}
 		w.forget(r, n, "it is no longer configured")

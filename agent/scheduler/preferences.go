@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -9,9 +10,14 @@ import (
 )
 
 // applyStickiness lets resources prefer the node where they are. What is not managed is nowhere else, and what is placed before it or
-// with it has to reckon with that. What is active on several nodes prefers none.
+// with it has to reckon with that. What is active on several nodes prefers none, unless its expected copy is to be kept.
 func (w *world) applyStickiness() {
 	for _, r := range w.all {
+		for _, n := range r.running {
+			if r.recovery == multiStopUnexpected && r.activeTwice() && slices.ContainsFunc(sinceStop(r, n), (*record).wasExpected) {
+				r.addAt(n, r.sticky)
+			}
+		}
 		if !r.primitive() || len(r.running) != 1 {
 			continue
 		}

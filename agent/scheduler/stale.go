@@ -84,6 +84,11 @@ func (h *record) expectsActive() bool {
 	return h.probe() && (h.target == rcOK || h.target == rcPromoted)
 }
 
+// wasExpected reports whether a record shows an instance active where a coordinator expected it.
+func (h *record) wasExpected() bool {
+	return !h.failed && h.target != rcNotRunning && instance.Transition(h.op)[0] > 0
+}
+
 // expectedCode returns the answer to a probe that confirms what the plan assumes.
 func (r *rsc) expectedCode(n *node) int {
 	switch {

@@ -75,3 +75,41 @@ stop vm on a: an incomplete migration left it there
 start vm on a: no node is preferred, and this one is the least loaded
     after stop vm on a
 # vm starts on a: no node is preferred, and this one is the least loaded
+
+# A clone's instance completes its migration too, although it now belongs on the source.
+anew
+node a b
+option fencing-enabled false
+primitive vm allow-migrate=true
+clone vms vm clone-max=1
+history vm b monitor 7 at=1
+history vm a start 0 at=2
+history vm a migrate_to 0 target=b at=3
+locate vms a 100
+plan
+----
+stop vm:0 on a: it moves to b
+    after migrate_from vm:0 on b
+migrate_from vm:0 on b: it migrates live from a
+# vm:0 stays on b: no node is preferred, and this one is the least loaded
+# vm:1 is not running: the clone already has its maximum number of instances
+
+# A ban migrates the only instance of a clone.
+anew
+node a b c
+option fencing-enabled false
+primitive vm allow-migrate=true
+clone vms vm clone-max=1
+run
+locate vms a -INFINITY
+plan
+----
+stop vm:0 on a: it moves to b
+    after migrate_from vm:0 on b
+migrate_from vm:0 on b: it migrates live from a
+    after migrate_to vm:0 on a
+migrate_to vm:0 on a: it migrates live to b
+# vm:0 migrates live from a to b: it is banned from a: constraint l-vms-a
+# vm:0 cannot run on a: constraint l-vms-a
+# vm:1 is not running: the clone already has its maximum number of instances
+# vm:1 cannot run on a: constraint l-vms-a
