@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
@@ -84,6 +85,7 @@ type election struct {
 	ready    bool            // planning has begun: the reachable members have sessions, or were waited for long enough
 	comesUp  bool            // the whole cluster was down, and wait-for-all is not satisfied yet
 	awaits   []string        // the nodes that wait-for-all lacks
+	restarts bool            // an earlier coordinator has left resource restarts unfinished
 	cold     coldStart
 }
 
@@ -231,6 +233,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 	c.beginColdStart(e)
 	batch := []cib.Change{{SetQuorum: &cib.SetQuorum{HaveQuorum: true, DC: c.cfg.SelfID}}}
 	if c.snap.CIB != nil {
+		c.restarts = len(settings.FinishRestarts(&c.snap.CIB.Configuration, now)) > 0
 		batch = append(batch, c.inheritLeftAlone()...)
 		for _, st := range c.snap.CIB.Status.Nodes {
 			batch = append(batch, outcome.ConvertNotes(st)...)

@@ -129,7 +129,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	switch reboots := preview.Reboots(); {
 	case q.occasion().Has(api.AtTerminal) && !e.yes:
 		e.risks = append(e.risks, reboots...)
-	case q.occasion().Has(api.AtTerminal) && e.derive != nil && !e.dryRun && len(reboots) > 0: // a cleanup, which has nothing else to confirm
+	case q.occasion().Has(api.AtTerminal) && e.derive != nil && e.statusOnly && !e.dryRun && len(reboots) > 0: // a cleanup, which has nothing else to confirm
 		return nil, confirm(q, reboots)
 	default:
 		reply.Notes = append(reply.Notes, slices.Compact(slices.Sorted(slices.Values(append(reboots, e.reboots...))))...)

@@ -22,8 +22,8 @@ const (
 	permitEvery = time.Second
 	// MoveExpiry ends a move's location constraint if no coordinator is left to remove it.
 	MoveExpiry = 15 * time.Minute
-	// startAgainPause is the retry interval for starting what a restart has stopped. An election takes well under a second.
-	startAgainPause = 200 * time.Millisecond
+	// promotionPoll is how often a restart checks whether its instance is promoted again.
+	promotionPoll = 200 * time.Millisecond
 	// tokenID is how many digits of its hash identify an access token; collisions are negligible.
 	tokenID = 10
 	// The timeline records at most refusalsMax refusals per refusalsPause, so that a retrying client cannot flush it.

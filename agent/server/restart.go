@@ -3,18 +3,14 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
 )
 
@@ -26,6 +22,9 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if why := status.KeptStopped(&snap.CIB.Configuration, t); why != "" {
+		if settings.RestartDeadline(t.Resource).After(time.Now()) {
+			return nil, api.Errorf(api.CodeRefused, q.what, "another restart is in progress").WithHint("`paceline status` shows what it waits for")
+		}
 		return nil, api.Errorf(api.CodeRefused, q.what, "it is disabled: %s", why).
 			WithHint("`paceline resource start %s` starts it", t.Resource.ID)
 	}
@@ -40,11 +39,7 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	if r.Instance != "" {
 		return s.restartInstance(ctx, q, r, snap, t.Top(), wait)
 	}
-	var before *string
-	if v, ok := status.MetaOf(t.Resource.Meta, "target-role"); ok {
-		before = &v
-	}
-	stop := setMeta(t.Resource.ID, "target-role", new("Stopped"))
+	stop := setMeta(t.Resource.ID, "target-role", new(settings.RestartRole))
 	reboots, err := s.guardRestart(ctx, q, &r, snap, stop)
 	if err != nil {
 		return nil, err
@@ -58,14 +53,16 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*wait+api.RequestMax)
 	defer cancel()
 	var actions []api.Action
-	again := []cib.Change{setMeta(t.Resource.ID, "target-role", before)}
+	var again []cib.Change
+	deadline, _ := ctx.Deadline()
+	down.derive = func(c *cib.CIB) []cib.Change { return settings.BeginRestart(c.Resource(t.Resource.ID), deadline) }
 	if alone := s.banReplicas(ctx, snap, t.Top(), wait); alone != nil {
 		for _, step := range restartSteps(snap.CIB, alone) {
 			e := resourceEdit(q, r, step.apply)
 			e.message += ": " + step.name
 			e.wait, e.step, e.awaited = wait, true, status.Primitives(t.Top())
 			reply, err := s.commit(ctx, q, e)
-			if err != nil && len(again) == 1 && api.AsError(err, "", "").Code != api.CodeNoCoordinator {
+			if err != nil && len(again) == 0 && api.AsError(err, "", "").Code != api.CodeNoCoordinator {
 				return nil, err // nothing was changed
 			}
 			again = append(again, step.undo...) // also after an error, which may have come after the commit
@@ -76,20 +73,12 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 		}
 	}
 	first, stopErr := s.commit(ctx, q, down)
-	up := resourceEdit(q, r, cib.Change{Batch: again})
+	up := resourceEdit(q, r, cib.Change{})
 	up.message += ": start again"
 	up.wait = wait
-	second, err := s.commit(ctx, q, up)
-	for err != nil && ctx.Err() == nil && api.AsError(err, "", "").Code == api.CodeNoCoordinator { // this node is no longer the coordinator
-		time.Sleep(startAgainPause)
-		if route, lost := s.route(ctx, q.who); lost == nil && route.Local {
-			second, err = s.commit(ctx, q, up)
-		} else if lost == nil {
-			second, err = s.startViaCoordinator(ctx, q, route, t.Resource.ID, wait)
-		}
-	}
+	second, err := s.startAgain(ctx, q, up, deadline, again)
 	if err != nil {
-		return nil, api.AsError(err, q.what, "").WithHint("it may be stopped now: `paceline resource start %s`", t.Resource.ID)
+		return nil, api.AsError(err, q.what, "").WithHint(unfinishedHint, "start", t.Resource.ID)
 	}
 	if stopErr != nil {
 		return nil, stopErr
@@ -152,26 +141,25 @@ func (s *handler) banReplicas(ctx context.Context, snap status.Snapshot, r *cib.
 	return &cib.Location{ID: id, Resource: r.ID, Rules: []*cib.Rule{rule}}
 }
 
-// startViaCoordinator asks the new coordinator to clear the replicas' ban and start what a restart has stopped.
-func (s *handler) startViaCoordinator(ctx context.Context, q *request, route Route, resource string, wait time.Duration) (*api.ChangeReply, error) {
-	body, err := json.Marshal(api.ResourceRequest{Yes: true, Wait: api.Duration(wait)})
+// startAgain ends the restart with a deadline, even if its resource was renamed, and removes its bans. The marks need no permission.
+func (s *handler) startAgain(ctx context.Context, q *request, up edit, deadline time.Time, bans []cib.Change) (*api.ChangeReply, error) {
+	snap, err := s.State.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	reply := &api.ChangeReply{}
-	for _, verb := range []string{"clear", "start"} {
-		resp, err := s.send(ctx, route, q.who, http.MethodPost, "/v1/resources/"+url.PathEscape(resource)+"/"+verb, body)
-		if err != nil {
-			return nil, api.Errorf(api.CodeNoCoordinator, q.what, "reach the coordinator %s: %s", route.Coordinator, broken(err))
-		}
-		if resp.StatusCode == http.StatusOK {
-			err = json.NewDecoder(io.LimitReader(resp.Body, api.ReplyMax)).Decode(reply)
-		} else {
-			err = api.ReadError(resp.StatusCode, resp.Body)
-		}
-		if err = errors.Join(err, resp.Body.Close()); err != nil {
-			return nil, err
-		}
+	up.derive = func(c *cib.CIB) []cib.Change {
+		roles, marks := settings.EndRestarts(&c.Configuration, deadline.Equal)
+		return slices.Concat(roles, marks, bans)
 	}
-	return reply, nil
+	roles, _ := settings.EndRestarts(&snap.CIB.Configuration, deadline.Equal)
+	if up.change.Batch = append(roles, bans...); len(roles) > 0 {
+		return s.commit(ctx, q, up)
+	}
+	if _, err = s.State.Apply(ctx, Command{Derive: up.derive, User: q.who.user, Message: up.message}); err != nil {
+		return nil, err
+	}
+	return s.settle(ctx, emptyReply(snap, "a later command has changed its target role, and takes precedence"), up)
 }
+
+// unfinishedHint follows the error of a restart's last step.
+const unfinishedHint = "a new coordinator finishes the restart; if it stays stopped, run `paceline resource %s %s`"

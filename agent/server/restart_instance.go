@@ -91,7 +91,7 @@ func (s *handler) restartInstance(ctx context.Context, q *request, r api.Resourc
 		_, err = commit(ctx, "done on", nil, pin...)
 	}
 	if err != nil {
-		return nil, api.AsError(err, q.what, "").WithHint("it may be stopped on %s now: `paceline resource clear %s` starts it", r.Instance, clone.ID)
+		return nil, api.AsError(err, q.what, "").WithHint(unfinishedHint, "clear", clone.ID)
 	}
 	if stopErr != nil {
 		return nil, stopErr
@@ -107,7 +107,7 @@ const promotionWait = 30 * time.Second
 // awaitPromotion returns when the instance on a node is promoted or does not run, or after limit.
 func (s *handler) awaitPromotion(ctx context.Context, clone *cib.Resource, node string, limit time.Duration) {
 	members := status.Primitives(clone)
-	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(startAgainPause) {
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(promotionPoll) {
 		snap, err := s.State.Snapshot(ctx)
 		if err != nil {
 			return

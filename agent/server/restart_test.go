@@ -1,9 +1,6 @@
 package server_test
 
 import (
-	"context"
-	"io"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/server"
 	"paceline/agent/server/apitest"
 	"paceline/agent/server/status"
@@ -116,7 +114,7 @@ func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	if _, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(steps, []string{"ban ip dbsPromoted but on node2", "ban dbs but on node2", "target-role Stopped", "the rest"}) {
+	if !slices.Equal(steps, []string{"ban ip dbsPromoted but on node2", "ban dbs but on node2", "target-role STOPPED", "the rest"}) {
 		t.Errorf("got %q", steps)
 	}
 	if n := len(c.Snap.CIB.Configuration.Constraints); n != 1 {
@@ -124,32 +122,70 @@ func TestReplicasStopBeforeTheirPrimary(t *testing.T) {
 	}
 }
 
-// What a restart has stopped is started by the next coordinator.
-func TestARestartOutlivesItsCoordinator(t *testing.T) {
-	c, client := replicated(t)
-	var asked []string
-	c.Do(func(c *apitest.Cluster) {
-		lost := false
-		c.Refusal = func(cmd server.Command) error {
-			if lost = lost || strings.HasSuffix(cmd.Message, ": start again"); lost {
-				return api.Errorf(api.CodeNoCoordinator, "commit", "not the leader")
-			}
-			return nil
-		}
-		c.Routing = func(context.Context) (server.Route, error) {
-			if !lost {
-				return server.Route{Coordinator: "node1", Local: true}, nil
-			}
-			return server.Route{Coordinator: "node2", Transport: roundTrip(func(r *http.Request) (*http.Response, error) {
-				asked = append(asked, r.URL.Path)
-				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"settled": true}`))}, nil
-			})}, nil
-		}
-	})
-	if _, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{}); err != nil {
-		t.Fatal(err)
+func applied(t *testing.T, c *cib.CIB, changes ...cib.Change) *cib.CIB {
+	t.Helper()
+	next, err := cib.Apply(c, cib.Change{Batch: changes})
+	if err != nil {
+		t.Error(err)
+		return c
 	}
-	if !slices.Equal(asked, []string{"/v1/resources/dbs/clear", "/v1/resources/dbs/start"}) {
-		t.Errorf("asked for %v", asked)
+	return next
+}
+
+func TestTheNextCoordinatorUndoesOnlyWhatARestartHasChanged(t *testing.T) {
+	for _, instance := range []string{"", "node2"} {
+		c, client := replicated(t)
+		if _, err := client.Resource(t.Context(), "dbs", "ban", api.ResourceRequest{Node: "node3", Yes: true}); err != nil {
+			t.Fatal(err)
+		}
+		var before *cib.CIB
+		c.Do(func(c *apitest.Cluster) {
+			before = applied(t, c.Snap.CIB, cib.Change{SetMeta: &cib.SetMeta{Resource: "dbs", Name: "target-role", Value: new("Promoted")}})
+			c.Snap.CIB = before
+			c.Refusal = func(cmd server.Command) error {
+				if strings.Contains(cmd.Message, ": start ") {
+					return api.Errorf(api.CodeNoCoordinator, "commit", "not the leader")
+				}
+				return nil
+			}
+		})
+		_, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{Instance: instance})
+		refused(t, err, api.CodeNoCoordinator, "a new coordinator finishes the restart")
+		left := c.Snap.CIB
+		if len(status.Differences(&before.Configuration, &left.Configuration)) == 0 {
+			t.Fatal("the restart has changed nothing")
+		}
+		after := applied(t, left, settings.FinishRestarts(&left.Configuration, time.Now())...)
+		if d := status.Differences(&before.Configuration, &after.Configuration); len(d) > 0 {
+			t.Errorf("instance %q: left behind: %+v", instance, d)
+		}
+		late := applied(t, left, settings.FinishRestarts(&left.Configuration, time.Now().Add(24*time.Hour))...)
+		if instance == "" && !status.Stopped(late.Resource("dbs").Meta) {
+			t.Error("a restart was finished after its deadline")
+		}
+	}
+}
+
+func TestACommandDuringARestartTakesPrecedence(t *testing.T) {
+	for _, role := range []string{"Stopped", "Unpromoted"} {
+		for _, before := range []string{": replicas first", ": start again"} {
+			c, client := replicated(t)
+			command := cib.Change{SetMeta: &cib.SetMeta{Resource: "dbs", Name: "target-role", Value: &role}}
+			want := applied(t, c.Snap.CIB, command)
+			c.Do(func(c *apitest.Cluster) {
+				c.Refusal = func(cmd server.Command) error {
+					if strings.HasSuffix(cmd.Message, before) {
+						c.Snap.CIB = applied(t, c.Snap.CIB, command)
+					}
+					return nil
+				}
+			})
+			if _, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{}); err != nil {
+				t.Fatal(err)
+			}
+			if d := status.Differences(&want.Configuration, &c.Snap.CIB.Configuration); len(d) > 0 {
+				t.Errorf("%s before%s: %+v", role, before, d)
+			}
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"paceline/agent/api"
@@ -39,6 +40,9 @@ func newAPI(w *world) http.Handler {
 
 // requestKey is the context key of a request's name, which orders the events of concurrent requests.
 type requestKey struct{}
+
+// termKey is the context key of the term in which a restart began. Its request ends with that coordinator.
+type termKey struct{}
 
 func sourceOf(ctx context.Context) string {
 	name, _ := ctx.Value(requestKey{}).(string)
@@ -99,6 +103,11 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 func (b backend) Apply(ctx context.Context, c server.Command) (applied server.Applied, err error) {
 	w, done := b.w, make(chan struct{})
 	w.post(sourceOf(ctx), func() {
+		if term, bound := ctx.Value(termKey{}).(uint64); bound && term != w.terms {
+			err = api.Errorf(api.CodeNoCoordinator, "", "the coordinator has changed")
+			close(done)
+			return
+		}
 		w.commit(c, "an operator: "+c.Message, func(s coordinator.Snapshot, refusal error) {
 			applied, err = server.Applied{Revision: s.Revision, ConfigRevision: s.ConfigRevision}, refusal
 			w.noteCause()
@@ -141,7 +150,11 @@ func begin[Body any](w *world, method, path string, body Body) *request {
 	w.requests++
 	w.openRequests++
 	name := "request " + strconv.Itoa(w.requests)
-	q := httptest.NewRequestWithContext(context.WithValue(w.ctx, requestKey{}, name), method, path, bytes.NewReader(text))
+	ctx := context.WithValue(w.ctx, requestKey{}, name)
+	if strings.HasSuffix(path, "/restart") {
+		ctx = context.WithValue(ctx, termKey{}, w.terms)
+	}
+	q := httptest.NewRequestWithContext(ctx, method, path, bytes.NewReader(text))
 	q.Header.Set("Paceline-User", "root")
 	q.Header.Set("Paceline-Caller", `{"name":"root","super":true}`)
 	q.Header.Set("Paceline-Forwarded", "explorer")

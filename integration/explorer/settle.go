@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 )
 
@@ -186,7 +187,9 @@ func (w *world) resolveBlocked() (found bool) {
 		for _, m := range w.machines { // what is blocked has no monitor
 			found = found || slices.ContainsFunc(m.instances, func(y *instance) bool { return y.service == x.service && y.crashed })
 		}
-		hidden := func(y *instance) bool { return y.unseen && y.place != l.Params(x.Resource)["place"] } // no probe finds it, so it blocks nothing
+		hidden := func(y *instance) bool { // no probe has found it, so it blocks nothing
+			return y.unseen && y.place != l.Params(x.Resource)["place"] && !history.On(w.state().NodeState(y.on.name), x.ID).MayBeActive()
+		}
 		for i, y := range slices.DeleteFunc(w.running(x.service), hidden) {
 			if i > 0 || y.sick {
 				w.hurt(y, true)

@@ -127,6 +127,7 @@ func (w *world) undo(Step) error {
 	if len(w.configurations) < 2 { // the first edit created the scenario's configuration
 		return errors.New("nothing to undo")
 	}
+	w.undone = true
 	base := w.state().Configuration
 	next, _ := draft.Load(&base, &w.configurations[len(w.configurations)-1], true)
 	return w.configure(next)

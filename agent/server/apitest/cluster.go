@@ -139,6 +139,9 @@ func (c *Cluster) Apply(_ context.Context, cmd server.Command) (server.Applied, 
 			return server.Applied{}, err
 		}
 	}
+	if cmd.Derive != nil {
+		cmd.Change = cib.Change{Batch: cmd.Derive(c.Snap.CIB)}
+	}
 	next, err := cib.Apply(c.Snap.CIB, cmd.Change)
 	if err != nil {
 		return server.Applied{}, api.Errorf(api.CodeInvalid, "", "%v", err)

@@ -53,7 +53,7 @@ func Plan(c *cib.CIB, _ time.Time) status.Plan {
 
 func stopped(r *cib.Resource) bool {
 	for _, s := range r.Meta {
-		if v, ok := s.Get("target-role"); ok && v == "Stopped" {
+		if v, ok := s.Get("target-role"); ok && strings.EqualFold(v, "Stopped") {
 			return true
 		}
 	}

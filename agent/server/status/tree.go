@@ -122,7 +122,7 @@ func (t *tree) resource(r *cib.Resource, ancestors []*cib.Resource) api.Resource
 	out.Managed = !t.clusterMaintenance && s.Managed(r, ancestors)
 	out.Maintenance = s.MetaTrue(r, ancestors, "maintenance", false)
 	if v, ok := s.Meta(r, ancestors, "target-role"); ok {
-		out.TargetRole = v
+		out.TargetRole = strings.Replace(v, settings.RestartRole, "Stopped", 1)
 		out.Disabled = strings.EqualFold(v, "Stopped")
 	}
 	if r.Kind == cib.KindPrimitive {

@@ -1,0 +1,81 @@
+package settings
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+)
+
+// `resource restart` keeps its intent in the configuration, so that another coordinator can finish it.
+const (
+	// RestartRole is the target-role during a restart. Its spelling distinguishes it from an operator's later stop, which must last.
+	RestartRole = "STOPPED"
+	// restartMeta is a meta attribute with the restart's deadline, which also identifies it, and the earlier target-role.
+	restartMeta = "paceline-restart"
+)
+
+// BeginRestart returns the changes that stop a resource, which may be nil, for a restart.
+func BeginRestart(r *cib.Resource, deadline time.Time) []cib.Change {
+	if r == nil {
+		return nil
+	}
+	before := ownMeta(r, "target-role")
+	if before == RestartRole && !RestartDeadline(r).IsZero() { // it takes over a concurrent restart
+		_, before, _ = strings.Cut(ownMeta(r, restartMeta), ",")
+	}
+	return []cib.Change{changeMeta(r, "target-role", RestartRole), changeMeta(r, restartMeta, deadline.UTC().Format(time.RFC3339Nano)+","+before)}
+}
+
+// RestartDeadline returns the deadline of a resource's restart, or zero.
+func RestartDeadline(r *cib.Resource) time.Time {
+	text, _, _ := strings.Cut(ownMeta(r, restartMeta), ",")
+	deadline, _ := time.Parse(time.RFC3339Nano, text)
+	return deadline
+}
+
+// EndRestarts returns the changes that end the restarts with a selected deadline: their target roles, unless changed since, and their marks.
+func EndRestarts(c *cib.Configuration, selected func(deadline time.Time) bool) (roles, marks []cib.Change) {
+	for r := range c.Walk() {
+		if _, before, marked := strings.Cut(ownMeta(r, restartMeta), ","); marked && selected(RestartDeadline(r)) {
+			if marks = append(marks, changeMeta(r, restartMeta, "")); ownMeta(r, "target-role") == RestartRole {
+				roles = append(roles, changeMeta(r, "target-role", before))
+			}
+		}
+	}
+	return roles, marks
+}
+
+// restartBan matches the IDs of the constraints that a restart adds. One of its groups is the constraint's resource.
+var restartBan = regexp.MustCompile(`^cli-ban-(?:.+-replicas-before-(.+)|(.+)-(?:restart|replicas)(?:-pin)?)$`)
+
+// FinishRestarts returns the changes that finish all restarts. One whose deadline has passed, as in a restored backup, leaves its resource stopped.
+func FinishRestarts(c *cib.Configuration, now time.Time) []cib.Change {
+	changes, marks := EndRestarts(c, now.Before)
+	for _, k := range c.Constraints {
+		if m := restartBan.FindStringSubmatch(k.ID()); m != nil && k.Location != nil && k.Location.Resource == m[1]+m[2] {
+			changes = append(changes, cib.Change{DropConstraint: &cib.DropConstraint{ID: k.ID()}})
+		}
+	}
+	return append(changes, marks...)
+}
+
+// ownMeta returns the value that a change of a resource's meta attribute would replace.
+func ownMeta(r *cib.Resource, name string) string {
+	for _, set := range cib.OrderSets(r.Meta) {
+		if v, ok := set.Get(name); ok && set.Rule == nil {
+			return v
+		}
+	}
+	return ""
+}
+
+// changeMeta sets a meta attribute, or deletes it if the value is empty.
+func changeMeta(r *cib.Resource, name, value string) cib.Change {
+	set := &cib.SetMeta{Resource: r.ID, Name: name}
+	if value != "" {
+		set.Value = &value
+	}
+	return cib.Change{SetMeta: set}
+}
