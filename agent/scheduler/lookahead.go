@@ -38,7 +38,7 @@ func (w *world) learnFromOutlooks() {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name:
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = "the reason for a move would not last"
-			case r.assigned == r.current() && then.next == rolePromoted && (o != finished || then.role != rolePromoted):
+			case r.assigned == r.current() && then.next == rolePromoted && o != finished: // agents have other scores by then
 				w.pinned[r.id+promotionPin] = "the reason for a demotion would not last"
 			}
 		}
