@@ -77,7 +77,7 @@ func (w *world) checkEpisode(step Step) {
 	for _, x := range l.list {
 		affected := slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool { return k.service.disturbed || slices.Contains(restarted, k) })
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
-			return k.service.disturbed && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
+			return (k.service.disturbed || slices.Contains(restarted, k)) && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
 		})
 		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may the failed start of the dependent for which it moves
 			return c.operation == resources.Start && *c.failure != "" && slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool {
