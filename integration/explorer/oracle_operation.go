@@ -171,6 +171,9 @@ func (m *machine) excuseFailure(ofStop bool) {
 	m.fenceable = m.fenceable || ofStop || m.w.layout(m.w.state()).fencesOnFailure
 }
 
+// remoteBootGrace is how long after its boot a remote node may be fenced for the connection that it has lost.
+const remoteBootGrace = 10 * time.Second
+
 // checkFencing is called before a device cuts the power of a machine.
 func (w *world) checkFencing(m *machine) {
 	c, justBooted := w.state(), time.Second
@@ -181,7 +184,7 @@ func (w *world) checkFencing(m *machine) {
 		w.faulted = w.faulted || !m.member || slices.ContainsFunc(w.machines, func(k *machine) bool { return k.host == m })
 	}
 	if !m.member {
-		if justBooted = 10 * time.Second; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
+		if justBooted = remoteBootGrace; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
 			return
 		}
 		if stopAll, _ := w.layout(c).Option("stop-all-resources"); stopAll == "true" && len(m.instances) > 0 || w.isCutOff(m) { // see docs/how-to/remote-nodes.md

@@ -3,6 +3,7 @@ package explorer
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"paceline/agent/cib"
 	facts "paceline/agent/cib/instance"
@@ -16,8 +17,8 @@ import (
 func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 	layout, actions := w.layout(c), plan.Graph.Actions
 	for _, a := range actions {
-		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && !m.member && w.isCutOff(m) {
-			m.fenceable = true // a fencing is not withdrawn when a member returns
+		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && !m.member && (w.isCutOff(m) || m.boots > 1 && time.Since(m.bootedAt) < remoteBootGrace) {
+			m.fenceable = true // a fencing is not withdrawn when a member returns, or because its device is slow
 		}
 		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && layout.ticketFences && w.ticketLost {
 			m.fenceable = true // nor when the resources of the ticket are deleted
