@@ -71,14 +71,17 @@ func (c *Core) followMigration(a *transition.Action) {
 	}
 }
 
-// inheritMigrations learns from a member the migrations that an earlier coordinator began. A remote node must not choose what others run.
+// inheritMigrations learns the migrations that an earlier coordinator began. A remote node must not choose what others run, so it can only
+// name the configured agent and parameters.
 func (c *Core) inheritMigrations(e SessionUp) {
-	if e.Inventory == nil || c.session(e.Node).remote {
+	if e.Inventory == nil {
 		return
 	}
 	for _, h := range e.Inventory.Active {
-		if h.Migration != nil {
-			c.definitions.migrating[h.Resource] = h.Migration
+		a := h.Migration
+		if a != nil && (!c.session(e.Node).remote || a.Resource == h.Resource && a.Node == e.Node && len(a.Args)+len(a.Own) == 0 &&
+			c.definitions.migrating[h.Resource] == nil && c.isAsConfigured(a) && a.Agent == c.snap.CIB.Resource(cib.BaseID(a.Resource)).Agent) {
+			c.definitions.migrating[h.Resource] = a
 		}
 	}
 }
