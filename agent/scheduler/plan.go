@@ -141,6 +141,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.orderInstances()
 	w.orderExclusion()
 	w.orderAfterStale()
+	w.orderAfterReconnects()
 	w.skipLateProbes()
 	g, unsafe := w.verified(w.emit())
 	w.learnFromForcers()
