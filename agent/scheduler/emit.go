@@ -85,7 +85,11 @@ func (w *world) cutLoops(list []*action) {
 				weakest = e
 			}
 		}
-		weakest.cut = true
+		if weakest.cut = true; weakest.flags == forcesFirst|upward { // the member keeps the other orderings of its group or clone
+			for _, e := range inputs(weakest.first) {
+				w.order(e.first, weakest.then, yields)
+			}
+		}
 		if w.weight(weakest, loop) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
 			continue
 		}
