@@ -1,9 +1,13 @@
 package executor
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
+	"time"
 
 	"paceline/agent/transition"
+	"paceline/resources"
 )
 
 // An agent's process outlives a daemon that crashes, and the next daemon's first probe of that resource waits for it. Meanwhile the operation
@@ -25,10 +29,40 @@ func recoveryProbe(a Active, open []Open) *job {
 	if interrupted := interruptedOf(a.Resource, open); interrupted != nil {
 		j.action.TimeoutMS += interrupted.Action.Budget().Milliseconds()
 		if changes(interrupted.Action.Operation) {
-			j.awaits = interrupted
+			j.awaits, j.unmanaged = interrupted, a.Unmanaged
 		}
 	}
 	return j
+}
+
+// completion returns the operation that must follow a recovery probe with this result, or nil. A monitor cannot tell whether a reload took effect.
+// Nor does "not running" exclude the remains of a failed operation: only a successful stop does.
+func (j *job) completion(code resources.ExitCode) *transition.Action {
+	if j.awaits == nil || j.unmanaged {
+		return nil
+	}
+	switch a := j.awaits.Action; {
+	case !running(code) && a.Operation == resources.Stop, running(code) && a.Operation == resources.ReloadAgent:
+		return a
+	case code == resources.NotRunning, !running(code) && a.Operation == resources.Start: // otherwise dependents may have to stop first
+		stop := localAction(*j.action, resources.Stop, cmp.Or(time.Duration(a.StopTimeoutMS)*time.Millisecond, transition.TimeoutDefault))
+		stop.Meta["timeout"] = strconv.FormatInt(stop.TimeoutMS, 10)
+		return stop
+	}
+	return nil
+}
+
+// complete turns a recovery probe into another operation, whose result takes the place of the interrupted one's.
+func (e *Executor) complete(r *resource, j *job, next *transition.Action) {
+	e.j.note(entryOf(KindEnd, j.action, j.call))
+	e.mu.Lock()
+	open := *j.awaits
+	j.kind, j.action, j.awaits, j.why = jobAlone, next, nil, "the daemon exited during its "+open.Action.Operation
+	e.wasProbed()
+	e.mu.Unlock()
+	if e.run(r, j); !e.interrupted(j) {
+		e.closeInterrupted(open)
+	}
 }
 
 // runningAs returns the action as which a job is reported to the coordinator, or nil; e.mu is held.

@@ -14,14 +14,16 @@ import (
 
 // The slow monitor stands for an agent that waits for the operation of the previous daemon.
 func TestAnOperationOutlivesACrashOfTheDaemon(t *testing.T) {
-	for _, operation := range []string{resources.Start, resources.Stop, resources.Promote, resources.Demote, resources.MigrateTo} {
+	for _, operation := range []string{resources.Start, resources.Stop, resources.Promote, resources.Demote, resources.MigrateTo, resources.ReloadAgent} {
 		for crashes := 1; crashes <= 3; crashes++ {
-			t.Run(fmt.Sprint(operation, crashes), func(t *testing.T) { crashDuring(t, operation, crashes) })
+			for _, found := range []resources.ExitCode{resources.OK, resources.NotRunning, resources.GenericError} {
+				t.Run(fmt.Sprint(operation, crashes, found), func(t *testing.T) { crashDuring(t, operation, crashes, found) })
+			}
 		}
 	}
 }
 
-func crashDuring(t *testing.T, operation string, crashes int) {
+func crashDuring(t *testing.T, operation string, crashes int, found resources.ExitCode) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))
 		c := dial(t, e, hello(1))
@@ -44,7 +46,8 @@ func crashDuring(t *testing.T, operation string, crashes int) {
 				t.Fatal(err)
 			}
 
-			a.set("db", int(resources.NotRunning), false)
+			a.set("db", int(found), false)
+			a.slow("db/"+operation, 0)
 			a.slow("db/monitor", 3*probeTimeout)
 			cfg := config(dir, a)
 			cfg.Incarnation = fmt.Sprint("inc", i+2)
@@ -54,12 +57,20 @@ func crashDuring(t *testing.T, operation string, crashes int) {
 				t.Errorf("reported as running: %+v", running)
 			}
 		}
-		if r := c.result(); r.Operation != resources.Monitor || r.Status != cib.OpDone || r.RC != int(resources.NotRunning) {
-			t.Errorf("the probe did not wait for the operation: %+v", r)
+		want, status := operation, cib.OpCancelled
+		if found == resources.NotRunning || found != resources.OK && (operation == resources.Start || operation == resources.Stop) {
+			want, status = resources.Stop, cib.OpDone
+		} else if found == resources.OK && operation == resources.ReloadAgent {
+			status = cib.OpDone
 		}
-		if r := c.result(); r.Operation != operation || r.Status != cib.OpCancelled || r.Unasked {
-			t.Errorf("the end of the operation is reported as %+v", r)
+		r := c.result()
+		for r.Operation == resources.Monitor && r.Status == cib.OpDone && r.RC == int(found) && status == cib.OpCancelled {
+			r = c.result()
 		}
+		if r.Operation != want || r.Status != status {
+			t.Errorf("the end of the operation is reported as %+v, want %s with status %d", r, want, status)
+		}
+		synctest.Wait()
 		if open := e.j.snapshot().Open; len(open) > 0 {
 			t.Errorf("still open in the journal: %+v", open)
 		}

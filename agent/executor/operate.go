@@ -128,10 +128,11 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 			out, back = e.callWithin(j, runner, e.request(j))
 		}
 	}
-	if e.interrupted(j) {
-		entry := entryOf(KindEnd, j.action, j.call)
-		entry.BeganMS, entry.Reason = e.mono(began), "the daemon aborted the operation; its progress is unknown"
-		e.j.note(entry)
+	if e.interrupted(j) { // it stays open in the journal, as after a crash
+		return
+	}
+	if next := j.completion(out.Code); next != nil && back == nil {
+		e.complete(r, j, next)
 		return
 	}
 	e.timings.add(j.action, time.Since(began))

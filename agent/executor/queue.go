@@ -15,7 +15,7 @@ type jobKind int
 
 const (
 	jobOrdered   jobKind = iota // the coordinator
-	jobAlone                    // this node, being cut off
+	jobAlone                    // this node, being cut off or completing an interrupted operation
 	jobProbe                    // this node, after a restart of the daemon
 	jobRecurring                // a recurring monitor whose turn has come
 )
@@ -44,6 +44,7 @@ type job struct {
 
 	expiry    *time.Timer // while waiting
 	withdrawn bool        // see CancelMigration
+	unmanaged bool        // of jobProbe
 	preempted bool        // of jobRecurring: something more important wants the resource
 }
 
