@@ -79,8 +79,9 @@ func (w *world) checkEpisode(step Step) {
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
 			return (k.service.disturbed || slices.Contains(restarted, k)) && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
 		})
-		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may the failed start of the dependent for which it moves
-			return c.operation == resources.Start && *c.failure != "" && slices.ContainsFunc(l.constrained(x.ID), func(k *leaf) bool {
+		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may the failed start of a dependent, or a failed stop that holds a prerequisite
+			moved := map[string][]*leaf{resources.Start: l.constrained(x.ID), resources.Stop: l.needs[x.service]}
+			return *c.failure != "" && slices.ContainsFunc(moved[c.operation], func(k *leaf) bool {
 				return slices.Contains(l.dependents(k), l.leafOf(c.service))
 			})
 		})
