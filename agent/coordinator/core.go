@@ -154,6 +154,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.reconcileInventories(now)
 		c.catchUpDefinitions(now)
 		c.advance(now)
+		c.finishRestarts()
 		c.fencer.Step(now)
 		c.expireHandovers(now)
 		c.reconcileGraces()

@@ -103,7 +103,6 @@ func (c *Core) schedule(now time.Time) {
 	}
 	if m == nil {
 		c.plans, c.failures = 0, nil
-		c.finishRestarts(now)
 		if len(c.cycle.kept) == 0 {
 			c.cycle = cycle{}
 		}
@@ -125,18 +124,6 @@ func (c *Core) schedule(now time.Time) {
 	c.wakeAt(m.Deadline())
 	if m.Settled() || m.Aborted() != "" {
 		c.wakeAt(now) // it ended in the act: nothing else would happen that ends it
-	}
-}
-
-// finishRestarts starts what an earlier coordinator has stopped for a restart. It is called when the stops are over.
-func (c *Core) finishRestarts(now time.Time) {
-	if !c.restarts {
-		return
-	}
-	changes := settings.FinishRestarts(&c.snap.CIB.Configuration, now)
-	if c.restarts = len(changes) > 0; c.restarts {
-		c.commitOn(c.snap.ConfigRevision, cib.Change{Batch: changes}, func(_ time.Time, err error) { c.restarts = err != nil })
-		c.replan("an interrupted restart continues")
 	}
 }
 

@@ -21,10 +21,17 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if why := status.KeptStopped(&snap.CIB.Configuration, t); why != "" {
-		if settings.RestartDeadline(t.Resource).After(time.Now()) {
-			return nil, api.Errorf(api.CodeRefused, q.what, "another restart is in progress").WithHint("`paceline status` shows what it waits for")
+	if !r.DryRun {
+		id := t.Resource.ID
+		if t.Top().Kind == cib.KindClone {
+			id = t.Top().ID
 		}
+		if _, busy := s.restarting.LoadOrStore(id, true); busy {
+			return nil, api.Errorf(api.CodeRefused, q.what, "another restart of %s is in progress", id).WithHint("`paceline status` shows what it waits for")
+		}
+		defer s.restarting.Delete(id)
+	}
+	if why := status.KeptStopped(&snap.CIB.Configuration, t); why != "" {
 		return nil, api.Errorf(api.CodeRefused, q.what, "it is disabled: %s", why).
 			WithHint("`paceline resource start %s` starts it", t.Resource.ID)
 	}

@@ -189,3 +189,25 @@ func TestACommandDuringARestartTakesPrecedence(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondRestartOfACloneIsRefused(t *testing.T) {
+	c, client := replicated(t)
+	began, ended := make(chan struct{}, 8), make(chan error)
+	c.Do(func(c *apitest.Cluster) {
+		c.Still, c.State.Transition.Idle = true, false
+		c.Refusal = func(server.Command) error { began <- struct{}{}; return nil }
+	})
+	go func() {
+		_, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{Instance: "node1"})
+		ended <- err
+	}()
+	<-began
+	_, err := client.Resource(t.Context(), "db", "restart", api.ResourceRequest{Instance: "node3", Wait: api.Duration(time.Second)})
+	refused(t, err, api.CodeRefused, "another restart of dbs is in progress")
+	c.Do(func(c *apitest.Cluster) {
+		c.Still, c.State.Transition.Idle, c.State.Planned = false, true, c.Snap.Revision
+	})
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+}

@@ -56,6 +56,7 @@ type Server struct {
 	pasts      historyCache
 	refusals   rateLimiter
 	purging    sync.Mutex // held from reading a cache's orders to committing one more
+	restarting sync.Map   // the IDs of resources
 }
 
 // New returns a server; ServeUnix and PeerHandler expose it.

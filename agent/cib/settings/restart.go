@@ -21,24 +21,14 @@ func BeginRestart(r *cib.Resource, deadline time.Time) []cib.Change {
 	if r == nil {
 		return nil
 	}
-	before := ownMeta(r, "target-role")
-	if before == RestartRole && !RestartDeadline(r).IsZero() { // it takes over a concurrent restart
-		_, before, _ = strings.Cut(ownMeta(r, restartMeta), ",")
-	}
-	return []cib.Change{changeMeta(r, "target-role", RestartRole), changeMeta(r, restartMeta, deadline.UTC().Format(time.RFC3339Nano)+","+before)}
-}
-
-// RestartDeadline returns the deadline of a resource's restart, or zero.
-func RestartDeadline(r *cib.Resource) time.Time {
-	text, _, _ := strings.Cut(ownMeta(r, restartMeta), ",")
-	deadline, _ := time.Parse(time.RFC3339Nano, text)
-	return deadline
+	return []cib.Change{changeMeta(r, "target-role", RestartRole), changeMeta(r, restartMeta, deadline.UTC().Format(time.RFC3339Nano)+","+ownMeta(r, "target-role"))}
 }
 
 // EndRestarts returns the changes that end the restarts with a selected deadline: their target roles, unless changed since, and their marks.
 func EndRestarts(c *cib.Configuration, selected func(deadline time.Time) bool) (roles, marks []cib.Change) {
 	for r := range c.Walk() {
-		if _, before, marked := strings.Cut(ownMeta(r, restartMeta), ","); marked && selected(RestartDeadline(r)) {
+		text, before, _ := strings.Cut(ownMeta(r, restartMeta), ",")
+		if deadline, err := time.Parse(time.RFC3339Nano, text); err == nil && selected(deadline) {
 			if marks = append(marks, changeMeta(r, restartMeta, "")); ownMeta(r, "target-role") == RestartRole {
 				roles = append(roles, changeMeta(r, "target-role", before))
 			}

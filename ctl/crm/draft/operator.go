@@ -12,7 +12,7 @@ import (
 var (
 	clusterState  = []string{"maintenance-mode", "network-maintenance", "stop-all-resources"}
 	nodeState     = []string{"standby", "maintenance", patchRecord}
-	resourceState = []string{"target-role", "is-managed", "maintenance"}
+	resourceState = []string{"target-role", "is-managed", "maintenance", "paceline-restart"}
 )
 
 const patchRecord = "paceline-patch" // api.PatchAttribute, which this package may not import
