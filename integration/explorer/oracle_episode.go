@@ -138,9 +138,15 @@ func (w *world) checkMoves(l *layout, x *leaf, step Step) {
 	if !x.single() || w.faulted || w.fenced || rescored || step.Verb == "reboot" || step.Verb == "restart" {
 		return
 	}
-	starts := 0
+	starts, demand := 0, 0
+	for _, k := range l.list {
+		demand += l.cpu(k.Utilization)
+	}
 	for _, c := range w.episode {
 		if c.service == x.service && c.operation == resources.Start {
+			if n := w.state().NodeByName(c.on.name); l.limited && n != nil && l.cpu(x.Utilization) > 0 && l.cpu(n.Utilization) < demand {
+				return // services compete for this node, and their rank depends on where they run
+			}
 			if starts++; starts > 1 {
 				w.violate(RuleMovesTwice, c.input, "%s causes a second start of %s, on %s", step.Verb, x.ID, c.on.name)
 			}

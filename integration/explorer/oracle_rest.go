@@ -28,7 +28,7 @@ func (w *world) checkRest() {
 			return x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
-	if !w.undone && len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
+	if !w.restartCopied && len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
 		w.violate(RuleStaysDown, c, "a restart was not finished")
 	}
 	w.checkStatus(c, l)

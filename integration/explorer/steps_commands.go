@@ -127,7 +127,6 @@ func (w *world) undo(Step) error {
 	if len(w.configurations) < 2 { // the first edit created the scenario's configuration
 		return errors.New("nothing to undo")
 	}
-	w.undone = true
 	base := w.state().Configuration
 	next, _ := draft.Load(&base, &w.configurations[len(w.configurations)-1], true)
 	return w.configure(next)
@@ -135,6 +134,7 @@ func (w *world) undo(Step) error {
 
 func (w *world) configure(next *cib.Configuration) error {
 	before := w.state()
+	w.restartCopied = w.restartCopied || len(settings.FinishRestarts(next, time.Now())) > 0
 	if before.Configuration.Resource(remoteNode) != nil && next.Resource(remoteNode) == nil {
 		w.noteCommand(Step{Verb: "stop", Args: []string{remoteNode}})
 	}
