@@ -1,9 +1,11 @@
 package server_test
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,10 +18,13 @@ import (
 )
 
 // replicated is a cluster on which a promotable clone runs on three nodes, promoted on node2.
-func replicated(t *testing.T) (*apitest.Cluster, *api.Client) {
+func replicated(t *testing.T, beforePlan ...func(*cib.CIB)) (*apitest.Cluster, *api.Client) {
 	t.Helper()
 	c := apitest.New("node1", "node2", "node3")
-	runs := func(*cib.CIB, time.Time) status.Plan {
+	runs := func(state *cib.CIB, _ time.Time) status.Plan {
+		for _, call := range beforePlan {
+			call(state)
+		}
 		there := []status.Placement{
 			{Resource: "db:0", Node: "node1", Role: "Unpromoted"}, {Resource: "db:1", Node: "node2", Role: "Promoted"}, {Resource: "db:2", Node: "node3", Role: "Unpromoted"},
 		}
@@ -191,23 +196,24 @@ func TestACommandDuringARestartTakesPrecedence(t *testing.T) {
 }
 
 func TestASecondRestartOfACloneIsRefused(t *testing.T) {
-	c, client := replicated(t)
-	began, ended := make(chan struct{}, 8), make(chan error)
-	c.Do(func(c *apitest.Cluster) {
-		c.Still, c.State.Transition.Idle = true, false
-		c.Refusal = func(server.Command) error { began <- struct{}{}; return nil }
+	var previewed atomic.Bool
+	began, resume, ended := make(chan struct{}), make(chan struct{}), make(chan error)
+	_, client := replicated(t, func(c *cib.CIB) {
+		if len(c.Configuration.Constraints) > 0 && !previewed.Swap(true) {
+			close(began)
+			<-resume
+		}
 	})
-	go func() {
-		_, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{Instance: "node1"})
-		ended <- err
-	}()
+	restart := func(id, node string) error {
+		_, err := client.Resource(t.Context(), id, "restart", api.ResourceRequest{Instance: node})
+		return err
+	}
+	go func() { ended <- restart("dbs", "node1") }()
 	<-began
-	_, err := client.Resource(t.Context(), "db", "restart", api.ResourceRequest{Instance: "node3", Wait: api.Duration(time.Second)})
+	err := restart("db", "node3")
+	close(resume)
 	refused(t, err, api.CodeRefused, "another restart of dbs is in progress")
-	c.Do(func(c *apitest.Cluster) {
-		c.Still, c.State.Transition.Idle, c.State.Planned = false, true, c.Snap.Revision
-	})
-	if err := <-ended; err != nil {
+	if err := errors.Join(<-ended, restart("db", "node3")); err != nil {
 		t.Error(err)
 	}
 }
