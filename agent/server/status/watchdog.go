@@ -82,7 +82,7 @@ func selfFencing(c *cib.CIB) (out []api.Problem) {
 	for _, st := range c.Status.Nodes {
 		var when, hint string
 		switch {
-		case !settings.InMembership(st):
+		case !settings.InMembership(st) && st.Expected != "member": // a lost node has confirmed nothing
 			continue
 		case facts.PresumedDead.Has(st) || settings.Releasing(st):
 			when, hint = "quorum", "wait for the node to confirm the change; an older release needs `systemctl reload pacelined`"
