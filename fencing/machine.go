@@ -261,6 +261,12 @@ func (m *Machine) advance(now time.Time) []Effect {
 		}
 		// What is left of the delay holds for every try: a node that fails early must not make the delay shorter.
 		hold := max(m.holdUntil.Sub(begin), 0)
+		if m.req.Turn != nil && m.task == slices.IndexFunc(m.list[m.way].tasks, func(t task) bool { return t.action == Off || t.action == Reboot }) {
+			wait := m.req.Turn(begin.Add(hold))
+			if hold += wait; m.try == 0 { // the wait of a retry counts against the timeout
+				m.taskEnd, m.end = m.taskEnd.Add(wait), m.end.Add(wait)
+			}
+		}
 		budget := m.taskEnd.Sub(begin) - hold
 		switch {
 		case node == "":

@@ -9,17 +9,15 @@ import (
 	"paceline/fencing"
 )
 
-// randomDelay returns the most that the devices can add at random (pcmk_delay_max) to a fencing of target, and whether each of them adds some.
-func randomDelay(c *cib.CIB, target string) (most time.Duration, always bool) {
-	always = true
+// randomDelay returns the most that the devices can add at random (pcmk_delay_max) to a fencing of target.
+func randomDelay(c *cib.CIB, target string) (most time.Duration) {
 	for _, d := range settings.Devices(c) {
 		if settings.MayReach(d, target) {
 			limit, _ := fencing.ParseTime(d.Params["pcmk_delay_max"])
-			spread := max(limit-fencing.DelayBase(d, target), 0)
-			most, always = most+spread, always && spread > 0
+			most += max(limit-fencing.DelayBase(d, target), 0)
 		}
 	}
-	return most, always && most > 0
+	return most
 }
 
 // fixedDelay is how long the fencing of target by self is held back at least, as configured: priority-fencing-delay, and the

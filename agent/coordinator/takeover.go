@@ -61,6 +61,7 @@ type pairFence struct {
 	fencer.Status
 	manual    bool // an operator has asked for it, so it is tried once
 	notBefore time.Time
+	firstTurn time.Time // when its first order was due
 
 	// Of the latest attempt:
 	machine *fencing.Machine
@@ -348,7 +349,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 // order sets the devices to work, that much later than is configured.
 func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration) {
 	req := t.tasks.Request(t.snap, f.Status, settings.Devices(t.snap), t.self, t.alone())
-	req.PriorityDelay, req.Rand, req.DeferOn = t.priorityDelay(t.self, f.Target)+wait, t.rng, true
+	req.PriorityDelay, req.Rand, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, t.rng, true, t.turns(f)
 	f.machine, f.number, f.held, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), fencer.Poll{}
 	t.step(now, nil)
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"time"
 
 	"paceline/agent/cib"
@@ -41,16 +42,16 @@ func (t *Takeover) ledLast() bool { return t.led == t.selfID && t.ledTerm == t.t
 // delay returns how long the fencing is held back beyond what is configured. Where that does not tell the two
 // sides apart - no delay, or the same for both, or nearly - the side that did not coordinate waits until the other side's
 // fencing is over, which may begin only when gossip has noticed the loss there too: both must never die from one cut link.
-// The price is paid only when it is the coordinator of two that died. If every device has a random delay (pcmk_delay_max),
-// those decide. The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
+// The price is paid only when it is the coordinator of two that died. Random delays (pcmk_delay_max) add to the wait with
+// power switches, and otherwise replace it. The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
 // A node that may run nothing goes second, whatever the delays say.
 func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	late, behind := t.late || t.behind > 0 || now.Sub(t.resumed) < 2*t.detect+t.peer.Silence(), t.behind
 	t.late, t.behind = false, 0 // what is tried again is not held back again
-	own, ownAlways := randomDelay(t.snap, target)
-	other, otherAlways := randomDelay(t.snap, t.self)
+	own, other := randomDelay(t.snap, target), randomDelay(t.snap, t.self)
 	idle := RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, target)
-	if t.peer.IsOff() || !idle && (t.ledLast() && !late || ownAlways && otherAlways) {
+	drawn := own > 0 && other > 0 && courtesy(t.snap)+switchMargin(t.snap) < switchTime
+	if t.peer.IsOff() || !idle && (t.ledLast() && !late || drawn) {
 		return 0
 	}
 	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
@@ -71,6 +72,23 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 		return max(held, t.yield(target, behind+held))
 	}
 	return held
+}
+
+// turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
+// each for the length of the lead, and give orders only at the beginning of their turn. It is nil without a single, fixed lead.
+func (t *Takeover) turns(f *pairFence) func(time.Time) time.Duration {
+	lead := max(t.longestLead(t.self, f.Target), t.longestLead(f.Target, t.self))
+	if lead != (t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)).Abs() || randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
+		return nil
+	}
+	lead = cmp.Or(lead, courtesy(t.snap)+switchMargin(t.snap))
+	return func(at time.Time) time.Duration {
+		f.firstTurn = cmp.Or(f.firstTurn, at)
+		if into := at.Sub(f.firstTurn) % (2 * lead); into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && !f.expels && !f.manual {
+			return 2*lead - into
+		}
+		return 0
+	}
 }
 
 // yield returns how long this side delays its fencing to let the peer's finish. That applies if it starts so late that less than half of

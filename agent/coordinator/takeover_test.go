@@ -281,8 +281,8 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	c.Configuration.Resources[0].Params[0].Pairs = append(c.Configuration.Resources[0].Params[0].Pairs, cib.NVPair{Name: "pcmk_delay_max", Value: "1ms"})
 	drawn := newPair(t, c)
 	drawn.together("id-b")
-	if d := drawn.fences[0].Order.Delay; d > time.Millisecond {
-		t.Error("what is drawn by lot should decide, and no more:", d)
+	if d := drawn.fences[0].Order.Delay; d < switchTime+time.Millisecond {
+		t.Error("a random delay has shortened the head start:", d)
 	}
 }
 
