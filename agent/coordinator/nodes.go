@@ -66,6 +66,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 	e := lifecycle.Evidence{
 		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Runs(m.Name) || c.fencer.Runs(name),
 	}
+	e.FenceRuns = e.FenceRuns || !e.FencedAt.IsZero() && c.cfg.Switching != nil && c.cfg.Switching(name)
 	e.FenceDue = c.fencer.Due(name) || !e.FencedAt.IsZero()
 	if m.ID != c.cfg.SelfID {
 		e.Heard = c.heard[m.Name]

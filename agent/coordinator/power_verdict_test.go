@@ -78,3 +78,87 @@ func TestAWithdrawnWatchdogCountsOnlyAfterANewSession(t *testing.T) {
 	session(presumedTime)
 	expect("bound again", "c", true, false)
 }
+
+func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
+	w := surveyed(t, saysOff)
+	w.usableAfterHeartbeat()
+	queries := len(w.fences)
+	w.status("c", membership.Failed)
+	w.rejoinC()
+	if w.sleep(time.Minute); w.usableAfterHeartbeat() || len(w.fences) > queries {
+		t.Fatalf("a reboot has reopened the verdict: %+v", w.fences[queries:])
+	}
+	for p, corrects := range map[cib.NVPair]bool{
+		{Name: "pcmk_reboot_timeout", Value: "2m"}: false, {Name: "pcmk_host_map", Value: "b:2;c:c"}: false,
+		{Name: "ip", Value: "192.0.2.1"}: true, {Name: "pcmk_host_map", Value: "c:3"}: true,
+	} {
+		c := device(w.snap.CIB)
+		params := &c.Configuration.Resources[0].Params[0]
+		if params.Pairs = append(params.Pairs, p); settings.MayReach(settings.Devices(c)[0], "c") != corrects {
+			t.Errorf("after %s=%s: want usable %v", p.Name, p.Value, corrects)
+		}
+	}
+}
+
+func TestALevelIsWrongOnlyIfAllItsSuppliesAreOff(t *testing.T) {
+	for second, usable := range map[string]bool{saysOn: true, saysOff: false} {
+		w := surveyed(t, saysOn)
+		c, other := device(w.snap.CIB), device(w.snap.CIB).Configuration.Resources[0]
+		other.ID, other.Agent.Type = "other", "fence_other"
+		c.Configuration.Resources = append(c.Configuration.Resources, other)
+		c.Configuration.Topology = []cib.FencingLevel{{ID: "both", Target: "c", Index: "1", Devices: []string{"other", "power"}}}
+		w.snap.CIB = c
+		w.setOption(cib.NodeTimeoutOption, "11s")
+		w.step(FenceRehearsed{Target: "c"})
+		for _, words := range []string{saysOff, second} {
+			w.orderEnds(w.fences[len(w.fences)-1], words)
+		}
+		if w.usableAfterHeartbeat() != usable || !settings.MayReach(settings.Devices(w.snap.CIB)[1], "c") {
+			t.Errorf("after %q: want usable %v", second, usable)
+		}
+	}
+}
+
+func TestAConfirmationWaitsUntilItsTargetIsSilent(t *testing.T) {
+	for seconds, fenced := range map[int]bool{1: true, 4: true, 6: false} {
+		w := surveyed(t, saysOn)
+		w.core.Hear(map[string]time.Time{"c": w.now})
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.answerFence()
+		for range 2 * seconds {
+			if w.sleep(time.Second / 2); w.state("c").Fenced != "" {
+				t.Fatal("a node that responds counts as fenced")
+			}
+			w.core.Hear(map[string]time.Time{"c": w.now})
+			w.step(Tick{})
+		}
+		if w.sleep(time.Second); (w.state("c").Fenced != "") != fenced || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != fenced {
+			t.Errorf("after responses for %d s: want fenced and usable %v", seconds, fenced)
+		}
+	}
+}
+
+func TestADeviceIsWrongWhenItsTargetSurvivesTwice(t *testing.T) {
+	w := surveyed(t, saysOn)
+	for _, usable := range []bool{true, false} {
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.answerFence()
+		if w.sleep(6 * time.Second); settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != usable {
+			t.Fatalf("want usable %v", usable)
+		}
+	}
+}
+
+func TestANodeIsNotAdmittedWhileTheTakeoversOrderIsOut(t *testing.T) {
+	w, out := newWorld(t, "a", "b", "c"), true
+	w.core.cfg.Switching = func(node string) bool { return out && node == "c" }
+	w.status("c", membership.Failed)
+	w.step(FenceConfirmed{Target: "c", Origin: "user root"})
+	if w.rejoinC(); w.isOnline("c") {
+		t.Fatal("it was admitted")
+	}
+	out = false
+	if w.step(Tick{}); !w.isOnline("c") {
+		t.Error("it is not admitted after the order has ended")
+	}
+}

@@ -46,7 +46,11 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		}
 		if n.leadership.Verdict().MayFence == req.Node && (action == fencing.Off || action == fencing.Reboot) {
 			n.leadership.Tell(coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
-			return n.waitFence(ctx, req, action, began)
+			reply, err := n.waitFence(ctx, req, action, began)
+			if action == fencing.Off && reply.Event.Action == fencing.Reboot && reply.Event.OK { // the takeover's own fencing came first
+				return n.Fence(ctx, req)
+			}
+			return reply, err
 		}
 		return api.FenceReply{}, api.Errorf(api.CodeNoCoordinator, "fence "+req.Node, "%s", n.verdictText())
 	}

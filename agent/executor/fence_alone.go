@@ -10,7 +10,7 @@ import (
 )
 
 // FenceAlone runs a fence order that no coordinator gave: the takeover of two (safety rule 5), where nobody leads. The caller
-// answers for its right to fence, and is asked again after the delay whether it is still due; the order's delay, budget and line
+// answers for its right to fence, and is asked before the device runs whether a delayed order is still due; the order's delay, budget and line
 // in the truth journal are as ever. An order during whose delay this node stood still longer than its lease is void (rule
 // 10). It returns nil when the device confirmed the action.
 func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool) error {
@@ -34,7 +34,7 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 			return errClosing
 		}
 	}
-	if o.Delay > 0 && !due() {
+	if !due() && o.Delay > 0 {
 		return fmt.Errorf("refused: %s came back during the fencing delay of %v", o.Target, o.Delay)
 	}
 	e.beginFence(o)

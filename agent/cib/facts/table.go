@@ -71,7 +71,7 @@ var (
 	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
 	Trusted = Fact[[]string]{"#power-seen", strings.Fields, func(digests []string) string { return join(digests...) }}
 
-	// WrongDevice, by digest, says why that device controls another machine than this node.
+	// WrongDevice, by settings.AddressDigest, says why that device controls another machine than this node.
 	WrongDevice = Text("#wrong-device:")
 
 	// Check, by "DEVICE:TARGET", is the result of a check that this node has run.

@@ -78,9 +78,14 @@ func sharesLevel(c *cib.CIB, device, node string) bool {
 	return slices.ContainsFunc(settings.Levels(c, node), func(ids []string) bool { return len(ids) > 1 && slices.Contains(ids, device) })
 }
 
+// cutsPower reports whether a device switches a power supply of a node.
+func cutsPower(d fencing.Device, node string) bool {
+	return !ByAccess(d) && !isTimed(d) && d.Agent != "" && settings.MayReach(d, node)
+}
+
 // reportsPower reports whether a device's "off" means that the node has no power.
 func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
-	return !ByAccess(d) && !isPill(d) && settings.MayReach(d, node) && !sharesLevel(c, d.ID, node)
+	return cutsPower(d, node) && !sharesLevel(c, d.ID, node)
 }
 
 // aimed tells the devices that send poison pills which boot of the target they are for. It changes its argument.

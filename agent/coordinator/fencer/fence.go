@@ -72,8 +72,9 @@ type fence struct {
 
 // confirmation is a success in this term.
 type confirmation struct {
-	boot string
-	at   time.Time
+	boot    string
+	at      time.Time
+	againBy string // its devices, if that boot had been fenced before
 }
 
 func (x *fence) unfences() bool { return x.Action == fencing.On }
@@ -214,7 +215,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 		}
 	}
 	f.Commit(nil, Record(cib.FenceEvent{Target: x.Target, Action: x.Action, Origin: x.Origin, State: fencing.StatePending, Started: now.UnixMilli(), Attempt: x.Attempt}))
-	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.Send, func(now time.Time, d fencing.Done) { f.attemptEnded(now, x, d) }})
+	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.Send, func(now time.Time, d fencing.Done) { f.awaitDeath(now, x, d) }})
 }
 
 func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
@@ -268,7 +269,11 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (chan
 		return changes, func() {}
 	}
 	if st != nil {
-		f.confirmed[ev.Target] = confirmation{st.Boot, now}
+		next := confirmation{boot: st.Boot, at: now}
+		if f.confirmed[ev.Target].boot == st.Boot {
+			next.againBy = ev.Device
+		}
+		f.confirmed[ev.Target] = next
 		if action == fencing.Reboot {
 			changes = append(changes, powerOnAfter(now, st, named(c, ev.Device))...)
 		}

@@ -85,7 +85,7 @@ func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 		superseded: map[string]*task{},
 		power:      powerOns{frozen: map[string]int{}},
 		checks:     checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
-		survey:     survey{retries: map[subject]retry{}},
+		survey:     survey{retries: map[subject]retry{}, off: map[subject]bool{}},
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 
 // There is one verdict on each device and target: unknown, trusted (facts.Trusted) or wrong (facts.WrongDevice). A wrong device confirms
 // nothing, and only the "off" of a trusted one ends a wait: a device that addresses an empty outlet always reports "off". The verdict comes
-// from a power query with an identity check while the target is online, in the survey or in `fence test`. It is committed, because the node
-// that dies may be the coordinator.
+// from a power query with an identity check while the target is online, in the survey or in `fence test`. A target that survives its fencing
+// also proves its devices wrong (survival.go). The verdict is committed, because the node that dies may be the coordinator.
 
 const (
 	// surveyEvery is how often a changing state is searched for devices that are not trusted yet.
@@ -32,7 +32,8 @@ type survey struct {
 	retryAt    time.Time // when the same state is searched again; zero: never
 	query      *task
 	retries    map[subject]retry
-	verdicts   []verdict // not committed yet
+	off        map[subject]bool // the last response was "off"
+	verdicts   []verdict        // not committed yet
 	committing bool
 }
 
@@ -46,8 +47,9 @@ type retry struct {
 
 type verdict struct {
 	subject
-	wrong string // why; empty if the device is right
-	at    time.Time
+	address string // its settings.AddressDigest
+	wrong   string // why; empty if the device is right
+	at      time.Time
 }
 
 func (f *Fencer) stepSurvey(now time.Time) {
@@ -68,13 +70,13 @@ func (f *Fencer) stepSurvey(now time.Time) {
 
 func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 	s, live := &f.survey, f.online()
-	for _, d := range settings.ToVerify(c, settings.Devices(c)) {
+	for _, d := range settings.Devices(c) {
 		if len(d.ActiveOn) == 0 { // its start will show whether the login works
 			continue
 		}
 		digest := settings.Digest(d)
 		for _, name := range live {
-			if !reportsPower(c, d, name) || slices.Contains(facts.Trusted.Of(f.node(name)), digest) {
+			if !cutsPower(d, name) || slices.Contains(facts.Trusted.Of(f.node(name)), digest) {
 				continue
 			}
 			st := f.node(name)
@@ -96,8 +98,13 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result) bool {
-	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, at: now}, d.ID+" is not used for "+st.Uname+": "
+	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}, d.ID+" is not used for "+st.Uname+": "
+	if delete(f.survey.off, v.subject); r.PowerOff() {
+		f.survey.off[v.subject] = true
+	}
 	switch {
+	case r.PowerOff() && f.mayHaveOtherSupply(st, d):
+		return false
 	case r.PowerOff():
 		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
 	case strings.Contains(r.Detail, fencing.OtherMachine):
@@ -108,6 +115,15 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 	f.survey.verdicts = append(slices.DeleteFunc(f.survey.verdicts, func(old verdict) bool { return old.subject == v.subject }), v)
 	f.commitVerdicts(now)
 	return v.wrong == ""
+}
+
+// mayHaveOtherSupply reports whether a power device in a level with d has not reported the node as off.
+func (f *Fencer) mayHaveOtherSupply(st *cib.NodeState, d fencing.Device) bool {
+	return slices.ContainsFunc(settings.Levels(f.state(), st.Uname), func(ids []string) bool {
+		return slices.Contains(ids, d.ID) && slices.ContainsFunc(named(f.state(), strings.Join(ids, "+")), func(other fencing.Device) bool {
+			return cutsPower(other, st.Uname) && !f.survey.off[subject{st.ID, st.Boot, settings.Digest(other)}]
+		})
+	})
 }
 
 // commitVerdicts commits the verdicts that are certain, and drops those whose node is gone.
@@ -133,7 +149,7 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 			}
 		}
 		s.committing = true
-		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.digest).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted))
+		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.address).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted))
 		return true
 	})
 }
@@ -149,7 +165,7 @@ func (f *Fencer) Test(now time.Time, target, origin string) {
 	f.tests[target] = f.start(now, &task{fencing.NewRehearsal(req, up), func(now time.Time, ask fencing.Ask) {
 		f.Send(now, ask)
 		for _, d := range req.Devices {
-			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && reportsPower(c, d, target) {
+			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && cutsPower(d, target) {
 				f.await(now, ask, func(now time.Time, r fencing.Result) { f.observePower(now, st, d, r) }) // before the test's own result
 			}
 		}
