@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"paceline/agent/api"
@@ -79,7 +78,7 @@ func (in *invocation) hasAgent(list []string, name string) bool {
 	ctx, cancel := context.WithTimeout(in.ctx, agentWait)
 	defer cancel()
 	_, err := in.api.Agent(ctx, name)
-	return !errors.Is(err, &api.Error{Code: api.CodeNotFound})
+	return !hasCode(err, api.CodeNotFound)
 }
 
 // listed tells whether an agent is in the list, or nothing of its class is.

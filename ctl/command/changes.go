@@ -68,7 +68,7 @@ func (in *invocation) wouldBeDone(actions []api.Action, confirm string) {
 // needed says for what a confirmation will be needed.
 func (in *invocation) needed(confirm string) {
 	if confirm != "" {
-		fmt.Fprintln(in.Err, "note: "+confirm+"; --yes will be required")
+		in.note(confirm + "; --yes will be required")
 	}
 }
 

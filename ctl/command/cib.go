@@ -48,11 +48,9 @@ func runCIBNew(in *invocation) error {
 	}
 	s := draft.New(0, &cib.Configuration{})
 	if !in.c.Bool("empty") {
-		base, err := in.committed()
-		if err != nil {
+		if s, err = in.freshSession(); err != nil {
 			return err
 		}
-		s = draft.New(base.Revision, base.Configuration)
 	}
 	if err := d.write(name, s); err != nil {
 		return err
@@ -102,11 +100,10 @@ func runCIBImport(in *invocation) error {
 	if err := d.checkUnused(name); err != nil {
 		return err
 	}
-	base, err := in.committed()
+	s, err := in.freshSession()
 	if err != nil {
 		return err
 	}
-	s := draft.New(base.Revision, base.Configuration)
 	in.printNotes(append(notes, s.Load(conf, true)...))
 	if err := d.write(name, s); err != nil {
 		return err
@@ -279,7 +276,7 @@ func runCIBCommit(in *invocation) error {
 		if err := d.use(""); err != nil {
 			return err
 		}
-		fmt.Fprintln(in.Err, "note: configure commands apply to the live cluster again")
+		in.note("configure commands apply to the live cluster again")
 	}
 	return nil
 }
@@ -303,7 +300,7 @@ func resetShadow(in *invocation, name string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.read(name); errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
+	if _, err := d.read(name); hasCode(err, api.CodeNotFound) {
 		return err
 	}
 	base, err := in.committed()

@@ -88,22 +88,19 @@ func (in *invocation) readBackup(file string) (*api.Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	invalid := func(err error) error {
-		return api.Errorf(api.CodeInvalid, "read "+file, "%v", err).WithHint("nothing was changed")
-	}
 	if err := passphrase.Recognize(data); err != nil {
-		return nil, invalid(err)
+		return nil, unreadable(file, err)
 	}
 	phrase, err := readHidden(in, "Passphrase of "+file)
 	if err != nil {
 		return nil, err
 	}
 	if data, err = passphrase.Decrypt(phrase, data); err != nil {
-		return nil, invalid(err)
+		return nil, unreadable(file, err)
 	}
 	var b api.Backup
 	if json.Unmarshal(data, &b) != nil || b.Configuration == nil { // the cause may quote a secret
-		return nil, invalid(errors.New("its content is invalid"))
+		return nil, unreadable(file, errors.New("its content is invalid"))
 	}
 	return &b, nil
 }
@@ -136,7 +133,7 @@ func runClusterRestore(in *invocation) error {
 	}
 	for _, r := range settings.RemoteNodes(&cib.CIB{Configuration: *b.Configuration}) {
 		if r.Guest == nil {
-			in.printNotes([]string{"in a new cluster, remote node " + r.Name + " must join again, with a token from `paceline node token`"})
+			in.note("in a new cluster, remote node " + r.Name + " must join again, with a token from `paceline node token`")
 		}
 	}
 	in.ctx = api.WithOccasion(in.ctx, api.Restoring)
@@ -152,7 +149,7 @@ func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {
 	for _, name := range slices.Sorted(maps.Keys(b.Secrets)) {
 		switch {
 		case slices.ContainsFunc(existing.Secrets, func(s api.Secret) bool { return s.Name == name }):
-			in.printNotes([]string{"secret " + name + " already exists, and keeps its value"})
+			in.note("secret " + name + " already exists, and keeps its value")
 		case dryRun:
 			in.printf("would restore secret %s\n", name)
 		default:
@@ -172,7 +169,7 @@ func (in *invocation) restoreFiles(b *api.Backup, dryRun bool) error {
 			request.Files = b.Files[node]
 		}
 		r, err := in.api.RestoreFiles(in.ctx, node, request)
-		if errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
+		if hasCode(err, api.CodeNotFound) {
 			fmt.Fprintf(in.Err, "warning: the files of %s are skipped, because it is offline or has not joined; repeat the command when it is online\n", node)
 			continue
 		}
@@ -189,7 +186,7 @@ func (in *invocation) restoreFiles(b *api.Backup, dryRun bool) error {
 		}
 		in.printNotes(r.Notes)
 		for _, path := range r.Kept {
-			in.printNotes([]string{path + " on " + node + " differs from the backup, and was kept"})
+			in.note(path + " on " + node + " differs from the backup, and was kept")
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -42,7 +41,7 @@ func runCommit(in *invocation) error {
 		return err
 	}
 	if s == nil {
-		fmt.Fprintln(in.Err, "note: nothing to commit: standalone commands commit immediately; to batch edits, use the shell (`paceline configure`), a file (`paceline "+
+		in.note("nothing to commit: standalone commands commit immediately; to batch edits, use the shell (`paceline configure`), a file (`paceline " +
 			"configure apply FILE`) or a shadow copy (`paceline cib new NAME`)")
 		return nil
 	}
@@ -53,7 +52,7 @@ func runCommit(in *invocation) error {
 // is shown, and refused.
 func (in *invocation) commitSession(s *draft.Session, message string) error {
 	if !s.Changed() {
-		fmt.Fprintln(in.Err, "note: nothing to commit")
+		in.note("nothing to commit")
 		return nil
 	}
 	message = cmp.Or(in.commitMessage(), message)
@@ -63,7 +62,7 @@ func (in *invocation) commitSession(s *draft.Session, message string) error {
 	var notes []string
 	for try := 1; ; try++ {
 		err := in.commit(s, message, notes)
-		if !errors.Is(err, &api.Error{Code: api.CodeConflict}) || try == commitTries {
+		if !hasCode(err, api.CodeConflict) || try == commitTries {
 			return err
 		}
 		latest, err := in.committed()

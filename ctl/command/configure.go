@@ -151,9 +151,7 @@ func runGetProperty(in *invocation) error {
 		known, ok := cib.Find(cib.ClusterOptions(), name)
 		if !ok {
 			e := api.Errorf(api.CodeNotFound, "get_property "+name, "it is not set, and is not a known cluster option")
-			if near := cib.Near(name, cib.Names(cib.ClusterOptions())); near != "" {
-				e = e.WithHint("did you mean %q?", near)
-			}
+			e.Hint = suggestion(name, cib.Names(cib.ClusterOptions()), "")
 			return e
 		}
 		value = known.Default
@@ -171,7 +169,7 @@ var configureCommitHistoryCommand = command{
 func runHistory(in *invocation) error {
 	n := cmp.Or(in.c.Int("number"), api.HistoryDefault)
 	r, err := in.api.History(in.ctx, n)
-	if in.leaderless(err) {
+	if hasCode(err, api.CodeNoCoordinator) {
 		if last, lerr := in.api.LastHistory(in.ctx, n); lerr == nil && len(last.Commits) > 0 {
 			in.lastKnown(err)
 			r, err = last, nil

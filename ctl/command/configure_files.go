@@ -85,12 +85,8 @@ var configureFmtCommand = command{
 
 // runFmt rewrites files of the crm language in their tidy form; needs no cluster.
 func runFmt(in *invocation) error {
-	files := in.args
-	if len(files) == 0 {
-		files = []string{"-"}
-	}
 	untidy := false
-	for _, file := range files {
+	for _, file := range in.files() {
 		raw, err := in.readBytes(file, configurationMax)
 		if err != nil {
 			return err
@@ -138,6 +134,14 @@ func nameOf(file string) string {
 	return file
 }
 
+// files returns the arguments, or standard input without any.
+func (in *invocation) files() []string {
+	if len(in.args) == 0 {
+		return []string{"-"}
+	}
+	return in.args
+}
+
 var configureLintCommand = command{
 	path: "configure lint", short: "check configuration files offline", run: runLint,
 	long: "Reports errors by line and column, and warns about questionable settings. Exits with status 1 on errors, but not on warnings.",
@@ -147,17 +151,13 @@ var configureLintCommand = command{
 
 // runLint checks files by themselves, without a cluster: what is wrong, and what is doubtful.
 func runLint(in *invocation) error {
-	files := in.args
-	if len(files) == 0 {
-		files = []string{"-"}
-	}
 	type result struct {
 		File     string        `json:"file"`
 		Problems []api.Problem `json:"problems"`
 	}
 	results := []result{}
 	wrong := false
-	for _, file := range files {
+	for _, file := range in.files() {
 		text, err := in.readFile(file)
 		if err != nil {
 			return err

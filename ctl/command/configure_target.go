@@ -68,18 +68,15 @@ func (in *invocation) session() (s *draft.Session, keep func() error, commit boo
 	if s, err = in.editing(); err != nil || s != nil {
 		return s, func() error { in.desk.previewed = false; return nil }, false, err
 	}
-	base, err := in.committed()
-	if err != nil {
-		return nil, nil, false, err
-	}
-	return draft.New(base.Revision, base.Configuration), nil, true, nil
+	s, err = in.freshSession()
+	return s, nil, err == nil, err
 }
 
 // looking returns what the configuration is, for commands that only look. Without a coordinator it is what this node last knew, with a
 // word about it.
 func (in *invocation) looking() (*draft.Session, error) {
 	s, _, _, err := in.session()
-	if !in.leaderless(err) {
+	if !hasCode(err, api.CodeNoCoordinator) {
 		return s, err
 	}
 	last, lerr := in.api.LastConfiguration(in.ctx)
@@ -88,11 +85,6 @@ func (in *invocation) looking() (*draft.Session, error) {
 	}
 	in.lastKnown(err)
 	return draft.New(last.Revision, last.Configuration), nil
-}
-
-// leaderless says whether a command failed because there is no coordinator.
-func (in *invocation) leaderless(err error) bool {
-	return errors.Is(err, &api.Error{Code: api.CodeNoCoordinator})
 }
 
 // lastKnown warns that what follows is old knowledge.
@@ -106,6 +98,15 @@ func (in *invocation) lastKnown(err error) {
 // committed returns the cluster's current configuration.
 func (in *invocation) committed() (*api.ConfigurationReply, error) {
 	return in.api.Configuration(in.ctx, 0)
+}
+
+// freshSession starts a session on the committed configuration.
+func (in *invocation) freshSession() (*draft.Session, error) {
+	base, err := in.committed()
+	if err != nil {
+		return nil, err
+	}
+	return draft.New(base.Revision, base.Configuration), nil
 }
 
 // reconfigure replaces the configuration by what make makes of the current one: in the shell as one step of its session, in a shadow
@@ -129,7 +130,7 @@ func (in *invocation) reconfigure(message string, make func(base *cib.Configurat
 		}
 		s.Set(next)
 		err = in.commit(s, message, notes)
-		if errors.Is(err, &api.Error{Code: api.CodeConflict}) && commit && try < commitTries {
+		if hasCode(err, api.CodeConflict) && commit && try < commitTries {
 			continue
 		}
 		return err

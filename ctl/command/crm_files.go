@@ -55,14 +55,16 @@ func isXML(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n\xef\xbb\xbf"), []byte("<"))
 }
 
+// unreadable is the error for a file with invalid content.
+func unreadable(name string, err error) error {
+	return api.Errorf(api.CodeInvalid, "read "+name, "%v", err).WithHint("nothing was changed")
+}
+
 // parseJSON reads what --json prints: a configuration, by itself or in a reply.
 func parseJSON(name string, text []byte) (*cib.Configuration, []string, error) {
-	wrong := func(err error) error {
-		return api.Errorf(api.CodeInvalid, "read "+name, "%v", err).WithHint("nothing was changed")
-	}
 	var fields map[string]json.RawMessage
 	if err := encoding.JSON(text, &fields); err != nil {
-		return nil, nil, wrong(err)
+		return nil, nil, unreadable(name, err)
 	}
 	if inner := fields["configuration"]; inner != nil && string(inner) != "null" {
 		before := text[:bytes.Index(text, inner)] // becomes white space, so that errors have their position in the file
@@ -75,14 +77,14 @@ func parseJSON(name string, text []byte) (*cib.Configuration, []string, error) {
 	}
 	conf := &cib.Configuration{}
 	if err := encoding.JSON(text, conf); err != nil {
-		return nil, nil, wrong(err)
+		return nil, nil, unreadable(name, err)
 	}
 	objects, err := cibxml.EncodeObjects(conf)
 	if err == nil {
 		_, _, err = cibxml.DecodeObjects(strings.Join(objects, "\n")) // JSON takes any word for a kind of object
 	}
 	if err != nil {
-		return nil, nil, wrong(err)
+		return nil, nil, unreadable(name, err)
 	}
 	return conf, nil, nil
 }
@@ -102,7 +104,7 @@ func parseState(name string, text []byte) (*cib.CIB, []string, error) {
 	if err != nil {
 		conf, more, ferr := cibxml.DecodeObjects(string(text))
 		if ferr != nil {
-			return nil, nil, api.Errorf(api.CodeInvalid, "read "+name, "%v", err).WithHint("nothing was changed")
+			return nil, nil, unreadable(name, err)
 		}
 		state, warnings = &cib.CIB{Configuration: *conf}, more
 	}

@@ -50,7 +50,7 @@ func runDashboard(in *invocation) error {
 	page := dashboard.New(in.ctx, dashboard.Config{Shell: in.types, Base: "/" + strings.ToLower(rand.Text()[:8])})
 	link := "http://" + l.Addr().String() + page.Link(in.api)
 	in.printf("%s\n", link)
-	fmt.Fprintln(in.Err, "note: the link works once and expires in ten minutes; press Ctrl-C to stop the web UI")
+	in.note("the link works once and expires in ten minutes; press Ctrl-C to stop the web UI")
 	if !in.c.Bool("no-browser") {
 		in.browse(link)
 	}

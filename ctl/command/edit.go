@@ -57,7 +57,7 @@ func runEdit(in *invocation) error {
 		}
 		if string(text) == t.before {
 			os.Remove(name)
-			fmt.Fprintln(in.Err, "note: nothing was changed")
+			in.note("nothing was changed")
 			return nil
 		}
 		next, notes, err := t.read(string(text))

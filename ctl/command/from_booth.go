@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"slices"
 
 	"paceline/ctl/booth"
@@ -27,8 +26,6 @@ func runSiteFromBooth(in *invocation) error {
 	for _, s := range steps {
 		in.printf("# %s\n%s\n", s.Where, s.Command)
 	}
-	for _, note := range slices.Concat(c.Notes, notes) {
-		fmt.Fprintln(in.Err, "note:", note)
-	}
+	in.printNotes(slices.Concat(c.Notes, notes))
 	return nil
 }

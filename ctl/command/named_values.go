@@ -138,11 +138,7 @@ func (in *invocation) showValues(v valueAct, kind string, list []namedValue) err
 		return nil
 	}
 	for _, x := range list {
-		until := ""
-		if x.Transient {
-			until = " (until reboot)"
-		}
-		in.printf("%s=%s%s\n", x.Name, shownValue(x), until)
+		in.printf("%s=%s%s\n", x.Name, shownValue(x), x.lifetimeNote())
 	}
 	return nil
 }
@@ -153,6 +149,13 @@ func shownValue(v namedValue) string {
 		return cib.Mask
 	}
 	return v.Value
+}
+
+func (v namedValue) lifetimeNote() string {
+	if v.Transient {
+		return " (until reboot)"
+	}
+	return ""
 }
 
 // runNodeValues shows, sets and deletes attributes (permanent or transient) or capacities of a node.

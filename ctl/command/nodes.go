@@ -151,11 +151,7 @@ func runNodeShow(in *invocation) error {
 			in.printf("    runs: %s\n", strings.Join(d.Resources, " "))
 		}
 		for _, a := range d.Attributes {
-			kind := ""
-			if a.Transient {
-				kind = " (until reboot)"
-			}
-			in.printf("    %s=%s%s\n", a.Name, a.Value, kind)
+			in.printf("    %s=%s%s\n", a.Name, a.Value, a.lifetimeNote())
 		}
 	}
 	return nil

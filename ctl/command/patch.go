@@ -89,7 +89,7 @@ func runPatch(in *invocation) error {
 	case abort:
 		var standby string
 		if standby, err = run.Abort(in.ctx); err == nil && standby != "" {
-			in.printNotes([]string{standby + " remains in standby; when it is ready, run `paceline node online " + standby + "`"})
+			in.note(standby + " remains in standby; when it is ready, run `paceline node online " + standby + "`")
 		}
 		text = "the run was aborted"
 	case dryRun:

@@ -53,7 +53,7 @@ func (in *invocation) followLog(q api.LogQuery, last *api.LogReply) error {
 			}
 			if e.Why != trouble {
 				trouble = e.Why
-				in.printNotes([]string{trouble + "; retrying"})
+				in.note(trouble + "; retrying")
 			}
 			continue
 		}
@@ -81,10 +81,10 @@ func (in *invocation) printLog(reply *api.LogReply, previous string) error {
 		if others := slices.DeleteFunc(slices.Clone(reply.Nodes), func(n string) bool { return n == reply.Node }); len(others) > 0 {
 			note += "; it also runs or has failed on " + strings.Join(others, ", ") + " (see --node)"
 		}
-		in.printNotes([]string{note})
+		in.note(note)
 	}
 	if reply.Skipped {
-		in.printNotes([]string{"some lines are left out"})
+		in.note("some lines are left out")
 	}
 	if len(reply.Lines) == 0 {
 		return nil

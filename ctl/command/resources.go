@@ -101,21 +101,19 @@ func (in *invocation) arrived(id, verb string) error {
 			return err
 		}
 		if r = extension.FindResource(st.Resources, id); r != nil && r.Role != "Promoted" {
-			return api.Errorf(api.CodeFailed, verb+" "+id, "it is running on %s, but no instance is promoted", where).
-				WithHint("run `paceline explain %s` to see why", id)
+			return goalMissed(id, verb+" "+id, "it is running on %s, but no instance is promoted", where)
 		}
 		return nil
 	}
 	switch {
 	case verb == "demote" && r.Role == "Promoted":
-		return api.Errorf(api.CodeFailed, verb+" "+id, "it is still promoted").WithHint("run `paceline explain %s` to see why", id)
+		return goalMissed(id, verb+" "+id, "it is still promoted")
 	case verb == "demote":
 		return nil
 	case verb == "promote" && r.Role != "Promoted":
-		return api.Errorf(api.CodeFailed, verb+" "+id, "no instance is promoted").WithHint("run `paceline explain %s` to see why", id)
+		return goalMissed(id, verb+" "+id, "no instance is promoted")
 	case verb == "stop" && runs:
-		return api.Errorf(api.CodeFailed, verb+" "+id, "it is still running on %s", where).
-			WithHint("run `paceline explain %s` to see why", id)
+		return goalMissed(id, verb+" "+id, "it is still running on %s", where)
 	case verb != "stop" && !runs:
 		why := "it is not running"
 		for _, f := range st.Failures {
@@ -126,6 +124,11 @@ func (in *invocation) arrived(id, verb string) error {
 		return api.Errorf(api.CodeFailed, verb+" "+id, "%s", why).WithHint("run `paceline explain %s` for details", id)
 	}
 	return nil
+}
+
+// goalMissed is the error for a resource that has not reached the requested state.
+func goalMissed(id, what, format string, args ...any) error {
+	return api.Errorf(api.CodeFailed, what, format, args...).WithHint("run `paceline explain %s` to see why", id)
 }
 
 // active reports whether a resource runs, and where. The nodes that the user may not read are missing from the status.

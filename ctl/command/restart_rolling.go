@@ -183,8 +183,7 @@ func (in *invocation) restartOn(what string, before cloneView, node string) (*ap
 		case missing == "" && r.Settled:
 			return r, nil
 		case time.Now().After(end) || !r.Settled:
-			return nil, api.Errorf(api.CodeFailed, what, "the instance on %s did not return to its role; no further instance was restarted", cmp.Or(missing, node)).
-				WithHint("run `paceline explain %s` to see why", before.ID)
+			return nil, goalMissed(before.ID, what, "the instance on %s did not return to its role; no further instance was restarted", cmp.Or(missing, node))
 		}
 	}
 }

@@ -95,7 +95,7 @@ func runRestore(in *invocation) error {
 	// The user's roles may allow the stop and not the recovery, which comes after the data is replaced.
 	trial := j.acceptLoss()
 	trial.DryRun = true
-	if err := throughElections(func() error { _, err := j.api.NodeValue(j.ctx, j.node, trial); return err }); err != nil {
+	if err := j.setNodeValue(trial); err != nil {
 		return api.AsError(err, j.what, "").WithHint("nothing was changed; a restore needs permission to set transient attributes of %s", j.node)
 	}
 	err = in.confirmed(func(yes bool) error {
@@ -112,8 +112,7 @@ func runRestore(in *invocation) error {
 	}
 	v, err := j.clone(j.what, j.cloneID)
 	if runs, _ := active(v.Role, v.Nodes); err != nil || runs {
-		return cmp.Or[error](err, api.Errorf(api.CodeFailed, j.what, "it did not stop; no data was changed").
-			WithHint("run `paceline explain %s` to see why", j.cloneID))
+		return cmp.Or(err, goalMissed(j.cloneID, j.what, "it did not stop; no data was changed"))
 	}
 	kept, err := r.Run(in.ctx)
 	switch {
@@ -194,11 +193,15 @@ func (j *restoreJob) acceptLoss() api.ValueRequest {
 	return api.ValueRequest{Name: "accept-loss", Value: &j.primitive, Transient: true, Yes: true}
 }
 
+func (j *restoreJob) setNodeValue(r api.ValueRequest) error {
+	return throughElections(func() error { _, err := j.api.NodeValue(j.ctx, j.node, r); return err })
+}
+
 // recover has the agent recover the backup. No instance may be promoted before that, or the backup would become its replica.
 func (j *restoreJob) recover(datadir string) error {
 	back := fmt.Sprintf("restore again, or return to the data of the other nodes: `paceline resource promote %s`", j.cloneID)
 	confirm := j.acceptLoss()
-	if err := throughElections(func() error { _, err := j.api.NodeValue(j.ctx, j.node, confirm); return err }); err != nil {
+	if err := j.setNodeValue(confirm); err != nil {
 		return api.AsError(err, j.what, "").WithHint("%s", back)
 	}
 	j.printf("recovering on %s; if this command is interrupted, run `paceline resource promote %s` when status no longer shows the recovery\n", j.node, j.cloneID)
@@ -225,8 +228,7 @@ func (j *restoreJob) recover(datadir string) error {
 			return nil
 		}
 	}
-	return api.Errorf(api.CodeFailed, j.what, "the backup is recovered, but %s is not promoted", j.node).
-		WithHint("run `paceline explain %s` to see why", j.cloneID)
+	return goalMissed(j.cloneID, j.what, "the backup is recovered, but %s is not promoted", j.node)
 }
 
 // awaitRecovery waits for as long as the agent on this node recovers the backup.

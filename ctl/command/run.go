@@ -202,6 +202,8 @@ func statusOf(c api.Code) int {
 	return exitFailed
 }
 
+func hasCode(err error, code api.Code) bool { return errors.Is(err, &api.Error{Code: code}) }
+
 // exitStatus ends a command that has said all there is to say.
 type exitStatus struct{ status int }
 
@@ -231,10 +233,12 @@ func (in *invocation) json() bool { return in.c.Bool("json") }
 // printf writes to standard output.
 func (in *invocation) printf(format string, args ...any) { fmt.Fprintf(in.Out, format, args...) }
 
+func (in *invocation) note(text string) { fmt.Fprintln(in.Err, "note: "+text) }
+
 // printNotes writes notes to standard error.
 func (in *invocation) printNotes(notes []string) {
 	for _, n := range notes {
-		fmt.Fprintln(in.Err, "note: "+n)
+		in.note(n)
 	}
 }
 

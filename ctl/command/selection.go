@@ -153,11 +153,9 @@ func uncommented(text string) string {
 
 // text writes the chosen objects; a collection brings its members.
 func (s *selection) text(c *cib.Configuration) (string, error) {
-	if len(s.obscure) > 0 {
-		var err error
-		if c, err = obscured(c, s.obscure); err != nil {
-			return "", err
-		}
+	c, err := obscured(c, s.obscure)
+	if err != nil {
+		return "", err
 	}
 	if s.all {
 		return crm.Print(c), nil
@@ -174,11 +172,9 @@ func (s *selection) text(c *cib.Configuration) (string, error) {
 
 // part returns the configuration of the chosen objects alone.
 func (s *selection) part(c *cib.Configuration) (*cib.Configuration, error) {
-	var err error
-	if len(s.obscure) > 0 {
-		if c, err = obscured(c, s.obscure); err != nil {
-			return nil, err
-		}
+	c, err := obscured(c, s.obscure)
+	if err != nil {
+		return nil, err
 	}
 	if s.all {
 		return c, nil
@@ -203,6 +199,9 @@ func withMembers(c *cib.Configuration, keys map[string]bool) map[string]bool {
 
 // obscured returns a copy in which the values of names that fit a pattern are hidden.
 func obscured(c *cib.Configuration, patterns []string) (*cib.Configuration, error) {
+	if len(patterns) == 0 {
+		return c, nil
+	}
 	out, err := crm.Copy(c)
 	if err != nil {
 		return nil, err

@@ -144,7 +144,7 @@ func (in *invocation) previewStop(node string) (*api.ChangeReply, error) {
 		if why := "this shuts down the virtual machine " + id + " unless it can migrate"; in.Terminal {
 			r.Confirm = strings.TrimSuffix(why+"; "+r.Confirm, "; ")
 		} else {
-			in.printNotes([]string{why})
+			in.note(why)
 		}
 	}
 	// The voter gives up its vote, and a majority of the remaining ones is needed.

@@ -122,7 +122,7 @@ func (d shadows) remove(name string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.read(name); err != nil && errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
+	if _, err := d.read(name); hasCode(err, api.CodeNotFound) {
 		return err
 	}
 	if err := os.Remove(file); err != nil {

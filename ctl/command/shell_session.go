@@ -16,14 +16,11 @@ func (in *invocation) editing() (*draft.Session, error) {
 	if in.desk == nil || in.desk.level != "configure" {
 		return nil, nil
 	}
+	var err error
 	if in.desk.session == nil {
-		base, err := in.committed()
-		if err != nil {
-			return nil, err
-		}
-		in.desk.session = draft.New(base.Revision, base.Configuration)
+		in.desk.session, err = in.freshSession()
 	}
-	return in.desk.session, nil
+	return in.desk.session, err
 }
 
 // uncommitted says whether the desk holds edits that the cluster has not heard of.

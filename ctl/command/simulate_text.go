@@ -65,6 +65,10 @@ func writeActions(b *strings.Builder, plan *scheduler.Result) {
 	if real == 0 {
 		b.WriteString("  nothing to do\n")
 	}
+	writeBlocked(b, plan)
+}
+
+func writeBlocked(b *strings.Builder, plan *scheduler.Result) {
 	for _, k := range plan.Blocked {
 		fmt.Fprintf(b, "  cannot %s %s%s: %s\n", k.Operation, k.Resource, on(k.Node), k.Text)
 	}
@@ -131,9 +135,7 @@ func writeRun(b *strings.Builder, a answer) {
 		fmt.Fprintf(b, "\nSimulation stopped after %s: %s. Active:\n", render.Plural(len(run.Steps), "transition"), run.Circles)
 	}
 	writePlacements(b, run.Rest.Initial)
-	for _, k := range run.Rest.Blocked {
-		fmt.Fprintf(b, "  cannot %s %s%s: %s\n", k.Operation, k.Resource, on(k.Node), k.Text)
-	}
+	writeBlocked(b, run.Rest)
 	b.WriteString("\nEffect on resources:\n")
 	if len(a.effects) == 0 {
 		b.WriteString("  no resource is affected\n")

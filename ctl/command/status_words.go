@@ -71,11 +71,7 @@ func (m more) write(w io.Writer, c *cib.CIB, paint render.Painter) error {
 			}
 			fmt.Fprintf(w, "  * Node %s:\n", n.Uname)
 			for _, a := range list {
-				kind := ""
-				if a.Transient {
-					kind = " (until reboot)"
-				}
-				fmt.Fprintf(w, "    * %s = %s%s\n", a.Name, shownValue(namedValue{Name: a.Name, Value: a.Value}), kind)
+				fmt.Fprintf(w, "    * %s = %s%s\n", a.Name, shownValue(a), a.lifetimeNote())
 			}
 		}
 	}

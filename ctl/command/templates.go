@@ -163,7 +163,7 @@ type templateReply struct {
 
 func (in *invocation) printTemplate(r *templates.Result) error {
 	for _, s := range r.Secrets {
-		in.printNotes([]string{"before you load this text, run `paceline secret set " + s.Name + "`"})
+		in.note("before you load this text, run `paceline secret set " + s.Name + "`")
 	}
 	if in.json() {
 		return in.writeJSON(templateReply{api.Schema, r.Text})
@@ -204,7 +204,7 @@ func (in *invocation) commitTemplate(t *templates.Template, r *templates.Result,
 func (in *invocation) awaitTemplate(r *templates.Result, deadline time.Time) error {
 	for _, node := range r.Devices {
 		if _, err := in.api.Fence(in.ctx, api.FenceRequest{Node: node, Action: "test"}); err != nil {
-			in.printNotes([]string{"the devices remain configured; after a repair, run `paceline fence test " + node + "`"})
+			in.note("the devices remain configured; after a repair, run `paceline fence test " + node + "`")
 			return err
 		}
 		if !in.json() {
@@ -214,7 +214,7 @@ func (in *invocation) awaitTemplate(r *templates.Result, deadline time.Time) err
 	progress := in.newWaitReporter()
 	for {
 		missing, err := in.templateMissing(r)
-		if errors.Is(err, &api.Error{Code: api.CodeNoCoordinator}) {
+		if hasCode(err, api.CodeNoCoordinator) {
 			missing, err = "there is no coordinator", nil
 		}
 		if err != nil || missing == "" {

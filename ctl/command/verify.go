@@ -299,6 +299,14 @@ func replacedBy(p api.AgentParameter) string {
 	return "use " + p.ReplacedBy
 }
 
+// suggestion is the hint for an unknown name: the nearest known one, or else fallback.
+func suggestion(name string, known []string, fallback string) string {
+	if near := cib.Near(name, known); near != "" {
+		return fmt.Sprintf("did you mean %q?", near)
+	}
+	return fallback
+}
+
 // deviceParameter holds a parameter against those that the cluster reads of every device. It reports whether it is one, or once was.
 func (k *checker) deviceParameter(r *cib.Resource, name string) bool {
 	table := cib.DeviceParameters()
@@ -317,10 +325,7 @@ func (k *checker) deviceParameter(r *cib.Resource, name string) bool {
 	if !strings.HasPrefix(name, "pcmk_") && name != "stonith-timeout" && name != "priority" {
 		return false
 	}
-	hint := "remove it; the devices of a fencing_topology level are used in the order listed"
-	if near := cib.Near(name, cib.Names(table)); near != "" {
-		hint = fmt.Sprintf("did you mean %q?", near)
-	}
+	hint := suggestion(name, cib.Names(table), "remove it; the devices of a fencing_topology level are used in the order listed")
 	k.add("parameter-without-effect", api.SeverityWarning, r, "params "+name, "it has no effect on a fence device", hint)
 	return true
 }
@@ -332,10 +337,7 @@ func (k *checker) unknownParameter(r *cib.Resource, a *api.Agent, name string, n
 	if strings.HasPrefix(name, "OCF_") || strings.HasPrefix(name, "trace_") || len(names) == 0 {
 		return // read by the cluster or by every agent; or the agent tells nothing of its parameters
 	}
-	hint := "run `paceline ra info " + a.Name + "` to list parameters"
-	if near := cib.Near(name, names); near != "" {
-		hint = fmt.Sprintf("did you mean %q?", near)
-	}
+	hint := suggestion(name, names, "run `paceline ra info "+a.Name+"` to list parameters")
 	k.add("unknown-parameter", api.SeverityWarning, r, "params "+name, "agent "+a.Name+" has no such parameter", hint)
 }
 
@@ -379,10 +381,7 @@ func (k *checker) operations(r *cib.Resource, a *api.Agent) {
 		configured[op.Name] = true
 		least, known := advice.of(op)
 		if !known && len(names) > 0 && !slices.Contains(names, op.Name) {
-			hint := ""
-			if near := cib.Near(op.Name, names); near != "" {
-				hint = fmt.Sprintf("did you mean %q?", near)
-			}
+			hint := suggestion(op.Name, names, "")
 			k.add("unknown-operation", api.SeverityWarning, r, "op "+op.Name, "agent "+a.Name+" has no such operation", hint)
 		}
 		k.timeout(r, op.Name, op.Timeout, least)

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"os/signal"
@@ -59,7 +58,7 @@ func (in *invocation) statuses(ctx context.Context, out chan<- seen) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if first || errors.Is(last, &api.Error{Code: api.CodeForbidden}) {
+		if first || hasCode(last, api.CodeForbidden) {
 			return last
 		}
 		if !send(seen{err: last}) || !clock.Sleep(ctx, watchPause) {
