@@ -23,9 +23,7 @@ func (in *invocation) knownAgents(s *draft.Session) error {
 		if old := before[r.ID]; name == "" || old != nil && agentOf(base, old) == name {
 			continue
 		}
-		if users[name] == nil {
-			order = append(order, name)
-		}
+		order = appendNew(order, name)
 		users[name] = append(users[name], r.ID)
 	}
 	if len(order) == 0 || in.c.Bool("allow-unknown-agent") {

@@ -30,7 +30,7 @@ func runAlertList(in *invocation) error {
 	}
 	in.staleness(st)
 	if in.json() {
-		return in.writeJSON(alertsReply{api.Schema, append([]api.AlertReceiver{}, st.Alerts...)})
+		return in.writeJSON(alertsReply{api.Schema, nonNil(st.Alerts)})
 	}
 	if len(st.Alerts) == 0 {
 		in.printf("no alerts are configured; add an email alert with `paceline configure alert ops mail to ADDRESS`\n")

@@ -42,11 +42,9 @@ func writeAudit(w io.Writer, paint render.Painter, r *api.AuditReply) {
 	for _, n := range r.Nodes {
 		fmt.Fprintf(w, "%s: %d records since %s%s\n", n.Name, n.Facts, n.From.Local().Format(auditTimes), clockText(n))
 	}
-	for _, v := range r.Violations {
-		fmt.Fprintf(w, "%s  %s  %s: %s\n", paint.Bad("VIOLATED"), v.Time.Local().Format(auditTimes), v.Rule, v.Detail)
-	}
 	broken := map[string]bool{}
 	for _, v := range r.Violations {
+		fmt.Fprintf(w, "%s  %s  %s: %s\n", paint.Bad("VIOLATED"), v.Time.Local().Format(auditTimes), v.Rule, v.Detail)
 		broken[v.Rule] = true
 	}
 	for _, x := range r.Rules {

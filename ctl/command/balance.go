@@ -35,12 +35,11 @@ func runBalance(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	r := balanceReply{Schema: api.Schema, Nodes: []whatif.Load{}, Moves: []whatif.Relocation{}}
 	moves, loads, err := whatif.Balance(state, time.Now())
 	if err != nil {
 		return fmt.Errorf("plan migrations: %w", err)
 	}
-	r.Moves, r.Nodes = append(r.Moves, moves...), append(r.Nodes, loads...)
+	r := balanceReply{Schema: api.Schema, Nodes: nonNil(loads), Moves: nonNil(moves)}
 	if !in.json() {
 		in.printBalance(r)
 	}

@@ -95,24 +95,16 @@ func (c *command) synopsis() string {
 
 // check refuses a wrong number of arguments.
 func (c *command) check(args []string) error {
-	least, most := 0, len(c.args)
-	for _, a := range c.args {
-		if !a.optional {
-			least++
-		}
-		if a.repeat {
-			most = -1
-		}
-	}
+	required := filter(c.args, func(a arg) bool { return !a.optional })
+	surplus := len(args) > len(c.args) && !slices.ContainsFunc(c.args, func(a arg) bool { return a.repeat })
 	usage := "usage: paceline " + strings.TrimSpace(c.path+" "+c.synopsis())
 	switch {
-	case len(args) < least:
-		missing := filter(c.args, func(a arg) bool { return !a.optional })
-		return usagef("paceline %s: missing %s", c.path, missing[len(args)].name).withHint(usage)
-	case most >= 0 && len(args) > most && c.readsSecret:
+	case len(args) < len(required):
+		return usagef("paceline %s: missing %s", c.path, required[len(args)].name).withHint(usage)
+	case surplus && c.readsSecret:
 		return usagef("paceline %s: too many arguments: the secret is read from standard input or a prompt, because other users can see a command line", c.path).withHint(usage)
-	case most >= 0 && len(args) > most:
-		return usagef("paceline %s: unexpected argument %q", c.path, args[most]).withHint(usage)
+	case surplus:
+		return usagef("paceline %s: unexpected argument %q", c.path, args[len(c.args)]).withHint(usage)
 	}
 	return nil
 }
@@ -142,7 +134,7 @@ func newApp(s Streams) *cli.App {
 			continue
 		}
 		c := &cli.Command{Name: l.name, Usage: l.short, OnUsageError: app.OnUsageError, HideHelpCommand: true}
-		c.Action = func(ctx *cli.Context) error { return cli.ShowSubcommandHelp(ctx) }
+		c.Action = cli.ShowSubcommandHelp
 		for i := range l.commands {
 			row := &l.commands[i]
 			c.Subcommands = append(c.Subcommands, row.command(s, strings.TrimPrefix(row.path, l.name+" ")))
@@ -243,9 +235,6 @@ func arrange(app *cli.App, args []string) ([]string, error) {
 	path := ""
 	if len(rest) > 0 && (rest[0] == "--version" || rest[0] == "-v") {
 		rest = append([]string{"version"}, rest[1:]...)
-	}
-	if rest := args[1:]; len(rest) > 1 && rest[0] == "help" {
-		return arrange(app, append(append([]string{args[0]}, rest[1:]...), "--help")) // help X is X --help
 	}
 	for len(rest) > 0 && len(list) > 0 {
 		word := rest[0]

@@ -89,12 +89,7 @@ func candidatesInShell(ctx context.Context, k *facts, level string, before []str
 	}
 	switch before[0] {
 	case "cd":
-		var out []shell.Candidate
-		for _, c := range here("") {
-			if slices.Contains(levelNames(), c.Word) {
-				out = append(out, c)
-			}
-		}
+		out := filter(here(""), func(c shell.Candidate) bool { return slices.Contains(levelNames(), c.Word) })
 		return append(out, shell.Candidate{Word: "..", Text: "the parent level"})
 	case "help":
 		before = before[1:]

@@ -190,22 +190,15 @@ func agentCandidates(names []string, last string) []shell.Candidate {
 
 // classCandidates lists classes, and providers with their class.
 func classCandidates(names []string) []shell.Candidate {
-	var out []shell.Candidate
-	seen := map[string]bool{}
-	add := func(word string) {
-		if !seen[word] {
-			seen[word] = true
-			out = append(out, shell.Candidate{Word: word})
-		}
-	}
+	var words []string
 	for _, name := range names {
 		parts := strings.SplitN(name, ":", 3)
-		add(parts[0])
+		words = appendNew(words, parts[0])
 		if parts[0] == "ocf" && len(parts) == 3 {
-			add(parts[0] + ":" + parts[1])
+			words = appendNew(words, "ocf:"+parts[1])
 		}
 	}
-	return out
+	return choices(words...)
 }
 
 // objectCandidates are the objects of a configuration that have a name of their own.

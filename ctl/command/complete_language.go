@@ -79,12 +79,12 @@ func (l *languageLine) candidates() []shell.Candidate {
 		if n == 1 {
 			return scores()
 		}
-		return append(l.withSuffix(argResource, roleSuffixes), shell.Candidate{Word: "node-attribute="})
+		return append(l.withSuffix(roleSuffixes), shell.Candidate{Word: "node-attribute="})
 	case "order":
 		if n == 1 {
 			return choices("Mandatory:", "Optional:", "Serialize:")
 		}
-		return append(l.withSuffix(argResource, actionSuffixes), shell.Candidate{Word: "symmetrical="})
+		return append(l.withSuffix(actionSuffixes), shell.Candidate{Word: "symmetrical="})
 	case "rsc_ticket":
 		if n == 1 {
 			var out []shell.Candidate
@@ -93,7 +93,7 @@ func (l *languageLine) candidates() []shell.Candidate {
 			}
 			return out
 		}
-		return append(l.withSuffix(argResource, roleSuffixes), choices("loss-policy=stop", "loss-policy=demote", "loss-policy=fence", "loss-policy=freeze")...)
+		return append(l.withSuffix(roleSuffixes), choices("loss-policy=stop", "loss-policy=demote", "loss-policy=fence", "loss-policy=freeze")...)
 	case "tag":
 		return l.named(argObject)
 	case "alert":
@@ -132,10 +132,10 @@ func (l *languageLine) named(kind argKind) []shell.Candidate {
 }
 
 // withSuffix offers names, and once one is there with a colon behind it, what may stand behind the colon.
-func (l *languageLine) withSuffix(kind argKind, suffixes []string) []shell.Candidate {
+func (l *languageLine) withSuffix(suffixes []string) []shell.Candidate {
 	name, _, open := strings.Cut(l.last, ":")
 	if !open {
-		return l.named(kind)
+		return l.named(argResource)
 	}
 	var out []shell.Candidate
 	for _, s := range suffixes {
@@ -201,7 +201,7 @@ func (l *languageLine) sections(a *api.Agent) []shell.Candidate {
 		}
 		out = l.operation(a, inside[0])
 	}
-	if !strings.Contains(l.last, "=") && len(inside) > 0 || section == "params" && from == 0 || section == "meta" && from == 0 {
+	if !strings.Contains(l.last, "=") && len(inside) > 0 || from == 0 {
 		out = append(out, words...)
 	}
 	return out

@@ -307,9 +307,7 @@ func (in *invocation) foreign(conf *cib.Configuration) []string {
 			out = append(out, fmt.Sprintf("%s: %s; %s", r.ID, p.problem(name), p.hint(pairs)))
 			continue
 		}
-		if missing[name] == nil {
-			order = append(order, name)
-		}
+		order = appendNew(order, name)
 		missing[name] = append(missing[name], r.ID)
 	}
 	for _, name := range order {
@@ -331,9 +329,7 @@ func importReport(w io.Writer, conf *cib.Configuration, left int, unlike []strin
 		if strings.HasPrefix(uncommented(o.Text), "xml ") {
 			asXML++
 		}
-		if counts[k] == 0 {
-			order = append(order, k)
-		}
+		order = appendNew(order, k)
 		counts[k]++
 	}
 	fmt.Fprintln(w, "Objects to import:")

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,10 +32,7 @@ func (s Streams) shadowInUse() string {
 	if s.chosen == liveCopy {
 		return ""
 	}
-	if s.chosen != "" {
-		return s.chosen
-	}
-	if name := s.Getenv("PACELINE_SHADOW"); name != "" {
+	if name := cmp.Or(s.chosen, s.Getenv("PACELINE_SHADOW")); name != "" {
 		return name
 	}
 	d, err := s.shadows()
@@ -89,8 +87,7 @@ func (in *invocation) looking() (*draft.Session, error) {
 
 // lastKnown warns that what follows is old knowledge.
 func (in *invocation) lastKnown(err error) {
-	e := (*api.Error)(nil)
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		fmt.Fprintf(in.Err, "warning: showing the last state known to this node: %s\n", e.Why)
 	}
 }

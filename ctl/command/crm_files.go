@@ -248,11 +248,9 @@ func runObject(word string, change func(*cib.Configuration, string) (*cib.Config
 		return in.reconfigure(message, func(base *cib.Configuration) (*cib.Configuration, []string, error) {
 			next, notes, err := change(base, line)
 			if err != nil {
-				var list crm.Errors
-				if errors.As(err, &list) {
-					for _, e := range list {
-						e.Line -= above
-					}
+				list, _ := errors.AsType[crm.Errors](err)
+				for _, e := range list {
+					e.Line -= above
 				}
 				return nil, nil, mistakes("the command line", err)
 			}

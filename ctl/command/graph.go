@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"io"
@@ -28,9 +29,7 @@ func runGraph(in *invocation) error {
 			file = w
 		}
 	}
-	if f := in.c.String("output"); f != "" {
-		form = f
-	}
+	form = cmp.Or(in.c.String("output"), form)
 	if form != "dot" && form != "svg" {
 		return usagef("paceline configure graph: unknown format %q: expected dot or svg", form)
 	}
@@ -103,10 +102,7 @@ func drawingOf(c *cib.Configuration) *drawing {
 }
 
 func boxOf(c *cib.Configuration, r *cib.Resource) *box {
-	b := &box{id: r.ID, note: agentOf(c, r)}
-	if b.note == "" {
-		b.note = string(r.Kind)
-	}
+	b := &box{id: r.ID, note: cmp.Or(agentOf(c, r), string(r.Kind))}
 	for _, child := range r.Children {
 		b.inside = append(b.inside, boxOf(c, child))
 	}

@@ -40,11 +40,8 @@ var historyCommand = command{
 // runTimeline tells what happened. Beside its own words it takes those of crmsh's history level that mean the same.
 func runTimeline(in *invocation) error {
 	act, rest := in.arg(0), in.arg(1)
-	if (act == "transition" || act == "latest") && rest == "" {
-		rest = "last"
-	}
 	if act == "transition" || act == "latest" {
-		act = "show"
+		act, rest = "show", cmp.Or(rest, "last")
 	}
 	switch act {
 	case "", "events", "log", "info":
@@ -85,10 +82,7 @@ const timelineAll = 5000
 
 // showTimeline prints the newest n events, or as many as --last says, that concern a node or resource and that keep, if set, chooses.
 func (in *invocation) showTimeline(n int, node, resource string, keep func(api.TimelineEvent) bool) error {
-	if last := in.c.Int("last"); last != 0 {
-		n = last
-	}
-	t, err := in.api.Timeline(in.ctx, n, node, resource)
+	t, err := in.api.Timeline(in.ctx, cmp.Or(in.c.Int("last"), n), node, resource)
 	if err != nil {
 		return err
 	}
@@ -131,7 +125,7 @@ func firstFew(list []string) []string {
 // eventText says what happened, in one line.
 func eventText(e api.TimelineEvent) string {
 	kept := ""
-	if e.Keeper != "" && e.Kind == timeline.Transition {
+	if e.Keeper != "" {
 		kept = " (stored on " + e.Keeper + ")"
 	}
 	switch e.Kind {

@@ -41,8 +41,7 @@ func (in *invocation) valueAct() (valueAct, error) {
 		if name, value, ok := strings.Cut(v.name, "="); ok && len(in.args) == 3 { // NAME=VALUE is what many type
 			v.name, v.value = name, &value
 		} else if len(in.args) == 4 {
-			value := in.arg(3)
-			v.value = &value
+			v.value = new(in.arg(3))
 		} else {
 			return usage("missing value")
 		}

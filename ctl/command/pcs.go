@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -390,17 +391,11 @@ func translateForeign(typed []string) string {
 	}
 	switch typed[0] {
 	case "pcs":
-		if answer := translate(pcsWords, typed[1:]); answer != "" {
-			return answer
-		}
-		return "`paceline " + lineOf(typed[1:]) + "`"
+		return cmp.Or(translate(pcsWords, typed[1:]), "`paceline "+lineOf(typed[1:])+"`")
 	case "crm":
 		return "`paceline " + lineOf(typed[1:]) + "`"
 	}
-	if answer := translate(toolWords, typed); answer != "" {
-		return answer
-	}
-	return translate(pcsWords, typed)
+	return cmp.Or(translate(toolWords, typed), translate(pcsWords, typed))
 }
 
 // rejectPcsOp rejects pcs's `resource op`, which would be taken as an abbreviation of `resource operations`.

@@ -125,7 +125,7 @@ func (in *invocation) printPlan(p *planned) {
 	if len(p.Effects) > 0 {
 		in.printf("\nEffect on resources:\n")
 		for _, e := range p.Effects {
-			in.printf("  %s\n", e.text())
+			in.printf("  %s\n", e.Text(outageText(e.estimate)))
 		}
 	}
 	if !p.Settles {
@@ -133,11 +133,6 @@ func (in *invocation) printPlan(p *planned) {
 	}
 	render.Problems(in.Err, p.Problems)
 	in.printNotes(p.Notes)
-}
-
-// text tells an effect: "web moves from node1 to node2, with an outage of about 2s, at most 40s".
-func (e planEffect) text() string {
-	return e.Text(outageText(e.estimate))
 }
 
 // outageText tells an estimate: "about 2.5s, at most 40s".

@@ -210,14 +210,14 @@ func (p *program) script(ctx context.Context, name string, r io.Reader, level st
 			if first {
 				return report(p.Streams, p.once(ctx, p.Streams, append(words(level), "--help")))
 			}
-			return p.endScript(ctx, s)
+			return report(s, p.leave(ctx, s))
 		}
 		if s.place, s.comment = place, lines.Comment(); err == nil {
 			err = p.line(ctx, s, line)
 		}
 		switch {
 		case errors.Is(err, errQuit):
-			return p.endScript(ctx, s)
+			return report(s, p.leave(ctx, s))
 		case err != nil:
 			status := report(s, err)
 			if d.uncommitted() {
@@ -226,10 +226,6 @@ func (p *program) script(ctx context.Context, name string, r io.Reader, level st
 			return status
 		}
 	}
-}
-
-func (p *program) endScript(ctx context.Context, s Streams) int {
-	return report(s, p.leave(ctx, s))
 }
 
 // interactive talks to a person at a terminal, until they leave.

@@ -49,8 +49,8 @@ func runClasses(in *invocation) error {
 			list = append(list, class{Class: c})
 		}
 		list[i].Agents++
-		if p != "" && !slices.Contains(list[i].Providers, p) {
-			list[i].Providers = append(list[i].Providers, p)
+		if p != "" {
+			list[i].Providers = appendNew(list[i].Providers, p)
 		}
 	}
 	if in.json() {
@@ -82,16 +82,12 @@ func runAgents(in *invocation) error {
 		return err
 	}
 	class, provider, _ := strings.Cut(in.arg(0), ":")
-	if in.arg(1) != "" {
-		provider = in.arg(1)
-	}
+	provider = cmp.Or(in.arg(1), provider)
 	var classes []string
 	list := []string{}
 	for _, name := range reply.Agents {
 		c, p, kind := agentName(name)
-		if !slices.Contains(classes, c) {
-			classes = append(classes, c)
-		}
+		classes = appendNew(classes, c)
 		switch {
 		case c != class || provider != "" && p != provider:
 		case p != "" && provider == "":
@@ -251,10 +247,8 @@ func runAgentValidate(in *invocation) error {
 		if !ok {
 			return usagef("invalid parameter %q: expected NAME=VALUE", w)
 		}
-		if w != "params" {
-			given[name] = value
-			order = append(order, name)
-		}
+		given[name] = value
+		order = append(order, name)
 	}
 	problems := checkParams(a, order, given)
 	if in.json() {
@@ -296,11 +290,7 @@ func checkParams(a *api.AgentReply, order []string, given map[string]string) []a
 			continue
 		}
 		if p.Deprecated {
-			hint := ""
-			if p.ReplacedBy != "" {
-				hint = "use " + p.ReplacedBy
-			}
-			add(api.SeverityWarning, p.Name, "this parameter is deprecated", hint)
+			add(api.SeverityWarning, p.Name, "this parameter is deprecated", replacedBy(p))
 		}
 		if what := unfit(p, value); what != "" {
 			add(api.SeverityError, p.Name, what, "")

@@ -47,12 +47,9 @@ func runAgentTest(in *invocation) error {
 	return in.testAgent(in.arg(0), params)
 }
 
-// ocfRoot is where OCF agents are installed.
-func (in *invocation) ocfRoot() string { return cmp.Or(in.Getenv("OCF_ROOT"), "/usr/lib/ocf") }
-
 // testAgent runs an agent in all the ways that a cluster does, and tells what is wrong with it.
 func (in *invocation) testAgent(name string, params map[string]string) error {
-	root := in.ocfRoot()
+	root := cmp.Or(in.Getenv("OCF_ROOT"), "/usr/lib/ocf")
 	report, err := conformance.Check(in.ctx, conformance.Config{
 		Path: agentFile(root, name), Params: params, OCFRoot: root, Timeout: in.c.Duration("timeout"),
 	})
@@ -98,10 +95,7 @@ var raNewCommand = command{
 }
 
 func runAgentNew(in *invocation) error {
-	name, language := in.arg(0), in.c.String("lang")
-	if language == "" {
-		language = scaffold.Languages[0]
-	}
+	name, language := in.arg(0), cmp.Or(in.c.String("lang"), scaffold.Languages[0])
 	dir := "."
 	if language == "go" {
 		dir = name

@@ -3,6 +3,7 @@ package command
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
@@ -178,11 +179,7 @@ func writeBundle(file, folder string, files []reportFile, now time.Time) error {
 		}
 		return e
 	}
-	err = bundle(f, folder, files, now)
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err := cmp.Or(bundle(f, folder, files, now), f.Close()); err != nil {
 		os.Remove(file)
 		return api.Errorf(api.CodeFailed, what, "%v", err)
 	}

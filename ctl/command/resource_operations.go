@@ -74,10 +74,7 @@ var opStatusNames = map[string]string{
 }
 
 func opStatus(number string) string {
-	if name, ok := opStatusNames[number]; ok {
-		return name
-	}
-	return "status " + number
+	return cmp.Or(opStatusNames[number], "status "+number)
 }
 
 var resourceOperationsCommand = command{
@@ -263,11 +260,7 @@ func (in *invocation) showFailcount(id, node string) error {
 		}{api.Schema, list})
 	}
 	if len(list) == 0 {
-		where := ""
-		if node != "" {
-			where = " on " + node
-		}
-		in.printf("%s has not failed%s: fail count 0\n", id, where)
+		in.printf("%s has not failed%s: fail count 0\n", id, on(node))
 	}
 	for _, f := range list {
 		text := fmt.Sprintf("%s on %s: fail count %s", f.Resource, f.Node, f.Count)

@@ -273,15 +273,14 @@ func runLocate(in *invocation) error {
 	}
 	in.staleness(st)
 	for _, l := range list {
-		if len(l.Nodes) == 0 {
-			if runs, where := active(l.Role, nil); runs {
-				in.printf("%s is running on %s\n", l.Resource, where)
-			} else {
-				in.printf("%s is not running\n", l.Resource)
-			}
-			continue
+		switch runs, where := active(l.Role, nil); {
+		case len(l.Nodes) > 0:
+			in.printf("%s is running on: %s\n", l.Resource, strings.Join(l.Nodes, " "))
+		case runs:
+			in.printf("%s is running on %s\n", l.Resource, where)
+		default:
+			in.printf("%s is not running\n", l.Resource)
 		}
-		in.printf("%s is running on: %s\n", l.Resource, strings.Join(l.Nodes, " "))
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func (j *restoreJob) locate(o *restore.Options) error {
 	if err != nil {
 		return err
 	}
-	reply, err := j.api.Configuration(j.ctx, 0)
+	reply, err := j.committed()
 	if err != nil {
 		return err
 	}

@@ -48,15 +48,10 @@ func choose(c, base *cib.Configuration, words []string) (*selection, error) {
 		if err != nil {
 			return nil, err
 		}
-		switch {
-		case s.all || !and:
+		if s.all || !and {
 			maps.Copy(s.keys, found)
-		default:
-			for k := range s.keys {
-				if !found[k] {
-					delete(s.keys, k)
-				}
-			}
+		} else {
+			maps.DeleteFunc(s.keys, func(k string, _ bool) bool { return !found[k] })
 		}
 		s.all, and = false, false
 	}
@@ -228,9 +223,9 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 		}
 		return false
 	}
-	out.Options = filter(c.Options, func(s cib.NVSet) bool { return want(s.ID) })
-	out.RscDefaults = filter(c.RscDefaults, func(s cib.NVSet) bool { return want(s.ID) })
-	out.OpDefaults = filter(c.OpDefaults, func(s cib.NVSet) bool { return want(s.ID) })
+	out.Options = withID(c.Options, want)
+	out.RscDefaults = withID(c.RscDefaults, want)
+	out.OpDefaults = withID(c.OpDefaults, want)
 	out.Nodes = filter(c.Nodes, func(n *cib.Node) bool { return want(n.Uname) || want(n.ID) })
 	taken := map[string]bool{}
 	for r, parent := range c.Walk() {
@@ -241,21 +236,25 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 			out.Resources = append(out.Resources, r)
 		}
 	}
-	out.Templates = filter(c.Templates, func(r *cib.Resource) bool { return want(r.ID) })
-	out.Constraints = filter(c.Constraints, func(x *cib.Constraint) bool { return want(x.ID()) })
+	out.Templates = withID(c.Templates, want)
+	out.Constraints = withID(c.Constraints, want)
 	topology := want("fencing_topology") && len(c.Topology) > 0
 	out.Topology = filter(c.Topology, func(l cib.FencingLevel) bool { return want(l.ID) || want(l.Target) || topology })
-	out.Tags = filter(c.Tags, func(t cib.Tag) bool { return want(t.ID) })
-	out.ACLs.Roles = filter(c.ACLs.Roles, func(r cib.ACLRole) bool { return want(r.ID) })
-	out.ACLs.Targets = filter(c.ACLs.Targets, func(t cib.ACLTarget) bool { return want(t.ID) })
-	out.ACLs.Groups = filter(c.ACLs.Groups, func(t cib.ACLTarget) bool { return want(t.ID) })
-	out.Alerts = filter(c.Alerts, func(a cib.Alert) bool { return want(a.ID) })
+	out.Tags = withID(c.Tags, want)
+	out.ACLs.Roles = withID(c.ACLs.Roles, want)
+	out.ACLs.Targets = withID(c.ACLs.Targets, want)
+	out.ACLs.Groups = withID(c.ACLs.Groups, want)
+	out.Alerts = withID(c.Alerts, want)
 	for _, id := range ids {
 		if !found[id] {
 			return nil, notThere("object", id, "run `paceline configure show` to list all objects")
 		}
 	}
 	return out, nil
+}
+
+func withID[T cib.Keyed](list []T, want func(id string) bool) []T {
+	return filter(list, func(object T) bool { return want(object.Key()) })
 }
 
 func filter[T any](list []T, keep func(T) bool) []T {
@@ -266,4 +265,12 @@ func filter[T any](list []T, keep func(T) bool) []T {
 		}
 	}
 	return out
+}
+
+// appendNew appends word unless the list has it.
+func appendNew(list []string, word string) []string {
+	if slices.Contains(list, word) {
+		return list
+	}
+	return append(list, word)
 }

@@ -85,7 +85,7 @@ func fullPath(app *cli.App, level string, list []string) ([]string, error) {
 	}
 	_, err = find(at.Subcommands, level, list[0])
 	var use *usageError
-	if err == nil || !errors.As(err, &use) || !use.unknown {
+	if !errors.As(err, &use) || !use.unknown {
 		return append([]string{level}, list...), nil // an ambiguous word is told of as such
 	}
 	if _, rootErr := find(app.Commands, "", list[0]); rootErr == nil {
@@ -110,10 +110,7 @@ func (p *program) cd(ctx context.Context, s Streams, rest []string) error {
 	if len(rest) > 1 {
 		return usagef("cd: unexpected argument %q", rest[1])
 	}
-	path := ""
-	if len(rest) == 1 {
-		path = rest[0]
-	}
+	path := strings.Join(rest, "")
 	level := s.desk.level
 	if path == "" || strings.HasPrefix(path, "/") {
 		level = ""
@@ -140,11 +137,8 @@ func (p *program) cd(ctx context.Context, s Streams, rest []string) error {
 // ls lists what can be typed here.
 func (p *program) ls(s Streams) error {
 	var list []shell.Candidate
-	for _, c := range here(s.desk.level) {
+	for _, c := range slices.Concat(here(s.desk.level), navigation) {
 		list = append(list, shell.Candidate{Word: c.Word})
-	}
-	for _, n := range navigation {
-		list = append(list, shell.Candidate{Word: n.Word})
 	}
 	_, err := s.Out.Write(shell.Listing(list, 0))
 	return err

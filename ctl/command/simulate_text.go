@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -196,12 +197,12 @@ func on(node string) string {
 
 // afterText lists the actions that one waits for; marks, which nobody carries out, are looked through.
 func afterText(g *transition.Graph, a *transition.Action) string {
-	var ids []int
+	var ids []string
 	for _, b := range g.RealBefore(a) {
-		ids = append(ids, b.ID)
+		ids = append(ids, strconv.Itoa(b.ID))
 	}
 	if len(ids) == 0 {
 		return ""
 	}
-	return " (after " + strings.Trim(strings.Join(strings.Fields(fmt.Sprint(ids)), ", "), "[]") + ")"
+	return " (after " + strings.Join(ids, ", ") + ")"
 }

@@ -57,11 +57,12 @@ ISO 8601: P7D, 2031-03-04 10:00:00.`},
 }
 
 func topicNamed(name string) (topic, bool) {
-	i := slices.IndexFunc(topics, func(t topic) bool { return t.name == name })
-	if i < 0 {
-		return topic{}, false
+	for _, t := range topics {
+		if t.name == name {
+			return t, true
+		}
 	}
-	return topics[i], true
+	return topic{}, false
 }
 
 func topicNames() []shell.Candidate {
@@ -96,15 +97,11 @@ func meantCommand(level, word string) string {
 	if near := cib.Near(word, names); near != "" {
 		return strings.TrimSpace(level + " " + near)
 	}
-	var found []string
 	for i := range table {
 		at, name, nested := strings.Cut(table[i].path, " ")
 		if nested && at != level && (name == word || slices.Contains(table[i].aliases, word)) {
-			found = append(found, table[i].path)
+			return table[i].path
 		}
-	}
-	if len(found) > 0 {
-		return found[0]
 	}
 	return ""
 }

@@ -46,7 +46,7 @@ func runValidateAll(in *invocation) error {
 	}
 	k := newChecker(c, in.agents(c, []*cib.Resource{r}))
 	k.primitive(r)
-	return in.problemsFound(append([]api.Problem{}, k.list...))
+	return in.problemsFound(nonNil(k.list))
 }
 
 var configureRsctestCommand = command{

@@ -145,10 +145,8 @@ func check(c *cib.Configuration, agents catalogue) []api.Problem {
 		out = append(out, extension.ConfigurationProblem(p))
 	}
 	k := newChecker(c, agents)
-	for r := range c.Walk() {
-		if r.Kind == cib.KindPrimitive {
-			k.primitive(r)
-		}
+	for _, r := range c.Primitives() {
+		k.primitive(r)
 	}
 	k.fencing()
 	k.deviceConflicts()
@@ -165,12 +163,7 @@ func (in *invocation) doubts(s *draft.Session) []api.Problem {
 	for _, d := range cibxml.Diff(base, next) {
 		changed[d.Object] = true
 	}
-	var touched []*cib.Resource
-	for r := range next.Walk() {
-		if r.Kind == cib.KindPrimitive && changed["primitive "+strconv.Quote(r.ID)] {
-			touched = append(touched, r)
-		}
-	}
+	touched := filter(next.Primitives(), func(r *cib.Resource) bool { return changed["primitive "+strconv.Quote(r.ID)] })
 	k := newChecker(next, in.agents(next, touched))
 	for _, r := range touched {
 		k.primitive(r)
@@ -257,7 +250,7 @@ func (k *checker) parameters(r *cib.Resource, a *api.Agent) {
 		known[p.Name] = p
 	}
 	given := map[string]bool{}
-	for i, pair := range k.params(r) {
+	for _, pair := range k.params(r) {
 		name, value, ok := k.index.Pair(&pair)
 		if name == "" || !ok {
 			continue
@@ -278,11 +271,11 @@ func (k *checker) parameters(r *cib.Resource, a *api.Agent) {
 		key := a.Name + " " + name + " " + value
 		if other := k.unique[key]; p.Unique && first && other != "" && other != r.ID {
 			k.add("not-unique", api.SeverityWarning, r, "params "+name, fmt.Sprintf("%q is also used by %s; the agent requires a unique value", value, other), "")
-		} else if i >= 0 && p.Unique {
+		} else if p.Unique {
 			k.unique[key] = r.ID
 		}
 	}
-	if len(r.Params) > 0 && slices.ContainsFunc(r.Params, func(s cib.NVSet) bool { return k.index.Set(&s) == nil }) {
+	if slices.ContainsFunc(r.Params, func(s cib.NVSet) bool { return k.index.Set(&s) == nil }) {
 		return // the reference is told as wrong already; what it would give is not known
 	}
 	for _, p := range a.Parameters {

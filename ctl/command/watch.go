@@ -77,9 +77,7 @@ func (in *invocation) watchStatus(view render.View) error {
 	go func() { done <- in.statuses(ctx, feed) }()
 	tty, _ := in.In.(*os.File)
 	if in.Terminal && !in.json() && tty != nil && in.Getenv("TERM") != "dumb" && in.Getenv("TERM") != "" {
-		err := in.fullScreen(ctx, view, tty, feed, done)
-		cancel()
-		return err
+		return in.fullScreen(ctx, view, tty, feed, done)
 	}
 	for {
 		select {
