@@ -325,10 +325,7 @@ func (a *attributeCall) show(c *call, o *options, section string, list []api.Att
 	if a.name != "" {
 		list = list[:1]
 	}
-	id := ""
-	if a.id != "" {
-		id = "id=" + a.id + " "
-	}
+	id := unless(a.id == "", "id="+a.id+" ")
 	for _, v := range list {
 		e := element("attribute", "name", v.Name, "value", v.Value, "scope", section)
 		if a.quiet {
@@ -355,7 +352,7 @@ func (a *attributeCall) configured(c *call, o *options) error {
 	case a.pattern != nil:
 		return fail(exitUsage, "--pattern requires --query or --lifetime reboot")
 	case !a.utilization:
-		return c.edit(func(root *etree.Element) error { return a.setDefault(root) })
+		return c.edit(a.setDefault)
 	default:
 		r := api.ValueRequest{Section: api.SectionUtilization, Name: a.name, Message: "set by " + c.origin(), Yes: true}
 		if a.command == "update" {
@@ -419,10 +416,9 @@ func (a *attributeCall) setDefault(root *etree.Element) error {
 		return nil
 	}
 	if into == nil {
-		into = all.CreateElement("meta_attributes")
-		into.CreateAttr("id", cmp.Or(a.set, a.kind+"-options"))
+		into = addElement(all, "meta_attributes", "id", cmp.Or(a.set, a.kind+"-options"))
 	}
-	into.AddChild(element("nvpair", "id", get(into, "id")+"-"+a.name, "name", a.name, "value", a.update))
+	addElement(into, "nvpair", "id", get(into, "id")+"-"+a.name, "name", a.name, "value", a.update)
 	return nil
 }
 

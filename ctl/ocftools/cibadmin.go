@@ -14,7 +14,6 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/xpath"
-	"paceline/resources"
 )
 
 // scopes are the valid values of --scope.
@@ -73,9 +72,9 @@ func cibAdmin(c *call) error {
 		return fail(exitUsage, "invalid --scope %s: expected one of %s", a.scope, strings.Join(scopes, ", "))
 	}
 	if o.has("timeout") {
-		d, err := resources.ParseDuration(strings.TrimSpace(a.timeout))
-		if err != nil || d <= 0 {
-			return fail(exitUsage, "invalid --timeout %s: expected a duration", a.timeout)
+		d, err := timeoutOf(a.timeout)
+		if err != nil {
+			return err
 		}
 		var cancel context.CancelFunc
 		c.ctx, cancel = context.WithTimeout(c.ctx, min(d, budget))

@@ -46,20 +46,17 @@ func (s pairSets) put(name string, value *string) {
 		return
 	}
 	if len(sets) == 0 {
-		sets = append(sets, element(s.tag, "id", s.id))
-		s.owner.AddChild(sets[0])
+		sets = append(sets, addElement(s.owner, s.tag, "id", s.id))
 	}
 	sets[0].AddChild(element("nvpair", "id", cib.FitID(get(sets[0], "id")+"-"+name), "name", name, "value", *value))
 }
 
 // child returns the child with that tag, which it adds if it is missing.
 func child(parent *etree.Element, tag string, attributes ...string) *etree.Element {
-	e := parent.SelectElement(tag)
-	if e == nil {
-		e = element(tag, attributes...)
-		parent.AddChild(e)
+	if e := parent.SelectElement(tag); e != nil {
+		return e
 	}
-	return e
+	return addElement(parent, tag, attributes...)
 }
 
 // nodeElement finds a node, or its state, by name. An empty name is this machine's.

@@ -124,9 +124,7 @@ func addressable(a, b *etree.Element) bool {
 func compareElements(patch, a, b *etree.Element) {
 	path := pathOf(a)
 	change := func(operation, path string, position int) *etree.Element {
-		e := element("change", "operation", operation, "path", path, unless(position < 0, "position"), strconv.Itoa(position))
-		patch.AddChild(e)
-		return e
+		return addElement(patch, "change", "operation", operation, "path", path, unless(position < 0, "position"), strconv.Itoa(position))
 	}
 	if list := attributeChanges(a, b); len(list.Child) > 0 {
 		e, result := change("modify", path, -1), etree.NewElement(b.Tag)
@@ -204,12 +202,12 @@ func attributeChanges(a, b *etree.Element) *etree.Element {
 	list := element("change-list")
 	for _, attr := range b.Attr {
 		if was := a.SelectAttr(attr.FullKey()); was == nil || was.Value != attr.Value {
-			list.AddChild(element("change-attr", "name", attr.FullKey(), "operation", "set", "value", attr.Value))
+			addElement(list, "change-attr", "name", attr.FullKey(), "operation", "set", "value", attr.Value)
 		}
 	}
 	for _, attr := range a.Attr {
 		if b.SelectAttr(attr.FullKey()) == nil {
-			list.AddChild(element("change-attr", "name", attr.FullKey(), "operation", "unset"))
+			addElement(list, "change-attr", "name", attr.FullKey(), "operation", "unset")
 		}
 	}
 	return list

@@ -96,13 +96,11 @@ func crmFencePeer(c *call) error {
 		case v.Refused:
 			return c.finishFencing(d, failure{code: exitError})
 		}
-		select {
-		case <-time.After(pause):
-			pause = min(2*pause, askRarely)
-		case <-c.ctx.Done():
+		if !clock.Sleep(c.ctx, pause) {
 			c.log(d.resource + ": cannot guarantee that the peer will not be promoted; writes stay frozen")
 			return c.finishFencing(d, failure{code: exitError})
 		}
+		pause = min(2*pause, askRarely)
 	}
 }
 

@@ -93,8 +93,11 @@ func decodeEdited(root *etree.Element) (*cib.CIB, error) {
 // parentFor returns the parent of a new object, as --xpath or --scope selects it. It creates a missing section.
 func (a *cibCall) parentFor(root *etree.Element) (*etree.Element, error) {
 	found, err := a.find(root)
-	if err != nil || len(found) > 0 {
-		return slices.Concat(found, []*etree.Element{nil})[0], err
+	if err != nil {
+		return nil, err
+	}
+	if len(found) > 0 {
+		return found[0], nil
 	}
 	conf := root.SelectElement("configuration")
 	if a.xpath != "" || conf == nil {

@@ -44,10 +44,7 @@ func crmFailcount(c *call) error {
 		if err != nil {
 			return err
 		}
-		of := ""
-		if operation != "" {
-			of = fmt.Sprintf("%s_%d", operation, every.Milliseconds())
-		}
+		of := unless(operation == "", fmt.Sprintf("%s_%d", operation, every.Milliseconds()))
 		value := failures(reply.Attributes, rsc, of)
 		if quiet {
 			fmt.Fprintln(c.stdout, value)

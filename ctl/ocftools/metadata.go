@@ -1,7 +1,6 @@
 package ocftools
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -107,7 +106,7 @@ func metadataOf(ctx context.Context, g *resources.Registry, a resources.Agent) (
 func parseMetadata(b []byte) (*etree.Element, error) {
 	d := etree.NewDocument()
 	d.ReadSettings.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
-	if _, err := d.ReadFrom(bytes.NewReader(b)); err != nil || d.Root() == nil {
+	if err := d.ReadFromBytes(b); err != nil || d.Root() == nil {
 		return nil, fmt.Errorf("invalid metadata: %w", cmp.Or(err, errors.New("no XML")))
 	}
 	return d.Root(), nil
@@ -179,9 +178,7 @@ func optionsOf(daemon string) func() []cib.Known {
 
 func describe(e *etree.Element, text string) {
 	for _, tag := range []string{"longdesc", "shortdesc"} {
-		d := e.CreateElement(tag)
-		d.CreateAttr("lang", "en")
-		d.SetText(text)
+		addElement(e, tag, "lang", "en").SetText(text)
 	}
 }
 
@@ -198,7 +195,7 @@ func parameter(name string, k cib.Known) *etree.Element {
 	describe(e, text)
 	content := element("content", "type", cmp.Or(contentTypes[k.Type], "string"), "default", k.Default)
 	for _, v := range k.Allowed {
-		content.AddChild(element("option", "value", v))
+		addElement(content, "option", "value", v)
 	}
 	e.AddChild(content)
 	return e

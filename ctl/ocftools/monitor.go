@@ -30,7 +30,6 @@ func crmMon(c *call) error {
 	var include, exclude []string
 	var asXML, yes, simple, quiet, hide bool
 	var ignored string
-	flags := map[string]*bool{}
 	o := commonOptions(c)
 	o.bool(&yes, "one-shot", "1")
 	o.bool(&yes, "disable-ncurses", "N")
@@ -43,12 +42,12 @@ func crmMon(c *call) error {
 	o.bool(&m.inactive, "inactive", "r")
 	o.bool(&yes, "brief", "b")
 	o.bool(&m.detail, "show-detail", "R")
-	for section, names := range map[string][]string{
+	sectionOptions := map[string][]string{
 		"failcounts": {"failcounts", "f"}, "operations": {"operations", "o"}, "timing": {"timing-details", "t"},
 		"tickets": {"tickets", "c"}, "attributes": {"show-node-attributes", "A"},
-	} {
-		flags[section] = new(bool)
-		o.bool(flags[section], names...)
+	}
+	for _, names := range sectionOptions {
+		o.bool(&yes, names...)
 	}
 	o.maybe(&ignored, "fence-history", "m")
 	o.maybe(&ignored, "neg-locations", "L")
@@ -63,8 +62,8 @@ func crmMon(c *call) error {
 		return err
 	}
 	m.show = defaultSections(c.xml() || asXML)
-	for section, on := range flags {
-		m.show[section] = m.show[section] || *on
+	for section, names := range sectionOptions {
+		m.show[section] = m.show[section] || o.has(names[0])
 	}
 	m.show["fencing"] = m.show["fencing"] || o.has("fence-history")
 	m.show["bans"] = m.show["bans"] || o.has("neg-locations")
@@ -200,7 +199,7 @@ func word(b bool) string { return fmt.Sprint(b) }
 func (m *monCall) summary(s *api.Status, c *cib.CIB) *etree.Element {
 	e := element("summary")
 	if m.show["stack"] {
-		e.AddChild(element("stack", "type", "paceline"))
+		addElement(e, "stack", "type", "paceline")
 	}
 	if m.show["dc"] {
 		dc := element("current_dc", "present", word(s.Coordinator != ""))
@@ -218,21 +217,21 @@ func (m *monCall) summary(s *api.Status, c *cib.CIB) *etree.Element {
 			user, origin, _ := strings.Cut(l.User, "@")
 			last = element("last_change", "time", l.Time.Local().Format(monTime), "user", user, "client", "paceline", "origin", origin)
 		}
-		e.AddChild(element("last_update", "time", s.Time.Local().Format(monTime)))
+		addElement(e, "last_update", "time", s.Time.Local().Format(monTime))
 		e.AddChild(last)
 	}
 	if m.show["counts"] {
-		e.AddChild(element("nodes_configured", "number", fmt.Sprint(s.Counts.Nodes)))
-		e.AddChild(element("resources_configured", "number", fmt.Sprint(s.Counts.Resources), "disabled", fmt.Sprint(s.Counts.Disabled),
-			"blocked", fmt.Sprint(s.Counts.Blocked)))
+		addElement(e, "nodes_configured", "number", fmt.Sprint(s.Counts.Nodes))
+		addElement(e, "resources_configured", "number", fmt.Sprint(s.Counts.Resources), "disabled", fmt.Sprint(s.Counts.Disabled),
+			"blocked", fmt.Sprint(s.Counts.Blocked))
 	}
 	if m.show["options"] || m.show["maint-mode"] {
 		option := func(name, def string) string { v, _ := c.Option(name); return cmp.Or(v, def) }
-		e.AddChild(element("cluster_options", "stonith-enabled", word(s.Fencing.Enabled),
+		addElement(e, "cluster_options", "stonith-enabled", word(s.Fencing.Enabled),
 			"symmetric-cluster", option("symmetric-cluster", "true"),
 			"no-quorum-policy", option("no-quorum-policy", "stop"), "maintenance-mode", word(s.Maintenance),
 			"stop-all-resources", option("stop-all-resources", "false"), "stonith-timeout-ms", milliseconds(option("stonith-timeout", "60s")),
-			"priority-fencing-delay-ms", milliseconds(option("priority-fencing-delay", "0"))))
+			"priority-fencing-delay-ms", milliseconds(option("priority-fencing-delay", "0")))
 	}
 	return e
 }
@@ -258,10 +257,7 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 		if n.Role == api.RoleRemote {
 			kind = "remote"
 		}
-		expected := false
-		if st := c.NodeState(n.ID); st != nil {
-			expected = st.Expected == "member"
-		}
+		expected := stateOf(c, n.ID).Expected == "member"
 		var running []*etree.Element
 		for _, r := range extension.Primitives(s.Resources...) {
 			for _, in := range r.Instances {

@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // exitNames are the names of agents' exit codes.
@@ -41,8 +42,7 @@ func (m *monCall) history(c *cib.CIB) *etree.Element {
 		if m.node != "" && m.node != n.Uname || len(n.Resources) == 0 {
 			continue
 		}
-		node := list.CreateElement("node")
-		node.CreateAttr("name", n.Uname)
+		node := addElement(list, "node", "name", n.Uname)
 		for _, h := range n.Resources {
 			if m.resource != "" && cib.BaseID(h.ID) != m.resource || len(h.Ops) == 0 {
 				continue
@@ -106,10 +106,10 @@ func (m *monCall) failures(s *api.Status) *etree.Element {
 		if m.node != "" && f.Node != m.node || m.resource != "" && cib.BaseID(f.Resource) != m.resource {
 			continue
 		}
-		list.AddChild(element("failure", "op_key", fmt.Sprintf("%s_%s_%d", f.Resource, f.Operation, f.IntervalMS), "node", f.Node,
+		addElement(list, "failure", "op_key", fmt.Sprintf("%s_%s_%d", f.Resource, f.Operation, f.IntervalMS), "node", f.Node,
 			"exitstatus", cmp.Or(exitNames[fmt.Sprint(f.RC)], f.RCText), "exitreason", f.Reason, "exitcode", fmt.Sprint(f.RC), "call", "0",
 			"status", f.Status, "last-rc-change", f.When.UTC().Format("2006-01-02 15:04:05Z"), "queued", "0", "exec", "0",
-			"interval", fmt.Sprint(f.IntervalMS), "task", f.Operation))
+			"interval", fmt.Sprint(f.IntervalMS), "task", f.Operation)
 	}
 	return list
 }
@@ -117,8 +117,8 @@ func (m *monCall) failures(s *api.Status) *etree.Element {
 func fenceHistory(s *api.Status) *etree.Element {
 	list := element("fence_history", "status", "0")
 	for _, f := range s.Fencing.Pending {
-		list.AddChild(element("fence_event", "status", "pending", "action", f.Action, "target", f.Target,
-			"client", "paceline", "origin", s.Coordinator))
+		addElement(list, "fence_event", "status", "pending", "action", f.Action, "target", f.Target,
+			"client", "paceline", "origin", s.Coordinator)
 	}
 	for _, f := range s.Fencing.Last {
 		state := "success"
@@ -139,7 +139,7 @@ func tickets(c *cib.CIB) *etree.Element {
 	list := element("tickets")
 	for _, t := range c.Status.OwnTickets() {
 		e := element("ticket", "id", t.ID, "status", "revoked", "standby", cmp.Or(t.Standby, "false"))
-		if yes, err := cib.ParseBool(t.Granted); err == nil && yes {
+		if settings.True(t.Granted, false) {
 			e.CreateAttr("status", "granted")
 		}
 		if at := formatUnixTime(t.LastGranted); at != "" {
@@ -160,8 +160,8 @@ func (m *monCall) bans(c *cib.CIB) *etree.Element {
 		}
 		if score, err := cib.ParseScore(l.Score); err == nil && score < 0 {
 			promoted := word(l.Role == "Promoted" || l.Role == "Master")
-			list.AddChild(element("ban", "id", l.ID, "resource", l.Resource, "node", l.Node, "weight", fmt.Sprint(score),
-				"promoted-only", promoted, "master_only", promoted))
+			addElement(list, "ban", "id", l.ID, "resource", l.Resource, "node", l.Node, "weight", fmt.Sprint(score),
+				"promoted-only", promoted, "master_only", promoted)
 		}
 	}
 	return list

@@ -1,6 +1,7 @@
 package ocftools
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/resources/extension"
 )
 
@@ -75,8 +77,7 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 		}
 		e = element("bundle", "id", r.ID, "type", runtime, "image", image, "unique", "false", "managed", word(r.Managed), "failed", word(r.Failed))
 		for i, k := range r.Children {
-			replica := e.CreateElement("replica")
-			replica.CreateAttr("id", fmt.Sprint(i))
+			replica := addElement(e, "replica", "id", fmt.Sprint(i))
 			for _, k := range m.member(k, s, c, unique, 1) {
 				replica.AddChild(k)
 			}
@@ -154,18 +155,9 @@ func (m *monCall) instance(r api.Resource, in *api.Instance, id string, s *api.S
 	if in != nil {
 		role, active, failed = in.State(), in.Role != "Stopped", in.Failed
 	}
-	e := element("resource", "id", id, "resource_agent", r.Agent, "role", role)
-	if r.TargetRole != "" {
-		e.CreateAttr("target_role", r.TargetRole)
-	}
-	count := 0
-	if active {
-		count = 1
-	}
-	for _, a := range element("", "active", word(active), "orphaned", word(r.Orphan), "blocked", word(r.Blocked != ""),
-		"managed", word(r.Managed), "failed", word(failed), "failure_ignored", "false", "nodes_running_on", fmt.Sprint(count)).Attr {
-		e.CreateAttr(a.Key, a.Value)
-	}
+	e := element("resource", "id", id, "resource_agent", r.Agent, "role", role, unless(r.TargetRole == "", "target_role"), r.TargetRole,
+		"active", word(active), "orphaned", word(r.Orphan), "blocked", word(r.Blocked != ""),
+		"managed", word(r.Managed), "failed", word(failed), "failure_ignored", "false", "nodes_running_on", fmt.Sprint(count(active)))
 	if in != nil {
 		node := ""
 		for _, n := range s.Nodes {
@@ -173,7 +165,7 @@ func (m *monCall) instance(r api.Resource, in *api.Instance, id string, s *api.S
 				node = n.ID
 			}
 		}
-		e.AddChild(element("node", "name", in.Node, "id", node, "cached", "true"))
+		addElement(e, "node", "name", in.Node, "id", node, "cached", "true")
 	}
 	return e
 }
@@ -181,17 +173,10 @@ func (m *monCall) instance(r api.Resource, in *api.Instance, id string, s *api.S
 // numbered lists the primitives of unique clones, whose instances have numbers.
 func numbered(c *cib.Configuration) map[string]bool {
 	out := map[string]bool{}
-	var mark func(r *cib.Resource)
-	mark = func(r *cib.Resource) {
-		out[r.ID] = true
-		for _, k := range r.Children {
-			mark(k)
-		}
-	}
-	for r := range c.Walk() {
-		v, ok := valueIn("globally-unique", r.Meta)
-		if unique, err := cib.ParseBool(v); r.Kind == cib.KindClone && ok && err == nil && unique {
-			mark(r)
+	for r, parent := range c.Walk() { // parents come first
+		v, _ := valueIn("globally-unique", r.Meta)
+		if parent != nil && out[parent.ID] || r.Kind == cib.KindClone && settings.True(v, false) {
+			out[r.ID] = true
 		}
 	}
 	return out
@@ -215,10 +200,9 @@ func (m *monCall) attributes(c *cib.CIB) *etree.Element {
 		if len(values) == 0 || m.node != "" && m.node != n.Uname {
 			continue
 		}
-		e := list.CreateElement("node")
-		e.CreateAttr("name", n.Uname)
+		e := addElement(list, "node", "name", n.Uname)
 		for _, name := range slices.Sorted(maps.Keys(values)) {
-			e.AddChild(element("attribute", "name", name, "value", values[name]))
+			addElement(e, "attribute", "name", name, "value", values[name])
 		}
 	}
 	return list
@@ -226,8 +210,5 @@ func (m *monCall) attributes(c *cib.CIB) *etree.Element {
 
 // stateOf returns the state of a node, which is empty if the node never joined.
 func stateOf(c *cib.CIB, id string) *cib.NodeState {
-	if st := c.NodeState(id); st != nil {
-		return st
-	}
-	return &cib.NodeState{}
+	return cmp.Or(c.NodeState(id), &cib.NodeState{})
 }

@@ -123,17 +123,11 @@ func (m *monCall) lines(e *etree.Element) []string {
 }
 
 func given(head, value string) string {
-	if value == "" {
-		return ""
-	}
-	return head + value
+	return unless(value == "", head+value)
 }
 
 func bracketed(text string) string {
-	if text == "" {
-		return ""
-	}
-	return " (" + text + ")"
+	return unless(text == "", " ("+text+")")
 }
 
 func summaryLines(e *etree.Element) []string {

@@ -40,11 +40,7 @@ func crmNode(c *call) error {
 		c.say(h.Node+"\n", element("node-info", "uname", h.Node))
 		return nil
 	case command == "quorum":
-		word := "0"
-		if h.Quorate {
-			word = "1"
-		}
-		c.say(word+"\n", element("cluster-info", "quorum", fmt.Sprint(h.Quorate)))
+		c.say(fmt.Sprintln(count(h.Quorate)), element("cluster-info", "quorum", fmt.Sprint(h.Quorate)))
 		return nil
 	}
 	s, err := c.daemon.Status(c.ctx)
@@ -66,7 +62,7 @@ func (c *call) printNodes(command, id, here string, nodes []api.Node) error {
 				state = "member"
 			}
 			fmt.Fprintln(&text, n.ID, n.Name, state)
-			list.AddChild(element("node", "id", n.ID, "name", n.Name, "state", state))
+			addElement(list, "node", "id", n.ID, "name", n.Name, "state", state)
 		}
 		c.say(text.String(), list)
 		return nil
@@ -76,7 +72,7 @@ func (c *call) printNodes(command, id, here string, nodes []api.Node) error {
 		for _, n := range nodes {
 			if n.Online {
 				text += n.Name + " "
-				list.AddChild(element("node", "id", n.ID, "name", n.Name))
+				addElement(list, "node", "id", n.ID, "name", n.Name)
 			}
 		}
 		c.say(text+"\n", list)
@@ -180,7 +176,7 @@ func (c *call) listNodes(s *api.Status, kinds string, export, quiet bool) {
 		default:
 			fmt.Fprintf(&text, "%s node: %s (%s)\n", kind, n.Name, n.ID)
 		}
-		list.AddChild(element("node", "type", kind, "name", n.Name, "id", n.ID))
+		addElement(list, "node", "type", kind, "name", n.Name, "id", n.ID)
 	}
 	c.say(text.String(), list)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -57,48 +58,41 @@ type call struct {
 }
 
 // tools is the table of names.
-var tools = []struct {
-	name string
-	run  func(*call) error
-}{
-	{"attrd_updater", attrdUpdater},
-	{"cibadmin", cibAdmin},
-	{"corosync-cmapctl", cmapTool},
-	{"corosync-quorumtool", quorumTool},
-	{"crm-fence-peer.9.sh", crmFencePeer},
-	{"crm-fence-peer.sh", crmFencePeer},
-	{unfenceName, crmUnfencePeer},
-	{"crm-unfence-peer.sh", crmUnfencePeer},
-	{"crm_attribute", crmAttribute},
-	{"crm_diff", crmDiff},
-	{"crm_failcount", crmFailcount},
-	{"crm_master", crmMaster},
-	{"crm_mon", crmMon},
-	{"crm_node", crmNode},
-	{"crm_resource", crmResource},
-	{"crm_shadow", crmShadow},
-	{"crm_simulate", crmSimulate},
-	{"crm_standby", crmStandby},
-	{"crm_ticket", crmTicket},
-	{"crm_verify", crmVerify},
-	{"crmadmin", crmAdmin},
-	{"dlm_tool", dlmTool},
-	{"iso8601", iso8601},
-	{"pacemaker-based", optionMetadata(optionsOf("based"))},
-	{"pacemaker-controld", optionMetadata(optionsOf("controld"))},
-	{"pacemaker-fenced", optionMetadata(cib.DeviceParameters)},
-	{"pacemaker-schedulerd", optionMetadata(optionsOf("schedulerd"))},
-	{"pacemakerd", pacemakerd},
-	{"stonith_admin", stonithAdmin},
+var tools = map[string]func(*call) error{
+	"attrd_updater":        attrdUpdater,
+	"cibadmin":             cibAdmin,
+	"corosync-cmapctl":     cmapTool,
+	"corosync-quorumtool":  quorumTool,
+	"crm-fence-peer.9.sh":  crmFencePeer,
+	"crm-fence-peer.sh":    crmFencePeer,
+	unfenceName:            crmUnfencePeer,
+	"crm-unfence-peer.sh":  crmUnfencePeer,
+	"crm_attribute":        crmAttribute,
+	"crm_diff":             crmDiff,
+	"crm_failcount":        crmFailcount,
+	"crm_master":           crmMaster,
+	"crm_mon":              crmMon,
+	"crm_node":             crmNode,
+	"crm_resource":         crmResource,
+	"crm_shadow":           crmShadow,
+	"crm_simulate":         crmSimulate,
+	"crm_standby":          crmStandby,
+	"crm_ticket":           crmTicket,
+	"crm_verify":           crmVerify,
+	"crmadmin":             crmAdmin,
+	"dlm_tool":             dlmTool,
+	"iso8601":              iso8601,
+	"pacemaker-based":      optionMetadata(optionsOf("based")),
+	"pacemaker-controld":   optionMetadata(optionsOf("controld")),
+	"pacemaker-fenced":     optionMetadata(cib.DeviceParameters),
+	"pacemaker-schedulerd": optionMetadata(optionsOf("schedulerd")),
+	"pacemakerd":           pacemakerd,
+	"stonith_admin":        stonithAdmin,
 }
 
 // Names lists the names that the program answers to as a tool.
 func Names() []string {
-	var out []string
-	for _, t := range tools {
-		out = append(out, t.name)
-	}
-	return out
+	return slices.Sorted(maps.Keys(tools))
 }
 
 // AgentNames lists the tools that come first on the PATH of agents. The others serve DRBD, pcs and crmsh: an agent that found one of them
@@ -136,18 +130,13 @@ func terminal() bool {
 }
 
 func run(c *call) int {
-	i := slices.IndexFunc(tools, func(t struct {
-		name string
-		run  func(*call) error
-	}) bool {
-		return t.name == c.name
-	})
-	if i < 0 {
+	tool := tools[c.name]
+	if tool == nil {
 		fmt.Fprintf(c.stderr, "unknown tool %s: expected one of %v\n", c.name, Names())
 		return exitUsage
 	}
 	c.daemon = c.target()
-	err := tools[i].run(c)
+	err := tool(c)
 	c.reportRejection(err)
 	code := c.codeOf(err)
 	if err := c.finish(code); err != nil && code == exitOK {

@@ -19,7 +19,7 @@ const apiVersion = "2.25"
 type output struct {
 	form string // --output-as
 	to   string // --output-to
-	body []etree.Token
+	body []*etree.Element
 	errs []string
 }
 
@@ -31,9 +31,7 @@ func (c *call) say(text string, elements ...*etree.Element) {
 		fmt.Fprint(c.stdout, text)
 		return
 	}
-	for _, e := range elements {
-		c.out.body = append(c.out.body, e)
-	}
+	c.out.body = append(c.out.body, elements...)
 }
 
 // warn prints a warning, which does not fail the call.
@@ -95,6 +93,13 @@ func element(tag string, pairs ...string) *etree.Element {
 			e.CreateAttr(pairs[i], pairs[i+1])
 		}
 	}
+	return e
+}
+
+// addElement appends a new element to parent, and returns it.
+func addElement(parent *etree.Element, tag string, pairs ...string) *etree.Element {
+	e := element(tag, pairs...)
+	parent.AddChild(e)
 	return e
 }
 

@@ -71,8 +71,8 @@ func location(id, resource, role, node, score string, lifetime time.Duration) *e
 	if role == "Promoted" {
 		rule.CreateAttr("role", role)
 	}
-	rule.AddChild(element("expression", "id", id+"-expr", "attribute", "#uname", "operation", "eq", "value", node, "type", "string"))
-	rule.AddChild(element("date_expression", "id", id+"-lifetime", "operation", "lt", "end", time.Now().Add(lifetime).UTC().Format(isoTime)))
+	addElement(rule, "expression", "id", id+"-expr", "attribute", "#uname", "operation", "eq", "value", node, "type", "string")
+	addElement(rule, "date_expression", "id", id+"-lifetime", "operation", "lt", "end", time.Now().Add(lifetime).UTC().Format(isoTime))
 	l := element("rsc_location", "id", id, "rsc", resource, "role", role)
 	l.AddChild(rule)
 	return l

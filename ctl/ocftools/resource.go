@@ -28,27 +28,6 @@ type resourceCall struct {
 	parameters                       []string
 }
 
-// resourceCommands are the commands of crm_resource, and whether each needs a resource.
-var resourceCommands = map[string]struct {
-	run   func(*resourceCall, *call) error
-	named bool
-}{
-	"list": {(*resourceCall).list, false}, "list-raw": {(*resourceCall).listRaw, false},
-	"list-operations": {(*resourceCall).operations, false}, "list-all-operations": {(*resourceCall).operations, false},
-	"list-standards": {(*resourceCall).agents, false}, "list-ocf-providers": {(*resourceCall).agents, false},
-	"list-agents": {(*resourceCall).agents, false}, "list-ocf-alternatives": {(*resourceCall).agents, false},
-	"show-metadata": {func(r *resourceCall, c *call) error { return c.showMetadata(r.value) }, false},
-	"list-options":  {func(r *resourceCall, c *call) error { return c.listOptions(r.value) }, false},
-	"validate":      {(*resourceCall).validate, false},
-	"query-xml":     {(*resourceCall).queryXML, true}, "query-xml-raw": {(*resourceCall).queryXML, true},
-	"get-parameter": {(*resourceCall).get, true}, "locate": {(*resourceCall).locate, true},
-	"constraints": {(*resourceCall).constraints, true}, "stack": {(*resourceCall).constraints, true}, "why": {(*resourceCall).why, false},
-	"set-parameter": {(*resourceCall).put, true}, "delete-parameter": {(*resourceCall).put, true},
-	"cleanup": {(*resourceCall).cleanUp, false}, "refresh": {(*resourceCall).cleanUp, false},
-	"move": {(*resourceCall).place, true}, "ban": {(*resourceCall).place, true}, "clear": {(*resourceCall).place, true},
-	"restart": {(*resourceCall).place, true}, "wait": {(*resourceCall).wait, false}, "delete": {(*resourceCall).remove, true},
-}
-
 // crmResource says where a resource runs and how it is configured, and acts on it.
 func crmResource(c *call) error {
 	r := resourceCall{command: "list"}
@@ -97,14 +76,57 @@ func crmResource(c *call) error {
 	if err := o.parse(c); err != nil {
 		return err
 	}
-	do := resourceCommands[r.command]
-	if do.named && r.rsc == "" && (r.command != "clear" || !r.expired) {
+	if slices.Contains(needResource, r.command) && r.rsc == "" && (r.command != "clear" || !r.expired) {
 		return fail(exitUsage, "Must supply a resource id with -r")
 	}
 	if r.command == "set-parameter" && !o.has("parameter-value") {
 		return fail(exitUsage, "--parameter-value is required")
 	}
-	return do.run(&r, c)
+	return r.run(c)
+}
+
+// needResource are the commands that require --resource.
+var needResource = []string{
+	"query-xml", "query-xml-raw", "get-parameter", "set-parameter", "delete-parameter", "locate", "constraints", "stack",
+	"move", "ban", "clear", "restart", "delete",
+}
+
+func (r *resourceCall) run(c *call) error {
+	switch r.command {
+	case "list-raw":
+		return r.listRaw(c)
+	case "list-operations", "list-all-operations":
+		return r.operations(c)
+	case "list-standards", "list-ocf-providers", "list-agents", "list-ocf-alternatives":
+		return r.agents(c)
+	case "show-metadata":
+		return c.showMetadata(r.value)
+	case "list-options":
+		return c.listOptions(r.value)
+	case "validate":
+		return r.validate(c)
+	case "query-xml", "query-xml-raw":
+		return r.queryXML(c)
+	case "get-parameter":
+		return r.get(c)
+	case "locate":
+		return r.locate(c)
+	case "constraints", "stack":
+		return r.constraints(c)
+	case "why":
+		return r.why(c)
+	case "set-parameter", "delete-parameter":
+		return r.put(c)
+	case "cleanup", "refresh":
+		return r.cleanUp(c)
+	case "move", "ban", "clear", "restart":
+		return r.place(c)
+	case "wait":
+		return r.wait(c)
+	case "delete":
+		return r.remove(c)
+	}
+	return r.list(c)
 }
 
 // find returns a resource and its ancestors, nearest first.
@@ -178,10 +200,8 @@ func (r *resourceCall) get(c *call) error {
 		c.warn("Attribute '%s' not found for '%s'", r.value, r.rsc)
 		return nil
 	}
-	item := element("item", "name", r.value)
-	item.SetText(v)
 	list := element("list", "name", "attributes", "count", "1")
-	list.AddChild(item)
+	addElement(list, "item", "name", r.value).SetText(v)
 	c.say(v+"\n", list)
 	return nil
 }
@@ -261,9 +281,13 @@ func (r *resourceCall) timeout() (time.Duration, error) {
 	if r.timeoutText == "" {
 		return waitDefault, nil
 	}
-	d, err := resources.ParseDuration(strings.TrimSpace(r.timeoutText))
+	return timeoutOf(r.timeoutText)
+}
+
+func timeoutOf(text string) (time.Duration, error) {
+	d, err := resources.ParseDuration(strings.TrimSpace(text))
 	if err != nil || d <= 0 {
-		return 0, fail(exitUsage, "invalid --timeout %s: expected a duration", r.timeoutText)
+		return 0, fail(exitUsage, "invalid --timeout %s: expected a duration", text)
 	}
 	return d, nil
 }
@@ -310,14 +334,13 @@ func (r *resourceCall) locate(c *call) error {
 					continue
 				}
 				said[in.Node+in.Role] = true
-				node := element("node")
+				node := nodes.CreateElement("node")
 				node.SetText(in.Node)
 				role := ""
 				if in.Role == "Promoted" {
 					role = " Promoted"
 					node.CreateAttr("state", "promoted")
 				}
-				nodes.AddChild(node)
 				if r.quiet {
 					fmt.Fprintln(&text, in.Node)
 				} else {

@@ -53,9 +53,7 @@ func (r *resourceCall) listRaw(c *call) error {
 	}
 	list := element("list", "name", "resource names", "count", fmt.Sprint(len(names)))
 	for _, n := range names {
-		item := list.CreateElement("item")
-		item.CreateAttr("name", "resource")
-		item.SetText(n)
+		addElement(list, "item", "name", "resource").SetText(n)
 	}
 	c.say(strings.Join(append(names, ""), "\n"), list)
 	return nil
@@ -122,10 +120,10 @@ func (r *resourceCall) constraints(c *call) error {
 			other := ""
 			switch l, with := k.Location, k.Colocation; {
 			case l != nil && l.Resource == of:
-				list.AddChild(element("rsc_location", unless(l.Node == "", "node"), l.Node, "rsc", of, "id", l.ID, "score", l.Score))
+				addElement(list, "rsc_location", unless(l.Node == "", "node"), l.Node, "rsc", of, "id", l.ID, "score", l.Score)
 				fmt.Fprintf(&text, "Locations:\n  * Node %s (score=%s, id=%s, rsc=%s)\n", cmp.Or(l.Node, "by rule"), l.Score, l.ID, of)
 			case with != nil && (with.Resource == of || with.With == of):
-				list.AddChild(element("rsc_colocation", "id", with.ID, "rsc", with.Resource, "with-rsc", with.With, "score", with.Score))
+				addElement(list, "rsc_colocation", "id", with.ID, "rsc", with.Resource, "with-rsc", with.With, "score", with.Score)
 				fmt.Fprintf(&text, "Resources %s is colocated with:\n  * %s (score=%s, id=%s)\n", with.Resource, with.With, with.Score, with.ID)
 				if other = with.With; other == of {
 					other = with.Resource
@@ -156,13 +154,9 @@ func (r *resourceCall) why(c *call) error {
 				found = &k
 				runs := len(k.Nodes) > 0
 				e := element("resource", "id", k.ID, "running", word(runs))
-				e.AddChild(element("check", "id", k.ID))
+				addElement(e, "check", "id", k.ID)
 				list.AddChild(e)
-				not := " "
-				if !runs {
-					not = " not "
-				}
-				fmt.Fprintf(&text, "Resource %s is%srunning%s\n", k.ID, not, given(": ", cmp.Or(k.Blocked, k.Why)))
+				fmt.Fprintf(&text, "Resource %s is %srunning%s\n", k.ID, unless(runs, "not "), given(": ", cmp.Or(k.Blocked, k.Why)))
 			}
 			visit(k.Children, false)
 		}
@@ -174,7 +168,7 @@ func (r *resourceCall) why(c *call) error {
 		return fail(exitNoSuch, "Resource '%s' not found", r.rsc)
 	case r.rsc != "":
 		reason.CreateAttr("running", word(len(found.Nodes) > 0))
-		reason.AddChild(element("check", "id", found.ID))
+		addElement(reason, "check", "id", found.ID)
 	default:
 		reason.AddChild(list)
 	}

@@ -106,8 +106,8 @@ func transitionGraph(run *whatif.Run) *etree.Element {
 			case transition.KindResource:
 				e = element("rsc_op", "id", strconv.Itoa(n+1), "operation", a.Operation,
 					"operation_key", fmt.Sprintf("%s_%s_%d", a.Resource, a.Operation, a.IntervalMS), "on_node", a.Node)
-				e.AddChild(element("primitive", "id", cib.BaseID(a.Resource), unless(cib.BaseID(a.Resource) == a.Resource, "long-id"), a.Resource,
-					"class", a.Agent.Class, unless(a.Agent.Provider == "", "provider"), a.Agent.Provider, "type", a.Agent.Type))
+				addElement(e, "primitive", "id", cib.BaseID(a.Resource), unless(cib.BaseID(a.Resource) == a.Resource, "long-id"), a.Resource,
+					"class", a.Agent.Class, unless(a.Agent.Provider == "", "provider"), a.Agent.Provider, "type", a.Agent.Type)
 			case transition.KindFence:
 				e = element("crm_event", "id", strconv.Itoa(n+1), "operation", "stonith", "on_node", a.Node)
 			default:

@@ -99,24 +99,21 @@ func (t *ticketCall) print(c *call, o *options) error {
 	case t.ticket != "" && len(all) == 0:
 		return fail(exitNoSuch, "Could not query ticket XML: No such device or address")
 	case t.command == "query-xml":
-		s := element("ticket_state", "id", all[0].ID, "granted", cmp.Or(all[0].Granted, "false"))
-		for _, a := range [][2]string{{"last-granted", all[0].LastGranted}, {"standby", all[0].Standby}} {
-			if a[1] != "" {
-				s.CreateAttr(a[0], a[1])
-			}
-		}
+		s := element("ticket_state", "id", all[0].ID, "granted", cmp.Or(all[0].Granted, "false"),
+			unless(all[0].LastGranted == "", "last-granted"), all[0].LastGranted, unless(all[0].Standby == "", "standby"), all[0].Standby)
 		c.say("State XML:\n\n"+xmlText(s), s)
 		return nil
 	}
 	var text strings.Builder
-	for _, e := range tickets(&cib.CIB{Status: cib.Status{Tickets: all}}).ChildElements() {
+	list := tickets(&cib.CIB{Status: cib.Status{Tickets: all}})
+	for _, e := range list.ChildElements() {
 		if t.command == "raw" {
 			fmt.Fprintln(&text, get(e, "id"))
 		} else {
 			fmt.Fprintf(&text, "%s\t%s%s\n", get(e, "id"), get(e, "status"), given(" last-granted=", get(e, "last-granted")))
 		}
 	}
-	c.say(text.String(), tickets(&cib.CIB{Status: cib.Status{Tickets: all}}))
+	c.say(text.String(), list)
 	return nil
 }
 
@@ -124,8 +121,8 @@ func (t *ticketCall) constraints(c *call, state *cib.CIB) error {
 	list := element("constraints")
 	for _, k := range state.Configuration.Constraints {
 		if k.Ticket != nil && (t.ticket == "" || k.Ticket.Ticket == t.ticket) {
-			list.AddChild(element("rsc_ticket", "id", k.Ticket.ID, "rsc", k.Ticket.Resource, "ticket", k.Ticket.Ticket,
-				"loss-policy", cmp.Or(k.Ticket.LossPolicy, "stop")))
+			addElement(list, "rsc_ticket", "id", k.Ticket.ID, "rsc", k.Ticket.Resource, "ticket", k.Ticket.Ticket,
+				"loss-policy", cmp.Or(k.Ticket.LossPolicy, "stop"))
 		}
 	}
 	c.say("Constraints XML:\n\n"+xmlText(list), list)

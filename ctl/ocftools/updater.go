@@ -176,8 +176,7 @@ func delayOf(text string) (*api.Duration, error) {
 	if err != nil || d > time.Hour {
 		return nil, fail(exitUsage, "invalid --delay %s: expected a duration of at most one hour", text)
 	}
-	out := api.Duration(d)
-	return &out, nil
+	return new(api.Duration(d)), nil
 }
 
 func count(flags ...bool) int {
