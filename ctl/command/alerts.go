@@ -3,11 +3,11 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 var alertCommands = []command{alertListCommand, alertTestCommand}
@@ -35,7 +35,7 @@ func runAlertList(in *invocation) error {
 	if len(st.Alerts) == 0 {
 		in.printf("no alerts are configured; add an email alert with `paceline configure alert ops mail to ADDRESS`\n")
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, a := range st.Alerts {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", a.Alert, a.Recipient, render.AlertText(a))
 	}

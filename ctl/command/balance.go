@@ -3,11 +3,11 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/scheduler/whatif"
+	"paceline/resources/extension"
 )
 
 var clusterBalanceCommand = command{
@@ -63,7 +63,7 @@ func (in *invocation) printBalance(r balanceReply) {
 		in.printf("no node capacity is configured: set utilization attributes, such as memory, on the nodes and resources\n")
 		return
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 0, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	fmt.Fprintln(w, "NODE\tIN USE\tAFTER")
 	for _, n := range r.Nodes {
 		fmt.Fprintf(w, "%s\t%d %%\t%d %%\n", n.Node, n.Before, n.After)

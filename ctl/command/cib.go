@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
@@ -16,6 +15,7 @@ import (
 	"paceline/agent/timeline"
 	"paceline/ctl/crm/draft"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 var cibNewCommand = command{
@@ -186,7 +186,7 @@ func runCIBList(in *invocation) error {
 		in.printf("no shadow copies\n")
 		return nil
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	fmt.Fprintln(w, "NAME\tBASE REVISION\tMODIFIED\tCHANGED OBJECTS\t")
 	for _, e := range entries {
 		mark := ""

@@ -3,13 +3,13 @@ package command
 import (
 	"io"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/sys/encoding"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 var clusterInitCommand = command{
@@ -238,7 +238,7 @@ func runClusterStatus(in *invocation) error {
 		return in.orJSON(st, err)
 	}
 	in.printf("Cluster %s: %s\n\n", st.Cluster, render.QuorumText(st))
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	_, _ = io.WriteString(w, "NODE\tROLE\tSTATE\tSESSION\tADDRESS\tVERSION\tSINCE\n")
 	for _, n := range st.Nodes {
 		role, session := n.Role, "no"

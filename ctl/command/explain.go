@@ -38,10 +38,10 @@ func writeExplanation(w io.Writer, x *api.Explanation) {
 			fmt.Fprintf(w, "  - %s\n", r)
 		}
 		if first, repeated := shown[n.Output]; repeated {
-			render.WriteOutput(w, "    ", "(the same output as on "+first+")")
+			render.WriteOutput(w, "(the same output as on "+first+")")
 		} else if n.Output != "" {
 			shown[n.Output] = n.Node
-			render.WriteOutput(w, "    ", n.Output)
+			render.WriteOutput(w, n.Output)
 		}
 	}
 	if len(x.Would) > 0 {

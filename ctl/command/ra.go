@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 	"paceline/resources/host/secret"
 )
 
@@ -203,7 +203,7 @@ func runAgentInfo(in *invocation) error {
 		return nil
 	}
 	in.printf("\nOperations and recommended timeouts:\n\n")
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, op := range a.Actions {
 		row := "  " + op.Name + "\ttimeout=" + time.Duration(op.Timeout).String()
 		if op.Interval > 0 {

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 // operation is one record of the history of operations.
@@ -110,7 +110,7 @@ func runOperations(in *invocation) error {
 }
 
 func writeOperations(out io.Writer, list []operation) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := extension.Table(out)
 	io.WriteString(w, "RESOURCE\tNODE\tOPERATION\tCALL\tRESULT\tCHANGED\tEXEC\n")
 	for _, o := range list {
 		op := o.Operation

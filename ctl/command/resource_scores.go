@@ -3,12 +3,12 @@ package command
 import (
 	"io"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
+	"paceline/resources/extension"
 )
 
 var resourceScoresCommand = command{
@@ -43,7 +43,7 @@ func runScores(in *invocation) error {
 			Scores   []scheduler.Score `json:"scores"`
 		}{api.Schema, state.Revision, nonNil(list)})
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	io.WriteString(w, "RESOURCE\tNODE\tSCORE\n")
 	for _, s := range list {
 		io.WriteString(w, s.Resource+"\t"+s.Node+"\t"+s.Score+"\n")

@@ -6,13 +6,13 @@ import (
 	"io"
 	"os"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"golang.org/x/term"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/resources/extension"
 )
 
 // secretCommands manage the secrets that the cluster stores.
@@ -61,7 +61,7 @@ func runSecretList(in *invocation) error {
 		in.printf("no secrets\n")
 		return nil
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 0, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	fmt.Fprintln(w, "NAME\tCHANGED\tBY\tUSED BY")
 	for _, s := range r.Secrets {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, s.Changed.Local().Format(time.DateTime), s.By, cmp.Or(strings.Join(s.UsedBy, ", "), "-"))

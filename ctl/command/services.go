@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/ctl/templates"
+	"paceline/resources/extension"
 )
 
 var serviceArg = []arg{{name: "SERVICE", kind: argResource}}
@@ -69,7 +69,7 @@ func runServices(in *invocation) error {
 		return in.writeJSON(reply)
 	}
 	in.staleness(st)
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	_, _ = fmt.Fprintln(w, "SERVICE\tHEALTH\tNODES") // Flush reports errors
 	for _, r := range reply.Services {
 		if r.Maintenance || !r.Managed {

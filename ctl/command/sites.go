@@ -3,11 +3,11 @@ package command
 import (
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
+	"paceline/resources/extension"
 )
 
 var siteStatusCommand = command{
@@ -30,7 +30,7 @@ func (in *invocation) showSites(s *api.Sites) error {
 		return nil
 	}
 	in.printf("This is %s. Tickets are leased for %v; a site that loses a ticket stops its dependent resources within %v.\n\n", s.Self, time.Duration(s.Lease), time.Duration(s.Quiet))
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	fmt.Fprintln(w, "NAME\tKIND\tREACHABLE\tADDRESSES\tVERSION")
 	for _, m := range s.Members {
 		kind := "site"

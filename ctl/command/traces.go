@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"text/tabwriter"
 
 	"paceline/agent/api"
+	"paceline/resources/extension"
 )
 
 var resourceTracesCommand = command{
@@ -84,7 +84,7 @@ func (in *invocation) listTraces(id string, reply *api.TracesReply) error {
 		in.printf("no traces of %s; enable tracing with `paceline resource trace %s monitor`\n", id, id)
 		return nil
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, f := range reply.Files {
 		if _, err := w.Write([]byte(f.Node + "\t" + f.Name + "\t" + strings.TrimPrefix(f.Head, "# ") + "\n")); err != nil {
 			return err

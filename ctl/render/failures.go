@@ -23,12 +23,12 @@ func (v View) failures(w io.Writer, st *api.Status) {
 		switch f := group[0]; {
 		case f.Output == "":
 		case slices.Contains(shown, f.Output):
-			WriteOutput(w, "    ", "(the same output as above)")
+			WriteOutput(w, "(the same output as above)")
 		case len(shown) == shownOutputs:
-			WriteOutput(w, "    ", "(`paceline explain "+f.Resource+"` shows its output)")
+			WriteOutput(w, "(`paceline explain "+f.Resource+"` shows its output)")
 		default:
 			shown = append(shown, f.Output)
-			WriteOutput(w, "    ", f.Output)
+			WriteOutput(w, f.Output)
 		}
 	}
 	_, _ = fmt.Fprintln(w, "    (run `paceline resource cleanup` to clear the failures and retry)")
@@ -65,8 +65,8 @@ func failureText(group []api.Failure) string {
 }
 
 // WriteOutput writes the output of a failure, marking each line so that it cannot be mistaken for paceline's own text.
-func WriteOutput(w io.Writer, indent, output string) {
+func WriteOutput(w io.Writer, output string) {
 	for line := range strings.Lines(output) {
-		_, _ = fmt.Fprintf(w, "%s| %s\n", indent, strings.TrimSuffix(line, "\n"))
+		_, _ = fmt.Fprintf(w, "    | %s\n", strings.TrimSuffix(line, "\n"))
 	}
 }

@@ -235,10 +235,7 @@ func (v View) gather(r api.Resource, at map[string][]string) {
 // resourcesByNode lists what runs under each node, then what runs nowhere.
 func (v View) resourcesByNode(w io.Writer, st *api.Status) {
 	fmt.Fprintln(w, "\nResources by Node:")
-	var all []api.Resource
-	for _, r := range st.Resources {
-		all = append(all, extension.Primitives(r)...)
-	}
+	all := extension.Primitives(st.Resources...)
 	for _, n := range st.Nodes {
 		fmt.Fprintf(w, "  * Node %s: %s\n", n.Name, v.state(n))
 		for _, r := range all {
@@ -263,25 +260,16 @@ func (v View) resourcesByNode(w io.Writer, st *api.Status) {
 // briefly writes, for each agent and place, how many resources are there.
 func (v View) briefly(w io.Writer, list []api.Resource) {
 	type key struct{ agent, where string }
-	counts := map[key]int{}
-	var order []key
-	add := func(k key) {
-		if counts[k] == 0 {
-			order = append(order, k)
+	var all []key
+	for _, r := range extension.Primitives(list...) {
+		if len(r.Instances) == 0 {
+			all = append(all, key{r.Agent, r.Role})
 		}
-		counts[k]++
-	}
-	for _, top := range list {
-		for _, r := range extension.Primitives(top) {
-			if len(r.Instances) == 0 {
-				add(key{r.Agent, r.Role})
-			}
-			for _, i := range r.Instances {
-				add(key{r.Agent, i.Role + " " + i.Node})
-			}
+		for _, i := range r.Instances {
+			all = append(all, key{r.Agent, i.Role + " " + i.Node})
 		}
 	}
-	for _, k := range order {
-		fmt.Fprintf(w, "  * %d\t(%s):  %s\n", counts[k], k.agent, k.where)
+	for _, same := range grouped(all, func(k key) key { return k }) {
+		fmt.Fprintf(w, "  * %d\t(%s):  %s\n", len(same), same[0].agent, same[0].where)
 	}
 }

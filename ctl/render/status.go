@@ -267,7 +267,7 @@ func (v View) pending(w io.Writer, st *api.Status) {
 		if a.InFlight {
 			text += ", in progress"
 			if !a.Since.IsZero() {
-				text += fmt.Sprintf(" since %s", Moment(a.Since))
+				text += " since " + Moment(a.Since)
 			}
 		}
 		if a.Reason != "" {
@@ -317,10 +317,7 @@ func (v View) fencing(w io.Writer, st *api.Status) {
 		fmt.Fprintf(w, "  * %s %s\n", v.Paint.Bad("last test FAILED:"), text)
 	}
 	const most = 3
-	for i, e := range f.Last {
-		if i == most {
-			break
-		}
+	for _, e := range f.Last[:min(len(f.Last), most)] {
 		text := fmt.Sprintf("%s of %s ", e.Action, e.Target)
 		when := e.Completed
 		if when.IsZero() {

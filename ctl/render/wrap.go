@@ -72,20 +72,20 @@ func WrapHelp(text string, width int) string {
 		if c := columns.FindString(line); len(c) > width/2 { // no room beside such names
 			line = strings.TrimRight(c, " ") + "\n" + strings.Repeat(" ", 3*len(indent)) + line[len(c):]
 		}
-		switch words, ok := strings.CutPrefix(line, indent); {
-		case described && ok && words != "" && words[0] != ' ' && open:
+		words, ok := strings.CutPrefix(line, indent)
+		prose := ok && words != "" && words[0] != ' '
+		if prose && open {
 			out.WriteString(" " + words)
 			continue
-		default:
-			if out.Len() > 0 {
-				out.WriteByte('\n')
-			}
-			if line != "" && line[0] != ' ' {
-				described = line == "DESCRIPTION:"
-			}
-			open = described && ok && words != "" && words[0] != ' '
-			out.WriteString(line)
 		}
+		if out.Len() > 0 {
+			out.WriteByte('\n')
+		}
+		if line != "" && line[0] != ' ' {
+			described = line == "DESCRIPTION:"
+		}
+		open = described && prose
+		out.WriteString(line)
 	}
 	return foldBy(out.String()+"\n", width, func(plain string) int {
 		if c := columns.FindString(plain); c != "" {

@@ -1,8 +1,10 @@
 package extension
 
 import (
+	"io"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
@@ -36,6 +38,9 @@ func Spent(d time.Duration) time.Duration {
 	}
 	return d.Round(10 * time.Millisecond)
 }
+
+// Table aligns tab-separated columns. The caller must flush it.
+func Table(w io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(w, 0, 0, 2, ' ', 0) }
 
 // ConfigurationProblem converts a finding of cib.Validate for the API.
 func ConfigurationProblem(p cib.Problem) api.Problem {

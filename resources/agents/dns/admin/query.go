@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 
 	"paceline/agent/api"
 	"paceline/resources/extension"
@@ -39,7 +38,7 @@ func runDNSQuery(in *extension.Call) error {
 }
 
 func writeAnswer(in *extension.Call, r *api.NameReply) {
-	w := tabwriter.NewWriter(in.Out, 0, 0, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, x := range r.Records {
 		_, _ = fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", x.Name, x.TTL, x.Type, x.Data)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"paceline/agent/api"
@@ -35,7 +34,7 @@ func runJobList(in *extension.Call) error {
 	if len(st.Jobs) == 0 {
 		in.Printf("no jobs are configured; see `paceline ra info ocf:paceline:job` to add one\n")
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, j := range st.Jobs {
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", j.ID, j.Schedule, jobText(j))
 	}
@@ -122,7 +121,7 @@ func runJobHistory(in *extension.Call) error {
 	if len(reply.Runs) == 0 {
 		in.Printf("%s has not run yet; next run at %s\n", reply.Job.ID, extension.Moment(reply.Job.Next))
 	}
-	w := tabwriter.NewWriter(in.Out, 0, 8, 2, ' ', 0)
+	w := extension.Table(in.Out)
 	for _, r := range reply.Runs {
 		number, why := "-", "due "+extension.Moment(r.Due)
 		if r.Run > 0 {
