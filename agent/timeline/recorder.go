@@ -97,17 +97,6 @@ func (r *Recorder) Close() {
 	<-r.done
 }
 
-// Kept lists the transitions whose inputs are kept here, oldest first.
-func (r *Recorder) Kept() []ID {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := make([]ID, len(r.kept))
-	for i, k := range r.kept {
-		out[i] = k.id
-	}
-	return out
-}
-
 // Problem says why the history is not kept at present; nil if it is.
 func (r *Recorder) Problem() error {
 	r.mu.Lock()

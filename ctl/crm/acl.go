@@ -2,6 +2,7 @@ package crm
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,10 +31,7 @@ var shortcuts = map[string]shortcut{
 }
 
 func shortcutNames() []string {
-	names := []string{"xpath", "ref", "type", "tag"}
-	for name := range shortcuts {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq([]string{"xpath", "ref", "type", "tag"}, maps.Keys(shortcuts))
 	slices.Sort(names)
 	return names
 }

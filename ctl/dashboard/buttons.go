@@ -80,11 +80,12 @@ var acts = []act{
 }
 
 func findAct(name string) (act, bool) {
-	at := slices.IndexFunc(acts, func(a act) bool { return a.name == name })
-	if at < 0 {
-		return act{}, false
+	for _, a := range acts {
+		if a.name == name {
+			return a, true
+		}
 	}
-	return acts[at], true
+	return act{}, false
 }
 
 // allowed reports whether the rights cover the action. Unknown rights (nil) do: the command then enforces them.
@@ -137,10 +138,7 @@ func replicas(v *api.Status, id string) (nodes []string) {
 
 // resourceIn returns a resource by ID, or the zero value.
 func resourceIn(v *api.Status, id string) api.Resource {
-	if r := extension.FindResource(v.Resources, id); r != nil {
-		return *r
-	}
-	return api.Resource{}
+	return *cmp.Or(extension.FindResource(v.Resources, id), &api.Resource{})
 }
 
 // button is an act on an object, as it is offered.

@@ -96,11 +96,11 @@ func (o *object) addActions(ctx context.Context, p *session, v *live) {
 
 // findNode fills in a node from the status, and reports whether it exists.
 func (o *object) findNode(v *live) bool {
-	at := slices.IndexFunc(v.Nodes, func(n api.Node) bool { return n.Name == o.Name })
-	if at < 0 {
+	found := extension.FindNode(v.Nodes, o.Name)
+	if found == nil {
 		return false
 	}
-	n := v.Nodes[at]
+	n := *found
 	state, note := stateOfNode(n)
 	o.State, o.Notes, o.Agent = state, notes(note), roleOf(n)
 	o.Facts = []fact{{"Address", n.Address}, {"Version", n.Version}}

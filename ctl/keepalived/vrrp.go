@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -153,10 +154,7 @@ func (c *converter) readTiming(in *instance) {
 
 // placeOr returns the place of s, or that of def if s is nil.
 func placeOr(s, def *statement) Place {
-	if s == nil {
-		return def.Place
-	}
-	return s.Place
+	return cmp.Or(s, def).Place
 }
 
 // ownerPriority marks the owner of the addresses, whose priority trackers do not change.

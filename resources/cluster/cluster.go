@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"paceline/resources/cluster/purge"
@@ -135,21 +136,10 @@ func (s State) Find(id string) (r Resource, ok bool) {
 
 // Base strips the instance number from an ID: "web:1" becomes "web".
 func Base(id string) string {
-	name, _, _ := cutInstance(id)
-	return name
-}
-
-// cutInstance splits "web:1".
-func cutInstance(id string) (resource, number string, ok bool) {
-	for i := len(id) - 1; i > 0; i-- {
-		switch {
-		case id[i] == ':' && i < len(id)-1:
-			return id[:i], id[i+1:], true
-		case id[i] < '0' || id[i] > '9':
-			return id, "", false
-		}
+	if i := strings.LastIndexByte(id, ':'); i > 0 && i < len(id)-1 && strings.Trim(id[i+1:], "0123456789") == "" {
+		return id[:i]
 	}
-	return id, "", false
+	return id
 }
 
 // View gives an agent the cluster state.

@@ -51,8 +51,7 @@ func (c Config) Primitives(agents ...resources.Agent) []Primitive {
 }
 
 func (c Config) agentOf(r *cib.Resource) resources.Agent {
-	a := settings.Of(&c.CIB.Configuration).Agent(r)
-	return resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}
+	return resources.Agent(settings.Of(&c.CIB.Configuration).Agent(r))
 }
 
 // Outermost maps each resource ID to that of the top-level resource that contains it, or to itself.

@@ -241,9 +241,6 @@ type Conn struct {
 // Peer returns who is at the other end; it is zero for the caller of paceline-join/1.
 func (c *Conn) Peer() Identity { return c.peer }
 
-// TLS returns the state of the connection.
-func (c *Conn) TLS() tls.ConnectionState { return c.tls.ConnectionState() }
-
 // CloseWrite tells the other end that no more comes, and lets it go on sending.
 func (c *Conn) CloseWrite() error { return c.tls.CloseWrite() }
 

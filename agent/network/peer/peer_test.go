@@ -110,7 +110,7 @@ func TestBothEndsKnowEachOther(t *testing.T) {
 		if got := readLine(t, c); got != "hello a id-a" {
 			t.Errorf("b says %q", got)
 		}
-		if v := c.TLS().Version; v != tls.VersionTLS13 {
+		if v := c.tls.ConnectionState().Version; v != tls.VersionTLS13 {
 			t.Errorf("TLS version %x", v)
 		}
 	})
@@ -130,7 +130,7 @@ func TestProtocolsAreToldApart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := s.(*Conn).TLS().NegotiatedProtocol; got != alpn {
+			if got := s.(*Conn).tls.ConnectionState().NegotiatedProtocol; got != alpn {
 				t.Errorf("listener of %s got a connection of %s", alpn, got)
 			}
 			c.Close()
@@ -367,7 +367,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			leaf := c.TLS().PeerCertificates[0]
+			leaf := c.tls.ConnectionState().PeerCertificates[0]
 			serials[leaf.SerialNumber.String()] = true
 			if left := time.Until(leaf.NotAfter); left < certificateRenew || left > certificateLife {
 				t.Errorf("certificate has %s left", left)

@@ -109,7 +109,7 @@ func (f *Server) serveConn(ctx context.Context, raw net.Conn, slots <-chan struc
 	case peer.ALPNExec:
 		f.c.Execute(ctx, t)
 	case peer.ALPNRemote:
-		if err := f.serveControl(ctx, newWire(t), who); ctx.Err() == nil {
+		if err := f.serveControl(newWire(t), who); ctx.Err() == nil {
 			f.log.Info("the connection to the cluster ended", "member", who.Node, "err", err)
 		}
 	case peer.ALPNReverse:
@@ -142,7 +142,7 @@ func (f *Server) logRejection(c net.Conn, err error) {
 }
 
 // serveControl serves a member's control connection, and returns why it ended.
-func (f *Server) serveControl(ctx context.Context, w *wire, who peer.Identity) error {
+func (f *Server) serveControl(w *wire, who peer.Identity) error {
 	m, err := w.read(answerMax)
 	if err != nil {
 		return err

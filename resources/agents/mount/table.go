@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -31,12 +32,7 @@ func (e entry) readOnly() (mount, super bool) {
 func (e entry) shutDown() bool { return hasOption(e.super, "shutdown") }
 
 func hasOption(list, name string) bool {
-	for o := range strings.SplitSeq(list, ",") {
-		if o == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(strings.Split(list, ","), name)
 }
 
 // table reads the mount table of a process ("self": ours), in the order in which mounts were made.

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -146,5 +145,5 @@ func either(nodes []string) string {
 
 // others returns nodes without self.
 func others(nodes []string, self string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == self })
+	return without(nodes, []string{self})
 }

@@ -16,9 +16,6 @@ import (
 const bodyMax = 1 << 20
 
 func (p Probe) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if p.Dial != nil {
-		return p.Dial(ctx, network, address)
-	}
 	var d net.Dialer
 	return d.DialContext(ctx, network, address)
 }

@@ -43,8 +43,6 @@ type Probe struct {
 	User, Group       string // Command: empty for those of the daemon
 	Secure            bool   // Command: see script.Command
 
-	// Dial opens connections; nil uses a net.Dialer.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Started is told of each command that begins; it may be nil.
 	Started func(script.Handle)
 }

@@ -29,8 +29,6 @@ const (
 	termGrace = 200 * time.Millisecond
 	// killWait bounds the wait after SIGKILL, which a process in uninterruptible sleep ignores.
 	killWait = 500 * time.Millisecond
-	// KillMax is how long Wait may take after its context has ended.
-	KillMax = termGrace + killWait
 	// reasonMax bounds the output that an error quotes.
 	reasonMax = 200
 )
