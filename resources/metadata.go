@@ -2,6 +2,7 @@ package resources
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -301,10 +302,7 @@ func (m *MetaData) XML() []byte {
 		if p.Reloadable {
 			b.WriteString(` reloadable="1"`)
 		}
-		long := p.LongDesc
-		if long == "" {
-			long = p.ShortDesc
-		}
+		long := cmp.Or(p.LongDesc, p.ShortDesc)
 		fmt.Fprintf(&b, ">\n<longdesc lang=\"en\">\n%s\n</longdesc>\n<shortdesc lang=\"en\">%s</shortdesc>\n", esc(long), esc(p.ShortDesc))
 		if p.Deprecated {
 			b.WriteString("<deprecated>")

@@ -11,8 +11,10 @@ import (
 )
 
 func stateOf(c *cib.CIB, name string) *cib.NodeState {
-	if at := slices.IndexFunc(c.Status.Nodes, func(n *cib.NodeState) bool { return n.Uname == name }); at >= 0 {
-		return c.Status.Nodes[at]
+	for _, n := range c.Status.Nodes {
+		if n.Uname == name {
+			return n
+		}
 	}
 	return nil
 }

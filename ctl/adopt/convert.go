@@ -134,8 +134,10 @@ func ToPacemaker(s *Source, live *cib.CIB) (*cib.Configuration, error) {
 
 // nameInPacemaker2 picks it among the names of an option that Pacemaker 3 has renamed.
 func nameInPacemaker2(names []string) string {
-	if at := slices.IndexFunc(names, func(name string) bool { return strings.Contains(name, "-orphan-") }); at >= 0 {
-		return names[at]
+	for _, name := range names {
+		if strings.Contains(name, "-orphan-") {
+			return name
+		}
 	}
 	return names[1]
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -46,10 +47,7 @@ func (s Streams) remote() *api.Client {
 // tokenFile reads the token of a person; nobody else may read it.
 func (s Streams) tokenFile(path string) (string, error) {
 	if path == "" {
-		dir := s.Getenv("XDG_CONFIG_HOME")
-		if dir == "" {
-			dir = filepath.Join(s.Getenv("HOME"), ".config")
-		}
+		dir := cmp.Or(s.Getenv("XDG_CONFIG_HOME"), filepath.Join(s.Getenv("HOME"), ".config"))
 		path = filepath.Join(dir, "paceline", "token")
 	}
 	what := "read the access token in " + path

@@ -64,10 +64,7 @@ func runReport(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	dest := in.arg(0)
-	if dest == "" {
-		dest = "paceline-report-" + st.Cluster + "-" + now.Format("20060102-150405")
-	}
+	dest := cmp.Or(in.arg(0), "paceline-report-"+st.Cluster+"-"+now.Format("20060102-150405"))
 	dest = strings.TrimSuffix(strings.TrimSuffix(dest, ".tar.gz"), ".tgz")
 	var nodes []string
 	if text := in.c.String("nodes"); text != "" {

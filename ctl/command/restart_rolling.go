@@ -51,8 +51,10 @@ func viewClone(st *api.Status, id string) (v cloneView, ok bool) {
 
 // copyOn is what the instance on a node reports about its data; the zero value if it reports nothing.
 func (v cloneView) copyOn(node string) api.DataCopy {
-	if i := slices.IndexFunc(v.data.Nodes, func(c api.DataCopy) bool { return c.Node == node }); i >= 0 {
-		return v.data.Nodes[i]
+	for _, c := range v.data.Nodes {
+		if c.Node == node {
+			return c
+		}
 	}
 	return api.DataCopy{}
 }

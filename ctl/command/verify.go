@@ -127,8 +127,10 @@ func agentOf(c *cib.Configuration, r *cib.Resource) string {
 		return ""
 	}
 	if r.Template != "" && r.Agent.Type == "" {
-		if i := slices.IndexFunc(c.Templates, func(t *cib.Resource) bool { return t.ID == r.Template }); i >= 0 {
-			return c.Templates[i].Agent.String()
+		for _, t := range c.Templates {
+			if t.ID == r.Template {
+				return t.Agent.String()
+			}
 		}
 		if t := c.Resource(r.Template); t != nil { // invalid: it names a resource
 			return t.Agent.String()

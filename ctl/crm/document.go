@@ -294,10 +294,7 @@ var defaultSets = map[string]string{"property": cib.BootstrapSet, "rsc_defaults"
 // addSet merges a set of cluster-wide values into the one of the same ID; one with a rule stands by itself.
 func (d *document) addSet(section string, s *cib.NVSet) {
 	list := map[string]*[]cib.NVSet{"property": &d.c.Options, "rsc_defaults": &d.c.RscDefaults, "op_defaults": &d.c.OpDefaults}[section]
-	id := s.ID
-	if id == "" {
-		id = defaultSets[section]
-	}
+	id := cmp.Or(s.ID, defaultSets[section])
 	at := slices.IndexFunc(*list, func(o cib.NVSet) bool { return o.ID == id })
 	switch {
 	case s.IDRef != "":

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"strings"
 
 	"paceline/agent/cib"
@@ -93,9 +94,7 @@ func normalize(c *cib.Configuration) {
 	resource := func(r *cib.Resource) {
 		normalizeSets(r.Params, r.Meta, r.Utilization)
 		for _, op := range r.Operations.Ops {
-			if op.Interval == "" {
-				op.Interval = "0"
-			}
+			op.Interval = cmp.Or(op.Interval, "0")
 			normalizeSets(op.Params, op.Meta)
 		}
 	}

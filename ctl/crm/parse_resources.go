@@ -211,9 +211,7 @@ func (p *parser) op(operations *cib.Operations) *Error {
 		case p.accept("op_meta"):
 			sets = &o.Meta
 		default:
-			if o.Interval == "" {
-				o.Interval = "0"
-			}
+			o.Interval = cmp.Or(o.Interval, "0")
 			operations.Ops = append(operations.Ops, o)
 			return nil
 		}

@@ -16,8 +16,10 @@ type param struct{ name, value string }
 type params []param
 
 func (p params) get(name string) string {
-	if i := slices.IndexFunc(p, func(x param) bool { return x.name == name }); i >= 0 {
-		return p[i].value
+	for _, x := range p {
+		if x.name == name {
+			return x.value
+		}
 	}
 	return ""
 }

@@ -107,8 +107,10 @@ func (r *Run) rank(v view, node string) int {
 
 // current returns the node that is out of service, or else the next one.
 func (r *Run) current(v view) record {
-	if i := slices.IndexFunc(v.records, func(x record) bool { return x.step != queued }); i >= 0 {
-		return v.records[i]
+	for _, x := range v.records {
+		if x.step != queued {
+			return x
+		}
 	}
 	return slices.MinFunc(v.records, func(a, b record) int { return r.rank(v, a.node) - r.rank(v, b.node) })
 }

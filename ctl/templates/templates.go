@@ -40,8 +40,10 @@ func All() []*Template { return slices.Clone(table) }
 
 // Find returns the named template, or nil.
 func Find(name string) *Template {
-	if i := slices.IndexFunc(table, func(t *Template) bool { return t.Name == name }); i >= 0 {
-		return table[i]
+	for _, t := range table {
+		if t.Name == name {
+			return t
+		}
 	}
 	return nil
 }

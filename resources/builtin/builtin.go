@@ -6,6 +6,7 @@
 package builtin
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 
@@ -125,9 +126,7 @@ func (c Config) attribute() attribute.Config {
 
 func (c Config) withDefaults() Config {
 	c.tracked = &attribute.Local{}
-	if c.StateDir == "" {
-		c.StateDir = "/run/paceline"
-	}
+	c.StateDir = cmp.Or(c.StateDir, "/run/paceline")
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

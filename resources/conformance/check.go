@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/xml"
@@ -74,12 +75,8 @@ func Check(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, err
 	}
 	cfg.Path = path
-	if cfg.Name == "" {
-		cfg.Name = "ra-test"
-	}
-	if cfg.OCFRoot == "" {
-		cfg.OCFRoot = "/usr/lib/ocf"
-	}
+	cfg.Name = cmp.Or(cfg.Name, "ra-test")
+	cfg.OCFRoot = cmp.Or(cfg.OCFRoot, "/usr/lib/ocf")
 	t := &tester{cfg: cfg, mark: "PACELINE_RA_TEST=" + rand.Text(), report: &Report{Agent: cfg.Path}}
 	t.node, _ = os.Hostname()
 	info, err := os.Stat(cfg.Path)

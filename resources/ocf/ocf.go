@@ -1,6 +1,7 @@
 package ocf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,12 +68,8 @@ type cachedMeta struct {
 // New makes a Runner. It marks all open files of this process as not to be inherited.
 func New(c Config) *Runner {
 	r := &Runner{root: c.Root, scratch: c.Scratch, extra: c.Env, variables: c.Variables, tools: c.Tools, socket: c.Socket, log: c.Logger, meta: map[string]cachedMeta{}, asking: map[string]*sync.Mutex{}}
-	if r.root == "" {
-		r.root = "/usr/lib/ocf"
-	}
-	if r.scratch == "" {
-		r.scratch = "/run/resource-agents"
-	}
+	r.root = cmp.Or(r.root, "/usr/lib/ocf")
+	r.scratch = cmp.Or(r.scratch, "/run/resource-agents")
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -196,9 +197,7 @@ func (info Info) metaData(fs fields, sample Agent) *resources.MetaData {
 	if m.LongDesc == "" {
 		m.LongDesc = m.ShortDesc
 	}
-	if m.AgentVersion == "" {
-		m.AgentVersion = "1.0"
-	}
+	m.AgentVersion = cmp.Or(m.AgentVersion, "1.0")
 	for _, x := range fs {
 		m.Parameters = append(m.Parameters, x.parameter)
 	}
@@ -212,10 +211,7 @@ func (info Info) metaData(fs fields, sample Agent) *resources.MetaData {
 		}
 	}
 	add(resources.Start, resources.Stop, resources.Monitor)
-	interval := info.Interval
-	if interval == 0 {
-		interval = DefaultInterval
-	}
+	interval := cmp.Or(info.Interval, DefaultInterval)
 	last := len(m.Actions) - 1
 	m.Actions[last].Interval = interval
 	if _, ok := sample.(Promoter); ok {

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,9 +49,7 @@ func New(c Config) *Runner {
 	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger, strays: map[string]string{}}
 	r.reloads.wg = &r.bus.wg
 	r.bus.listen(r.guardListener())
-	if r.unitDir == "" {
-		r.unitDir = "/run/systemd/system"
-	}
+	r.unitDir = cmp.Or(r.unitDir, "/run/systemd/system")
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

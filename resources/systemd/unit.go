@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,9 +84,7 @@ func (b *bus) look(ctx context.Context, name string) (unit, error) {
 		needers:  list("RequiredBy", "BoundBy", "ConsistsOf"),
 		starters: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}
-	if u.name == "" {
-		u.name = name
-	}
+	u.name = cmp.Or(u.name, name)
 	u.needReload, _ = p["NeedDaemonReload"].Value().(bool)
 	if met, ok := p["ConditionResult"].Value().(bool); ok {
 		stamp, _ := p["ConditionTimestampMonotonic"].Value().(uint64) // 0: never looked at

@@ -6,6 +6,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -65,18 +66,10 @@ func ValidName(name string) bool { return nameForm.MatchString(name) }
 
 // Validate completes the file with defaults and says what is wrong with it.
 func (f *File) Validate() error {
-	if f.Cluster == "" {
-		f.Cluster = "paceline"
-	}
-	if f.GossipPort == 0 {
-		f.GossipPort = GossipPort
-	}
-	if f.PeerPort == 0 {
-		f.PeerPort = PeerPort
-	}
-	if f.Profile == "" {
-		f.Profile = "lan"
-	}
+	f.Cluster = cmp.Or(f.Cluster, "paceline")
+	f.GossipPort = cmp.Or(f.GossipPort, GossipPort)
+	f.PeerPort = cmp.Or(f.PeerPort, PeerPort)
+	f.Profile = cmp.Or(f.Profile, "lan")
 	for what, name := range map[string]string{"node": f.Node, "cluster": f.Cluster} {
 		if !ValidName(name) {
 			return fmt.Errorf("invalid %s name %q: use at most 63 letters, digits, dots, dashes and underscores", what, name)

@@ -267,8 +267,10 @@ func (c *Core) whyRelease(now time.Time, members []Resource) string {
 	if members[0].Unit == "" {
 		return ""
 	}
-	if i := slices.IndexFunc(members, func(r Resource) bool { return r.Address && r.Failed && !r.Unmanaged }); i >= 0 {
-		return members[i].ID + " has failed"
+	for _, r := range members {
+		if r.Address && r.Failed && !r.Unmanaged {
+			return r.ID + " has failed"
+		}
 	}
 	f := c.Finding(now, members[0].Unit)
 	patience := yieldAfter

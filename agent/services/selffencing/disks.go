@@ -1,6 +1,7 @@
 package selffencing
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -47,9 +48,7 @@ func Disks(ctx context.Context, file config.File, r api.DisksRequest) (api.Disks
 
 // makeDisks makes a set for the nodes of a cluster: of this one's times, or of those that are stated.
 func makeDisks(ctx context.Context, file config.File, set []sbd.Medium, r api.DisksRequest) error {
-	if file.Profile == "" {
-		file.Profile = "lan"
-	}
+	file.Profile = cmp.Or(file.Profile, "lan")
 	times, err := file.DiskTimes()
 	if err != nil {
 		return err

@@ -48,8 +48,10 @@ func (r *Runner) setStatus(st lockspace.Status) {
 }
 
 func find(st lockspace.Status, name string) lockspace.SpaceStatus {
-	if i := slices.IndexFunc(st.Spaces, func(s lockspace.SpaceStatus) bool { return s.Name == name }); i >= 0 {
-		return st.Spaces[i]
+	for _, s := range st.Spaces {
+		if s.Name == name {
+			return s
+		}
 	}
 	return lockspace.SpaceStatus{}
 }

@@ -14,6 +14,7 @@
 package filelease
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -71,9 +72,7 @@ type Runner struct {
 
 // New makes the agent.
 func New(c Config) *Runner {
-	if c.RunDir == "" {
-		c.RunDir = "/run/paceline"
-	}
+	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
 	r := &Runner{runDir: c.RunDir}
 	r.Agent = &native.Agent{
 		Meta:       meta,

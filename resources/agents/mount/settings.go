@@ -1,6 +1,7 @@
 package mount
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,14 +140,10 @@ func (s *settings) prepare(ctx context.Context, sysfs fs.FS) (source string, res
 	source = s.source()
 	switch {
 	case s.virtual():
-		if s.fstype == "" {
-			s.fstype = "tmpfs"
-		}
+		s.fstype = cmp.Or(s.fstype, "tmpfs")
 		return source, res
 	case s.nfs():
-		if s.fstype == "" {
-			s.fstype = "nfs4"
-		}
+		s.fstype = cmp.Or(s.fstype, "nfs4")
 		if err := s.resolveServer(ctx); err != nil {
 			return "", resources.Errorf(resources.GenericError, "mount %s: %v", s.device, err)
 		}

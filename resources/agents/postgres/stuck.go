@@ -78,8 +78,10 @@ func restoreProcess(datadir string) int {
 	all, _ := procfs.List() // without the list none is found
 	for _, p := range all {
 		if running && p.Parent == server.PID && strings.Contains(p.Command(200), "startup") {
-			if i := slices.IndexFunc(all, func(child procfs.Process) bool { return child.Parent == p.PID }); i >= 0 {
-				return all[i].PID
+			for _, child := range all {
+				if child.Parent == p.PID {
+					return child.PID
+				}
 			}
 		}
 	}

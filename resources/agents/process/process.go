@@ -57,9 +57,7 @@ type Runner struct {
 
 // New makes the agent. It marks all open files of this process as not to be inherited.
 func New(c Config) *Runner {
-	if c.RunDir == "" {
-		c.RunDir = "/run/paceline"
-	}
+	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
 	procfs.Seal()
 	r := &Runner{
 		dir: filepath.Join(c.RunDir, "process"), log: supervisor.Logger(c.Logger), output: c.Output,

@@ -97,8 +97,10 @@ func owners(h Holder) func(tracked) (pool.Member, bool) {
 	return func(c tracked) (pool.Member, bool) {
 		a := c.backend.Addr()
 		for _, port := range []uint16{c.backend.Port(), 0} {
-			if i := slices.IndexFunc(h.Members, func(m pool.Member) bool { return m.Address == a && m.Port == port }); i >= 0 {
-				return h.Members[i], true
+			for _, m := range h.Members {
+				if m.Address == a && m.Port == port {
+					return m, true
+				}
 			}
 		}
 		if local < 0 {

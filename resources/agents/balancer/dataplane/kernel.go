@@ -213,8 +213,10 @@ func (k *Kernel) find(t nftables.Table) (*nftables.Table, error) {
 		k.close()
 		return nil, fmt.Errorf("look up table %s: %w", t.Name, explain(err))
 	}
-	if i := slices.IndexFunc(tables, func(o *nftables.Table) bool { return o.Name == t.Name }); i >= 0 {
-		return tables[i], nil
+	for _, o := range tables {
+		if o.Name == t.Name {
+			return o, nil
+		}
 	}
 	return nil, nil
 }

@@ -109,8 +109,10 @@ func (n *Node) follow(now time.Time, name string, l *local) error {
 
 // awaited returns the ID of the member that the kernel waits for, or this node's.
 func (n *Node) awaited(l *local, r Recovery) string {
-	if i := slices.IndexFunc(l.Members, func(m Member) bool { return m.Number == r.Awaited }); i >= 0 {
-		return l.Members[i].Node
+	for _, m := range l.Members {
+		if m.Number == r.Awaited {
+			return m.Node
+		}
 	}
 	return n.self.Node
 }

@@ -57,8 +57,10 @@ func (z *Zone) Servers(s cluster.State) []Address {
 // Offer returns this cluster's endpoints for a service.
 func Offer(s cluster.State, service string) cluster.Offer {
 	if origin, ok := strings.CutPrefix(service, zoneService); ok {
-		if i := slices.IndexFunc(s.Resources, func(r cluster.Resource) bool { return r.Zone == origin }); i >= 0 {
-			return cluster.Offer{Endpoints: onNodes(s, s.Resources[i], "")}
+		for _, r := range s.Resources {
+			if r.Zone == origin {
+				return cluster.Offer{Endpoints: onNodes(s, r, "")}
+			}
 		}
 		return cluster.Offer{Unknown: true}
 	}
