@@ -35,13 +35,15 @@ func (k keyed[T]) get(key string) (v T) {
 }
 
 // put replaces the element with the same key, or appends.
-func (k keyed[T]) put(v T) {
-	if i, ok := k.at[k.key(v)]; ok {
-		(*k.list)[i] = v
-		return
+func (k keyed[T]) put(values ...T) {
+	for _, v := range values {
+		if i, ok := k.at[k.key(v)]; ok {
+			(*k.list)[i] = v
+		} else {
+			k.at[k.key(v)] = len(*k.list)
+			*k.list = append(*k.list, v)
+		}
 	}
-	k.at[k.key(v)] = len(*k.list)
-	*k.list = append(*k.list, v)
 }
 
 // catalog indexes the objects of a configuration, other than resources, while object lines are added to it.

@@ -8,7 +8,7 @@ import (
 	"paceline/ctl/crm/ids"
 )
 
-func (p *parser) deletion() (func(*document) *Error, *Error) {
+func (p *parser) deletion() (edit, *Error) {
 	ids := p.words[p.at:]
 	p.at = len(p.words)
 	ids = slices.DeleteFunc(slices.Clone(ids), func(w word) bool { return w.text == "--force" })
@@ -18,7 +18,7 @@ func (p *parser) deletion() (func(*document) *Error, *Error) {
 	return func(d *document) *Error { return d.removeAll(ids) }, nil
 }
 
-func (p *parser) renaming() (func(*document) *Error, *Error) {
+func (p *parser) renaming() (edit, *Error) {
 	if !p.more() {
 		return nil, p.expected("an object ID")
 	}
@@ -30,7 +30,7 @@ func (p *parser) renaming() (func(*document) *Error, *Error) {
 	return func(d *document) *Error { return d.rename(old, id) }, nil
 }
 
-func (p *parser) regrouping() (func(*document) *Error, *Error) {
+func (p *parser) regrouping() (edit, *Error) {
 	if !p.more() {
 		return nil, p.expected("a group ID")
 	}
@@ -70,7 +70,7 @@ func (p *parser) regrouping() (func(*document) *Error, *Error) {
 func (d *document) regroup(group *cib.Resource, member, where, beside word) *Error {
 	at := len(group.Children)
 	if where.text != "" {
-		at = slices.IndexFunc(group.Children, func(r *cib.Resource) bool { return r.ID == beside.text })
+		at = slices.Index(idsOf(group.Children), beside.text)
 		if at < 0 {
 			return beside.errorf("%q is not in group %q", beside.text, group.ID)
 		}
@@ -89,7 +89,7 @@ func (d *document) regroup(group *cib.Resource, member, where, beside word) *Err
 }
 
 func (d *document) ungroup(group *cib.Resource, member word) *Error {
-	at := slices.IndexFunc(group.Children, func(r *cib.Resource) bool { return r.ID == member.text })
+	at := slices.Index(idsOf(group.Children), member.text)
 	if at < 0 {
 		return member.errorf("%q is not in group %q", member.text, group.ID)
 	}
@@ -104,7 +104,7 @@ func (d *document) ungroup(group *cib.Resource, member word) *Error {
 }
 
 // erasing empties the configuration; nodes stay unless they are named.
-func (p *parser) erasing() (func(*document) *Error, *Error) {
+func (p *parser) erasing() (edit, *Error) {
 	nodes := p.accept("nodes")
 	return func(d *document) *Error {
 		kept := d.c.Nodes
@@ -117,7 +117,7 @@ func (p *parser) erasing() (func(*document) *Error, *Error) {
 }
 
 // setting changes one value that is there: ID.[OP.][INTERVAL.]NAME VALUE.
-func (p *parser) setting() (func(*document) *Error, *Error) {
+func (p *parser) setting() (edit, *Error) {
 	if !p.more() {
 		return nil, p.expected("ID.NAME")
 	}
@@ -145,16 +145,14 @@ func (d *document) assign(path word, value string) *Error {
 			}
 			return path.errorf("node %q has no attribute %q", id, name)
 		}
-		for _, list := range [][]cib.NVSet{d.c.Options, d.c.RscDefaults, d.c.OpDefaults} {
-			for i := range list {
-				if list[i].ID != id {
-					continue
-				}
-				if setIn(name, value, list[i:i+1]) {
-					return nil
-				}
-				return path.errorf("set %q has no attribute %q", id, name)
+		for _, s := range slices.Concat(d.c.Options, d.c.RscDefaults, d.c.OpDefaults) {
+			if s.ID != id {
+				continue
 			}
+			if setIn(name, value, []cib.NVSet{s}) {
+				return nil
+			}
+			return path.errorf("set %q has no attribute %q", id, name)
 		}
 	}
 	id, _, _ := strings.Cut(path.text, ".")
@@ -162,13 +160,11 @@ func (d *document) assign(path word, value string) *Error {
 }
 
 func setIn(name, value string, lists ...[]cib.NVSet) bool {
-	for _, sets := range lists {
-		for i := range sets {
-			for j := range sets[i].Pairs {
-				if p := &sets[i].Pairs[j]; p.Name == name && p.IDRef == "" {
-					p.Value, p.NoValue = value, false
-					return true
-				}
+	for _, s := range slices.Concat(lists...) {
+		for i := range s.Pairs {
+			if p := &s.Pairs[i]; p.Name == name && p.IDRef == "" {
+				p.Value, p.NoValue = value, false
+				return true
 			}
 		}
 	}
@@ -180,11 +176,9 @@ func (d *document) assignOp(path word, r *cib.Resource, name, value string) *Err
 	parts := strings.Split(name, ".")
 	if len(parts) != 2 && len(parts) != 3 {
 		var known []string
-		for _, sets := range [][]cib.NVSet{r.Params, r.Meta, r.Utilization} {
-			for _, s := range sets {
-				for _, p := range s.Pairs {
-					known = append(known, p.Name)
-				}
+		for _, s := range slices.Concat(r.Params, r.Meta, r.Utilization) {
+			for _, p := range s.Pairs {
+				known = append(known, p.Name)
 			}
 		}
 		return path.unknown(name, known, "%s %q has no attribute %q", r.Kind, r.ID, name)
@@ -309,15 +303,13 @@ func (d *document) renameUses(swap func(*string), swapAll func([]string)) {
 	for i := range c.Tags {
 		swapAll(c.Tags[i].Refs)
 	}
-	for _, targets := range [][]cib.ACLTarget{c.ACLs.Targets, c.ACLs.Groups} {
-		for i := range targets {
-			swapAll(targets[i].Roles)
-		}
+	for _, t := range slices.Concat(c.ACLs.Targets, c.ACLs.Groups) {
+		swapAll(t.Roles)
 	}
-	for i := range c.ACLs.Roles {
-		for j := range c.ACLs.Roles[i].Permissions {
-			swap(&c.ACLs.Roles[i].Permissions[j].Reference)
-			renameInShortcut(&c.ACLs.Roles[i].Permissions[j].XPath, swap)
+	for _, r := range c.ACLs.Roles {
+		for i := range r.Permissions {
+			swap(&r.Permissions[i].Reference)
+			renameInShortcut(&r.Permissions[i].XPath, swap)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func eachComment(c *cib.Configuration, visit func(key string, text *string)) {
 	for i := range c.Topology {
 		visit(topologyKey, &c.Topology[i].Comment)
 	}
-	for section, sets := range map[string][]cib.NVSet{"property": c.Options, "rsc_defaults": c.RscDefaults, "op_defaults": c.OpDefaults} {
+	for section, sets := range sectionsOf(c) {
 		for i := range sets {
 			visit(section+" "+sets[i].ID, &sets[i].Comment)
 		}
@@ -92,7 +92,7 @@ func keyOf(a *addition) string {
 			space := map[string]string{"node ": "node ", "user ": "acl_target ", "group ": "acl_group "}[objects[0].space]
 			return space + objects[0].id
 		}
-		for section, sets := range map[string][]cib.NVSet{"property": a.xml.Options, "rsc_defaults": a.xml.RscDefaults, "op_defaults": a.xml.OpDefaults} {
+		for section, sets := range sectionsOf(a.xml) {
 			if len(sets) > 0 {
 				return section + " " + sets[0].ID
 			}

@@ -69,11 +69,11 @@ func read(base, earlier *cib.Configuration, text string, update bool) (*cib.Conf
 	if err := errs.sorted(); err != nil {
 		return nil, nil, err
 	}
-	d, err := newDocument(base, update)
+	c, err := Copy(base)
 	if err != nil {
 		return nil, nil, Errors{place{1, 1}.errorf("%s", err)}
 	}
-	d.targets, d.earlier = targets, earlier
+	d := &document{c: c, update: update, targets: targets, earlier: earlier}
 	errs = d.run(statements)
 	if err := errs.sorted(); err != nil {
 		return nil, nil, err

@@ -27,14 +27,6 @@ type document struct {
 // index renews the indexes. Commands and XML resources change the configuration without them.
 func (d *document) index() { d.objects, d.tree = newCatalog(d.c), newForest(d.c) }
 
-func newDocument(base *cib.Configuration, update bool) (*document, error) {
-	c, err := Copy(base)
-	if err != nil {
-		return nil, err
-	}
-	return &document{c: c, update: update}, nil
-}
-
 // run carries out statements: object lines between two commands together, commands one by one. It stops at the first load or
 // command that fails.
 func (d *document) run(statements []*statement) Errors {
@@ -76,8 +68,7 @@ func (d *document) load(statements []*statement) Errors {
 	kind := func(kinds ...cib.ResourceKind) func(*addition) bool {
 		return func(a *addition) bool { return a.resource != nil && slices.Contains(kinds, a.resource.Kind) }
 	}
-	errs = append(errs, d.distinct(statements)...)
-	if len(errs) > 0 {
+	if errs = d.distinct(statements); len(errs) > 0 {
 		return errs
 	}
 	had := CommentsOf(d.c)
@@ -327,16 +318,18 @@ func (d *document) addSet(section string, s *cib.NVSet) {
 	}
 }
 
+// sectionsOf returns the sets of cluster-wide values by their keyword.
+func sectionsOf(c *cib.Configuration) map[string][]cib.NVSet {
+	return map[string][]cib.NVSet{"property": c.Options, "rsc_defaults": c.RscDefaults, "op_defaults": c.OpDefaults}
+}
+
 // checkRefs refuses a constraint about what is not there.
 func (d *document) checkRefs(_ *statement, a *addition) *Error {
 	for _, w := range a.refs {
 		if d.resource(w.text) != nil || d.objects.tags.has(w.text) {
 			continue
 		}
-		known := d.resourceIDs()
-		for _, t := range d.c.Tags {
-			known = append(known, t.ID)
-		}
+		known := append(d.resourceIDs(), idsOf(d.c.Tags)...)
 		return w.unknown(w.text, known, "there is no resource or tag %q", w.text)
 	}
 	return nil
@@ -345,11 +338,7 @@ func (d *document) checkRefs(_ *statement, a *addition) *Error {
 func (d *document) checkRoles(_ *statement, a *addition) *Error {
 	for _, w := range a.roles {
 		if !d.objects.roles.has(w.text) {
-			var known []string
-			for _, r := range d.c.ACLs.Roles {
-				known = append(known, r.ID)
-			}
-			return w.unknown(w.text, known, "there is no role %q", w.text)
+			return w.unknown(w.text, idsOf(d.c.ACLs.Roles), "there is no role %q", w.text)
 		}
 	}
 	return nil
@@ -360,9 +349,5 @@ func (d *document) checkTemplate(_ *statement, a *addition) *Error {
 	if id == "" || d.objects.templates.has(id) {
 		return nil
 	}
-	var known []string
-	for _, t := range d.c.Templates {
-		known = append(known, t.ID)
-	}
-	return a.id.unknown(id, known, "there is no template %q for primitive %q", id, a.id.text)
+	return a.id.unknown(id, idsOf(d.c.Templates), "there is no template %q for primitive %q", id, a.id.text)
 }

@@ -81,7 +81,7 @@ func normalize(c *cib.Configuration) {
 		}
 	})
 	normalizeSets(c.Options, c.RscDefaults, c.OpDefaults)
-	for section, sets := range map[string][]cib.NVSet{"property": c.Options, "rsc_defaults": c.RscDefaults, "op_defaults": c.OpDefaults} {
+	for section, sets := range sectionsOf(c) {
 		for i := range sets {
 			if sets[i].ID == "" && sets[i].IDRef == "" {
 				sets[i].ID = defaultSets[section]
@@ -108,12 +108,13 @@ func normalize(c *cib.Configuration) {
 		normalizeConstraint(k)
 	}
 	for i := range c.Alerts {
-		c.Alerts[i].Order = nil
-		if c.Alerts[i].Select != nil {
-			c.Alerts[i].Select.Order = nil
+		a := &c.Alerts[i]
+		a.Order = nil
+		if a.Select != nil {
+			a.Select.Order = nil
 		}
-		normalizeSets(c.Alerts[i].Params, c.Alerts[i].Meta)
-		for _, r := range c.Alerts[i].Recipients {
+		normalizeSets(a.Params, a.Meta)
+		for _, r := range a.Recipients {
 			normalizeSets(r.Params, r.Meta)
 		}
 	}

@@ -34,6 +34,13 @@ func split(text string) (lines []line, comment string, notes []Note, errs Errors
 	var comments []string
 	s := &scanner{}
 	var current line
+	finish := func() {
+		if len(current.words) > 0 {
+			current.comment = strings.Join(comments, "\n")
+			lines, comments = append(lines, current), nil
+		}
+		current = line{}
+	}
 	joined := false
 	for number, physical := range strings.Split(text, "\n") {
 		physical = strings.TrimSuffix(physical, "\r")
@@ -68,21 +75,11 @@ func split(text string) (lines []line, comment string, notes []Note, errs Errors
 		if err := s.words(body, number+1, &current); err != nil {
 			errs = append(errs, err)
 		}
-		if joined = goesOn; joined {
-			continue
+		if joined = goesOn; !joined {
+			finish()
 		}
-		if len(current.words) > 0 {
-			current.comment = strings.Join(comments, "\n")
-			comments = nil
-			lines = append(lines, current)
-		}
-		current = line{}
 	}
-	if len(current.words) > 0 {
-		current.comment = strings.Join(comments, "\n")
-		comments = nil
-		lines = append(lines, current)
-	}
+	finish()
 	return lines, strings.Join(comments, "\n"), notes, errs
 }
 

@@ -2,6 +2,7 @@ package crm
 
 import (
 	"fmt"
+	"slices"
 
 	"paceline/agent/cib"
 	"paceline/ctl/crm/ids"
@@ -169,6 +170,18 @@ func (d *document) resourceIDs() []string {
 		ids = append(ids, r.ID)
 	}
 	return ids
+}
+
+func idsOf[T cib.Keyed](list []T) (out []string) {
+	for _, object := range list {
+		out = append(out, object.Key())
+	}
+	return out
+}
+
+// withoutID deletes the objects with an ID in place.
+func withoutID[T cib.Keyed](list []T, id string) []T {
+	return slices.DeleteFunc(list, func(object T) bool { return object.Key() == id })
 }
 
 // freshID returns the ID, with a number behind it where it is taken.

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,7 @@ func (p *parser) opDefaults() (*addition, *Error)  { return p.cluster("op_defaul
 
 // cluster reads a set of cluster-wide values.
 func (p *parser) cluster(section string, filled bool) (*addition, *Error) {
-	if p.more() && p.peek().text == "set" { // as pcs has it
+	if p.peek().text == "set" { // as pcs has it
 		p.at++
 	}
 	if !p.more() {
@@ -78,11 +79,9 @@ func (p *parser) node() (*addition, *Error) {
 		case !first:
 			return nil, p.expected("attributes or utilization")
 		}
-		set, err := p.set(stop)
-		if err != nil {
+		if err := p.append(sets, stop); err != nil {
 			return nil, err
 		}
-		*sets = append(*sets, set)
 	}
 	w.text = uname
 	return &addition{node: n, id: w}, nil
@@ -299,15 +298,12 @@ func (p *parser) alert() (*addition, *Error) {
 	stop := []string{"attributes", "meta", "select", "to", "}"}
 	var order []string // of the elements that the parts become
 	for p.more() {
-		var set cib.NVSet
 		switch {
 		case p.accept("attributes"):
-			set, err = p.set(stop)
-			a.Params = append(a.Params, set)
+			err = p.append(&a.Params, stop)
 			order = append(order, "instance_attributes")
 		case p.accept("meta"):
-			set, err = p.set(stop)
-			a.Meta = append(a.Meta, set)
+			err = p.append(&a.Meta, stop)
 			order = append(order, "meta_attributes")
 		case p.accept("select"):
 			err = p.selection(a)
@@ -328,10 +324,7 @@ func (p *parser) alert() (*addition, *Error) {
 
 // selection reads the kinds of events of an alert.
 func (p *parser) selection(a *cib.Alert) *Error {
-	s := &cib.AlertSelect{}
-	if a.Select != nil {
-		s = a.Select
-	}
+	s := cmp.Or(a.Select, &cib.AlertSelect{})
 	a.Select = s
 	order := s.Order
 	for n := 0; ; n++ {
@@ -371,9 +364,7 @@ func (p *parser) recipient(a *cib.Alert, stop []string) *Error {
 		return p.expected("a recipient")
 	}
 	r := cib.AlertRecipient{}
-	if strings.HasPrefix(p.peek().text, "$") {
-		p.setID(&r.ID)
-	}
+	p.setID(&r.ID)
 	r.Value = p.next().text
 	p.description(&r.Description)
 	for p.more() {
@@ -387,11 +378,9 @@ func (p *parser) recipient(a *cib.Alert, stop []string) *Error {
 		if sets == nil {
 			break
 		}
-		set, err := p.set(stop)
-		if err != nil {
+		if err := p.append(sets, stop); err != nil {
 			return err
 		}
-		*sets = append(*sets, set)
 	}
 	if braces && !p.accept("}") {
 		return p.expected("attributes, meta or }")

@@ -2,6 +2,7 @@ package crm
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
@@ -82,18 +83,19 @@ func (p *parser) located(a *addition, l *cib.Location) *Error {
 		l.Sets = sets
 		return err
 	}
-	rsc := p.next()
-	l.Resource = rsc.text
-	a.refs = append(a.refs, rsc)
-	if id, role, hasRole := strings.Cut(rsc.text, ":"); hasRole {
-		var err *Error
-		l.Resource = id
-		if l.Role, err = roleOf(role, rsc); err != nil {
-			return err
-		}
-		a.refs[0].text = id
+	rsc, role, err := p.resourceInRole()
+	l.Resource, l.Role, a.refs = rsc.text, role, append(a.refs, rsc)
+	return err
+}
+
+// resourceInRole reads ID or ID:ROLE.
+func (p *parser) resourceInRole() (rsc word, role string, err *Error) {
+	rsc = p.next()
+	if id, suffix, hasRole := strings.Cut(rsc.text, ":"); hasRole {
+		rsc.text = id
+		role, err = roleOf(suffix, rsc)
 	}
-	return nil
+	return rsc, role, err
 }
 
 func (p *parser) colocation() (*addition, *Error) {
@@ -163,9 +165,7 @@ func (p *parser) order() (*addition, *Error) {
 		if err != nil {
 			return nil, err
 		}
-		if o.Symmetrical = "true"; !yes {
-			o.Symmetrical = "false"
-		}
+		o.Symmetrical = strconv.FormatBool(yes)
 	}
 	if pair := plainPair(a, &o.Sets); pair != nil {
 		o.First, o.FirstAction, o.Then, o.ThenAction = pair[0].id, pair[0].role, pair[1].id, pair[1].role
@@ -366,10 +366,7 @@ func (r *setReader) attribute(w word) *Error {
 	if err != nil {
 		return err
 	}
-	text := "true"
-	if !yes {
-		text = "false"
-	}
+	text := strconv.FormatBool(yes)
 	from := len(r.sets) - 1
 	if r.open.text != "" {
 		from = r.started // a bracket that was parted by roles is still one for the reader
@@ -414,8 +411,7 @@ func (r *setReader) member(w word) *Error {
 		last++
 	}
 	r.sets[last].Resources = append(r.sets[last].Resources, id)
-	ref := w
-	ref.text = id
-	r.a.refs = append(r.a.refs, ref)
+	w.text = id
+	r.a.refs = append(r.a.refs, w)
 	return nil
 }

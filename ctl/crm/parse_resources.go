@@ -92,7 +92,7 @@ func (p *parser) agent(to *cib.Agent) *Error {
 func (p *parser) parts(r *cib.Resource) *Error {
 	p.description(&r.Description)
 	if p.more() && !p.stops(sectionWords) { // "params" may be left out when it comes first
-		if err := p.append(&r.Params); err != nil {
+		if err := p.append(&r.Params, sectionWords); err != nil {
 			return err
 		}
 	}
@@ -100,11 +100,11 @@ func (p *parser) parts(r *cib.Resource) *Error {
 		var err *Error
 		switch {
 		case p.accept("params"):
-			err = p.append(&r.Params)
+			err = p.append(&r.Params, sectionWords)
 		case p.accept("meta"):
-			err = p.append(&r.Meta)
+			err = p.append(&r.Meta, sectionWords)
 		case p.accept("utilization"):
-			err = p.append(&r.Utilization)
+			err = p.append(&r.Utilization, sectionWords)
 		case p.accept("operations"):
 			err = p.operations(&r.Operations)
 		case p.accept("op"):
@@ -119,8 +119,8 @@ func (p *parser) parts(r *cib.Resource) *Error {
 	return nil
 }
 
-func (p *parser) append(sets *[]cib.NVSet) *Error {
-	set, err := p.set(sectionWords)
+func (p *parser) append(sets *[]cib.NVSet, stop []string) *Error {
+	set, err := p.set(stop)
 	*sets = append(*sets, set)
 	return err
 }
@@ -177,9 +177,7 @@ func (p *parser) op(operations *cib.Operations) *Error {
 		return p.expected("an operation name (monitor, start, stop, ...)")
 	}
 	o := &cib.Op{}
-	if name, value, _ := p.option("id"); name != "" {
-		o.ID = value
-	}
+	_, o.ID, _ = p.option("id")
 	o.Name = p.next().text
 	if strings.Contains(o.Name, "=") {
 		return p.words[p.at-1].errorf("expected an operation name, got %q", o.Name)
@@ -215,7 +213,7 @@ func (p *parser) op(operations *cib.Operations) *Error {
 			operations.Ops = append(operations.Ops, o)
 			return nil
 		}
-		if err := p.append(sets); err != nil {
+		if err := p.append(sets, sectionWords); err != nil {
 			return err
 		}
 	}
@@ -250,9 +248,9 @@ func (p *parser) collection(r *cib.Resource) *Error {
 		var err *Error
 		switch {
 		case p.accept("meta"):
-			err = p.append(&r.Meta)
+			err = p.append(&r.Meta, sectionWords)
 		case p.accept("params"):
-			err = p.append(&r.Params)
+			err = p.append(&r.Params, sectionWords)
 		default:
 			err = p.expected("meta or params")
 		}
@@ -318,9 +316,7 @@ func (p *parser) bundle() (*addition, *Error) {
 				a.children = append(a.children, child)
 			}
 		case p.accept("meta"):
-			var set cib.NVSet
-			set, err = p.set([]string{"network", "storage", "primitive", "meta"})
-			r.Meta = append(r.Meta, set)
+			err = p.append(&r.Meta, []string{"network", "storage", "primitive", "meta"})
 		default:
 			err = p.expected("network, storage, primitive or meta")
 		}
@@ -398,19 +394,15 @@ func (p *parser) fields(fields map[string]*string) *Error {
 }
 
 // monitor reads RSC[:ROLE] INTERVAL[:TIMEOUT], which adds an operation to a resource.
-func (p *parser) monitor() (func(*document) *Error, *Error) {
+func (p *parser) monitor() (edit, *Error) {
 	if !p.more() {
 		return nil, p.expected("a resource ID")
 	}
-	rsc := p.next()
-	op := &cib.Op{Name: "monitor"}
-	id, role, hasRole := strings.Cut(rsc.text, ":")
-	if hasRole {
-		var err *Error
-		if op.Role, err = roleOf(role, rsc); err != nil {
-			return nil, err
-		}
+	rsc, role, err := p.resourceInRole()
+	if err != nil {
+		return nil, err
 	}
+	id, op := rsc.text, &cib.Op{Name: "monitor", Role: role}
 	if !p.more() {
 		return nil, p.expected("an interval, optionally followed by :TIMEOUT")
 	}

@@ -16,7 +16,7 @@ func (p *parser) set(stop []string) (cib.NVSet, *Error) {
 		return s, nil
 	}
 	p.setID(&s.ID)
-	if w := p.peek(); p.more() && strings.HasSuffix(w.text, ":") && !strings.Contains(w.text, "=") {
+	if w := p.peek(); strings.HasSuffix(w.text, ":") && !strings.Contains(w.text, "=") {
 		score, isScore := scoreOf(strings.TrimSuffix(w.text, ":"))
 		if !isScore {
 			return s, w.errorf("expected a score before the colon, got %q", w.text)
@@ -142,7 +142,7 @@ func (p *parser) rule() (*cib.Rule, *Error) {
 		}
 		break
 	}
-	if w := p.peek(); p.more() && len(w.text) > 1 && strings.HasSuffix(w.text, ":") && !w.quoted {
+	if w := p.peek(); len(w.text) > 1 && strings.HasSuffix(w.text, ":") && !w.quoted {
 		text := strings.TrimSuffix(w.text, ":")
 		if score, isScore := scoreOf(text); isScore {
 			r.Score = score
@@ -160,7 +160,7 @@ func (p *parser) rule() (*cib.Rule, *Error) {
 		}
 		r.Expressions = append(r.Expressions, x)
 		w := p.peek()
-		if !p.more() || !w.is("and") && !w.is("or") {
+		if !w.is("and") && !w.is("or") {
 			return r, nil
 		}
 		op := strings.ToLower(p.next().text)

@@ -221,10 +221,7 @@ func scoreText(score string) string {
 
 // resource writes a resource behind its members.
 func (p *printer) resource(r *cib.Resource) {
-	var children []string
-	for _, child := range r.Children {
-		children = append(children, child.ID)
-	}
+	children := idsOf(r.Children)
 	alone := &cib.Configuration{Resources: []*cib.Resource{r}}
 	if p.asXML[r.ID] && len(children) > 0 { // its XML holds its members
 		p.object(r.ID, nil, alone)
@@ -294,9 +291,7 @@ func (p *printer) leaf(keyword string, r *cib.Resource) []string {
 		}
 		text := "op " + quoteValue(op.Name)
 		for _, name := range opAttributes {
-			if value := *opField(op, name); value != "" {
-				text += " " + name + "=" + quoteValue(value)
-			}
+			text += attrWord(name, *opField(op, name))
 		}
 		parts = append(parts, text)
 		parts = p.sets(parts, "op_params", op.Params, op.ID+"-instance_attributes")
@@ -315,19 +310,16 @@ func (p *printer) bundle(r *cib.Resource, children []string) []string {
 	if n := b.Network; n != nil {
 		text := attrWords("network", n.Options)
 		for _, port := range n.Ports {
-			text += attrWords(" port-mapping", []cib.Attr{
-				{Name: "port", Value: port.Port}, {Name: "internal-port", Value: port.InternalPort}, {Name: "range", Value: port.Range}, {Name: "id", Value: port.ID},
-			})
+			text += " port-mapping" + attrWord("port", port.Port) + attrWord("internal-port", port.InternalPort) +
+				attrWord("range", port.Range) + attrWord("id", port.ID)
 		}
 		parts = append(parts, text)
 	}
 	if len(b.Storage) > 0 {
 		text := "storage"
 		for _, m := range b.Storage {
-			text += attrWords(" storage-mapping", []cib.Attr{
-				{Name: "source-dir", Value: m.SourceDir}, {Name: "source-dir-root", Value: m.SourceDirRoot},
-				{Name: "target-dir", Value: m.TargetDir}, {Name: "options", Value: m.Options}, {Name: "id", Value: m.ID},
-			})
+			text += " storage-mapping" + attrWord("source-dir", m.SourceDir) + attrWord("source-dir-root", m.SourceDirRoot) +
+				attrWord("target-dir", m.TargetDir) + attrWord("options", m.Options) + attrWord("id", m.ID)
 		}
 		parts = append(parts, text)
 	}
@@ -339,11 +331,17 @@ func (p *printer) bundle(r *cib.Resource, children []string) []string {
 
 func attrWords(head string, attrs []cib.Attr) string {
 	for _, a := range attrs {
-		if a.Value != "" {
-			head += " " + a.Name + "=" + quoteValue(a.Value)
-		}
+		head += attrWord(a.Name, a.Value)
 	}
 	return head
+}
+
+// attrWord is " NAME=VALUE", or nothing without a value.
+func attrWord(name, value string) string {
+	if value == "" {
+		return ""
+	}
+	return " " + name + "=" + quoteValue(value)
 }
 
 func (p *printer) node(n *cib.Node) []string {

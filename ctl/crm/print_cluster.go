@@ -10,38 +10,33 @@ import (
 
 // topology writes the levels, those of each target together; levels that do not count from 1 are written as XML.
 func (p *printer) topology() {
-	type group struct {
-		target string
-		levels []cib.FencingLevel
-	}
-	var groups []*group
+	var targets []string
+	levels := map[string][]cib.FencingLevel{}
 	for _, l := range p.c.Topology {
 		target := targetText(&l)
-		at := slices.IndexFunc(groups, func(g *group) bool { return g.target == target })
-		if at < 0 {
-			groups = append(groups, &group{target: target})
-			at = len(groups) - 1
+		if levels[target] == nil {
+			targets = append(targets, target)
 		}
-		groups[at].levels = append(groups[at].levels, l)
+		levels[target] = append(levels[target], l)
 	}
 	parts := []string{"fencing_topology"}
 	counted := map[string]int{}
-	for _, g := range groups {
-		slices.SortStableFunc(g.levels, func(a, b cib.FencingLevel) int { return strings.Compare(a.Index, b.Index) })
-		counter := g.target
-		if name, _, isAttribute := strings.Cut(g.target, "="); isAttribute && strings.HasPrefix(g.target, "attr:") {
+	for _, target := range targets {
+		slices.SortStableFunc(levels[target], func(a, b cib.FencingLevel) int { return strings.Compare(a.Index, b.Index) })
+		counter := target
+		if name, _, isAttribute := strings.Cut(target, "="); isAttribute && strings.HasPrefix(target, "attr:") {
 			counter = name
 		}
-		text, ok := g.target, g.target != "" && !p.asXML["level "+g.target]
+		text, ok := target, target != "" && !p.asXML["level "+target]
 		n := counted[counter]
-		for _, l := range g.levels {
+		for _, l := range levels[target] {
 			n++
 			ok = ok && l.Index == strconv.Itoa(n) && len(l.Devices) > 0
 			text += " " + strings.Join(l.Devices, ",")
 		}
 		if !ok || !sayable(text) {
-			for _, l := range g.levels {
-				p.object("level "+g.target, nil, &cib.Configuration{Topology: []cib.FencingLevel{l}})
+			for _, l := range levels[target] {
+				p.object("level "+target, nil, &cib.Configuration{Topology: []cib.FencingLevel{l}})
 			}
 			continue
 		}
@@ -98,10 +93,7 @@ func (p *printer) acls() {
 }
 
 func permissionText(perm *cib.ACLPermission) string {
-	text := perm.Kind
-	if perm.Description != "" {
-		text += " description=" + quoteValue(perm.Description)
-	}
+	text := perm.Kind + attrWord("description", perm.Description)
 	switch {
 	case perm.XPath != "":
 		if short := fold(perm.XPath); short != "" {
@@ -128,10 +120,8 @@ func (p *printer) alert(a *cib.Alert) []string {
 	params := p.sets(nil, "attributes", a.Params, a.ID+"-instance_attributes")
 	recipients := a.Recipients
 	selection := a.Select
-	order := append(slices.Clone(a.Order), slices.Repeat([]string{"meta_attributes"}, len(meta))...)
-	order = append(order, slices.Repeat([]string{"instance_attributes"}, len(params))...)
-	order = append(order, "select")
-	order = append(order, slices.Repeat([]string{"recipient"}, len(recipients))...)
+	order := slices.Concat(a.Order, slices.Repeat([]string{"meta_attributes"}, len(meta)), slices.Repeat([]string{"instance_attributes"}, len(params)),
+		[]string{"select"}, slices.Repeat([]string{"recipient"}, len(recipients)))
 	to := false // the last part is a recipient without braces
 	for _, tag := range order {
 		switch {

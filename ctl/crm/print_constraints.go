@@ -77,7 +77,7 @@ func colocationText(c *cib.Colocation) []string {
 		return nil
 	}
 	text := "colocation " + c.ID + " " + scoreText(c.Score) + ": " + members
-	return []string{attrWords(text, []cib.Attr{{Name: "node-attribute", Value: c.NodeAttribute}, {Name: "influence", Value: c.Influence}})}
+	return []string{text + attrWord("node-attribute", c.NodeAttribute) + attrWord("influence", c.Influence)}
 }
 
 func orderText(o *cib.Order) []string {
@@ -102,7 +102,7 @@ func orderText(o *cib.Order) []string {
 		kind += ": "
 	}
 	text := "order " + o.ID + " " + kind + members
-	return []string{attrWords(text, []cib.Attr{{Name: "symmetrical", Value: o.Symmetrical}})}
+	return []string{text + attrWord("symmetrical", o.Symmetrical)}
 }
 
 func ticketText(t *cib.RscTicket) []string {
@@ -118,7 +118,7 @@ func ticketText(t *cib.RscTicket) []string {
 		return nil
 	}
 	text := "rsc_ticket " + t.ID + " " + quoteValue(t.Ticket) + ": " + members
-	return []string{attrWords(text, []cib.Attr{{Name: "loss-policy", Value: t.LossPolicy}})}
+	return []string{text + attrWord("loss-policy", t.LossPolicy)}
 }
 
 func sideText(id, suffix string) string {

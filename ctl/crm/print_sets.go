@@ -129,7 +129,7 @@ func dateText(x *cib.DateExpr) string {
 	case "date_spec":
 		text += "spec"
 	default:
-		text += "in" + attrWords("", []cib.Attr{{Name: "start", Value: x.Start}, {Name: "end", Value: x.End}})
+		text += "in" + attrWord("start", x.Start) + attrWord("end", x.End)
 	}
 	for _, spec := range []*cib.DateSpec{x.Duration, x.Spec} {
 		if spec != nil {
@@ -143,13 +143,11 @@ func dateText(x *cib.DateExpr) string {
 func (p *printer) clusterSets(keyword string, sets []cib.NVSet, alone func(cib.NVSet) *cib.Configuration) {
 	for i := range sets {
 		s := &sets[i]
-		var parts []string
+		parts := []string{keyword}
 		if s.IDRef != "" {
-			parts = []string{keyword + " $id-ref=" + quoteValue(s.IDRef)}
+			parts[0] += " $id-ref=" + quoteValue(s.IDRef)
 		} else if s.ID != "" {
-			parts = []string{keyword + " " + s.ID + ":"}
-		} else {
-			parts = []string{keyword}
+			parts[0] += " " + s.ID + ":"
 		}
 		if s.Score != "" {
 			parts[0] += " " + scoreText(s.Score) + ":"

@@ -48,15 +48,15 @@ func (d *document) remove(w word) *Error {
 		return nil
 	}
 	before := d.size()
-	c.Constraints = slices.DeleteFunc(c.Constraints, func(k *cib.Constraint) bool { return k.ID() == id })
-	c.Tags = slices.DeleteFunc(c.Tags, func(t cib.Tag) bool { return t.ID == id })
+	c.Constraints = withoutID(c.Constraints, id)
+	c.Tags = withoutID(c.Tags, id)
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *cib.Node) bool { return n.Uname == id })
 	for _, list := range []*[]cib.NVSet{&c.Options, &c.RscDefaults, &c.OpDefaults} {
-		*list = slices.DeleteFunc(*list, func(s cib.NVSet) bool { return s.ID == id })
+		*list = withoutID(*list, id)
 	}
-	c.ACLs.Targets = slices.DeleteFunc(c.ACLs.Targets, func(t cib.ACLTarget) bool { return t.ID == id })
-	c.ACLs.Groups = slices.DeleteFunc(c.ACLs.Groups, func(t cib.ACLTarget) bool { return t.ID == id })
-	c.Alerts = slices.DeleteFunc(c.Alerts, func(a cib.Alert) bool { return a.ID == id })
+	c.ACLs.Targets = withoutID(c.ACLs.Targets, id)
+	c.ACLs.Groups = withoutID(c.ACLs.Groups, id)
+	c.Alerts = withoutID(c.Alerts, id)
 	if id == topologyKey {
 		c.Topology = nil
 	}
@@ -73,11 +73,11 @@ func (d *document) remove(w word) *Error {
 func (d *document) removeRole(w word) *Error {
 	acls := &d.c.ACLs
 	for _, t := range slices.Concat(acls.Targets, acls.Groups) {
-		if slices.Contains(t.Roles, w.text) && slices.ContainsFunc(acls.Roles, func(r cib.ACLRole) bool { return r.ID == w.text }) {
+		if slices.Contains(t.Roles, w.text) && slices.Contains(idsOf(acls.Roles), w.text) {
 			return w.errorf("role %q is in use by %q", w.text, t.ID)
 		}
 	}
-	acls.Roles = slices.DeleteFunc(acls.Roles, func(r cib.ACLRole) bool { return r.ID == w.text })
+	acls.Roles = withoutID(acls.Roles, w.text)
 	return nil
 }
 
@@ -90,17 +90,11 @@ func (d *document) size() string {
 
 // names lists what can be deleted, for hints.
 func (d *document) names() []string {
-	names := d.resourceIDs()
-	for _, k := range d.c.Constraints {
-		names = append(names, k.ID())
-	}
+	names := append(d.resourceIDs(), idsOf(d.c.Constraints)...)
 	for _, n := range d.c.Nodes {
 		names = append(names, n.Uname)
 	}
-	for _, t := range d.c.Tags {
-		names = append(names, t.ID)
-	}
-	return names
+	return append(names, idsOf(d.c.Tags)...)
 }
 
 // removeResource takes a resource out. Members of a collection stay, and the first takes its constraints over; a collection
@@ -147,9 +141,9 @@ func (d *document) renameInConstraints(swap func(*string)) {
 		case k.Ticket != nil:
 			swap(&k.Ticket.Resource)
 		}
-		for i := range *k.ResourceSets() {
-			for j := range (*k.ResourceSets())[i].Resources {
-				swap(&(*k.ResourceSets())[i].Resources[j])
+		for _, s := range *k.ResourceSets() {
+			for i := range s.Resources {
+				swap(&s.Resources[i])
 			}
 		}
 	}

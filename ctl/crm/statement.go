@@ -14,9 +14,9 @@ import (
 // statement is one object line or command.
 type statement struct {
 	place
-	chosen []word                 // IDs that the line gives to bookkeeping elements
-	apply  func(*document) *Error // for commands and for lines that add to an object of another line
-	add    *addition              // for object lines
+	chosen []word    // IDs that the line gives to bookkeeping elements
+	apply  edit      // for commands and for lines that add to an object of another line
+	add    *addition // for object lines
 }
 
 // addition is what an object line adds. One of its fields is set.
@@ -75,7 +75,7 @@ func (p *parser) next() word {
 
 // accept takes the next word if it is that keyword.
 func (p *parser) accept(keyword string) bool {
-	if p.more() && p.peek().is(keyword) {
+	if p.peek().is(keyword) {
 		p.at++
 		return true
 	}
@@ -122,7 +122,7 @@ func (p *parser) description(to *string) {
 func (p *parser) option(names ...string) (name, value string, at word) {
 	at = p.peek()
 	key, value, found := strings.Cut(at.text, "=")
-	if !found || !p.more() {
+	if !found {
 		return "", "", at
 	}
 	for _, n := range names {
@@ -136,26 +136,25 @@ func (p *parser) option(names ...string) (name, value string, at word) {
 
 type reader func(*parser) (*addition, *Error)
 
+// edit is what a command does to the document.
+type edit func(*document) *Error
+
 // objects are the kinds of object lines, by keyword.
-func objects() map[string]reader {
-	return map[string]reader{
-		"node": (*parser).node, "primitive": (*parser).primitive, "rsc_template": (*parser).template, "group": (*parser).group,
-		"clone": (*parser).clone, "ms": (*parser).master, "master": (*parser).master, "bundle": (*parser).bundle,
-		"location": (*parser).location, "colocation": (*parser).colocation, "collocation": (*parser).colocation,
-		"order": (*parser).order, "rsc_ticket": (*parser).ticket, "property": (*parser).property,
-		"rsc_defaults": (*parser).rscDefaults, "op_defaults": (*parser).opDefaults,
-		"fencing_topology": (*parser).fencing, "fencing-topology": (*parser).fencing, "role": (*parser).role,
-		"acl_target": (*parser).aclTarget, "acl_group": (*parser).aclGroup, "tag": (*parser).tag, "alert": (*parser).alert,
-		"xml": (*parser).xml,
-	}
+var objects = map[string]reader{
+	"node": (*parser).node, "primitive": (*parser).primitive, "rsc_template": (*parser).template, "group": (*parser).group,
+	"clone": (*parser).clone, "ms": (*parser).master, "master": (*parser).master, "bundle": (*parser).bundle,
+	"location": (*parser).location, "colocation": (*parser).colocation, "collocation": (*parser).colocation,
+	"order": (*parser).order, "rsc_ticket": (*parser).ticket, "property": (*parser).property,
+	"rsc_defaults": (*parser).rscDefaults, "op_defaults": (*parser).opDefaults,
+	"fencing_topology": (*parser).fencing, "fencing-topology": (*parser).fencing, "role": (*parser).role,
+	"acl_target": (*parser).aclTarget, "acl_group": (*parser).aclGroup, "tag": (*parser).tag, "alert": (*parser).alert,
+	"xml": (*parser).xml,
 }
 
 // commands are the lines that change what is there, by keyword.
-func commands() map[string]func(*parser) (func(*document) *Error, *Error) {
-	return map[string]func(*parser) (func(*document) *Error, *Error){
-		"delete": (*parser).deletion, "rm": (*parser).deletion, "rename": (*parser).renaming, "modgroup": (*parser).regrouping,
-		"set": (*parser).setting, "erase": (*parser).erasing,
-	}
+var commands = map[string]func(*parser) (edit, *Error){
+	"delete": (*parser).deletion, "rm": (*parser).deletion, "rename": (*parser).renaming, "modgroup": (*parser).regrouping,
+	"set": (*parser).setting, "erase": (*parser).erasing,
 }
 
 // statement reads the line. It returns nothing for one that says nothing about the configuration.
@@ -178,9 +177,9 @@ func (p *parser) statement() (*statement, *Error) {
 		s.apply, err = p.monitor()
 		return s, err
 	}
-	if read, known := objects()[keyword]; known {
+	if read, known := objects[keyword]; known {
 		s.add, err = read(p)
-	} else if read, known := commands()[keyword]; known {
+	} else if read, known := commands[keyword]; known {
 		s.apply, err = read(p)
 	} else {
 		e := first.unknown(keyword, keywords(), "unknown object type or command %q", first.text)
@@ -214,10 +213,10 @@ var shellWords = []string{
 
 func keywords() []string {
 	list := []string{"monitor"}
-	for k := range objects() {
+	for k := range objects {
 		list = append(list, k)
 	}
-	for k := range commands() {
+	for k := range commands {
 		list = append(list, k)
 	}
 	slices.Sort(list)

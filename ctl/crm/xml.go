@@ -1,16 +1,12 @@
 package crm
 
 import (
-	"slices"
-
 	"paceline/agent/cib"
 )
 
 // addXMLResources adds the resources of an XML line, so that other lines can put them into collections.
 func (d *document) addXMLResources(_ *statement, a *addition) *Error {
-	for _, t := range a.xml.Templates {
-		d.objects.templates.put(t)
-	}
+	d.objects.templates.put(a.xml.Templates...)
 	for _, r := range a.xml.Resources {
 		d.putTree(r)
 	}
@@ -36,20 +32,17 @@ func (d *document) putTree(r *cib.Resource) {
 
 // detach takes a resource out of its place, if it has one.
 func (d *document) detach(id string) {
-	is := func(r *cib.Resource) bool { return r.ID == id }
 	if parent := d.parent(id); parent != nil {
-		parent.Children = slices.DeleteFunc(parent.Children, is)
+		parent.Children = withoutID(parent.Children, id)
 		return
 	}
-	d.c.Resources = slices.DeleteFunc(d.c.Resources, is)
+	d.c.Resources = withoutID(d.c.Resources, id)
 }
 
 // addXML adds the other objects of an XML line.
 func (d *document) addXML(s *statement, x *cib.Configuration) *Error {
 	c := d.c
-	for _, k := range x.Constraints {
-		d.objects.constraints.put(k)
-	}
+	d.objects.constraints.put(x.Constraints...)
 	for _, n := range x.Nodes {
 		if n.Uname == "" {
 			return s.errorf("the XML node element has no uname attribute")
@@ -66,20 +59,10 @@ func (d *document) addXML(s *statement, x *cib.Configuration) *Error {
 		d.addSet("op_defaults", &x.OpDefaults[i])
 	}
 	c.Topology = append(c.Topology, x.Topology...)
-	for _, t := range x.Tags {
-		d.objects.tags.put(t)
-	}
-	for _, r := range x.ACLs.Roles {
-		d.objects.roles.put(r)
-	}
-	for _, t := range x.ACLs.Targets {
-		d.objects.users.put(t)
-	}
-	for _, t := range x.ACLs.Groups {
-		d.objects.groups.put(t)
-	}
-	for _, a := range x.Alerts {
-		d.objects.alerts.put(a)
-	}
+	d.objects.tags.put(x.Tags...)
+	d.objects.roles.put(x.ACLs.Roles...)
+	d.objects.users.put(x.ACLs.Targets...)
+	d.objects.groups.put(x.ACLs.Groups...)
+	d.objects.alerts.put(x.Alerts...)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"paceline/agent/cib"
@@ -53,16 +54,11 @@ func Visit(c *cib.Configuration, v visitor) {
 
 func visitSets(sets []cib.NVSet, made string, v visitor) {
 	for i := range sets {
-		visitSet(&sets[i], made, v)
+		if s := &sets[i]; s.IDRef == "" {
+			v(&s.ID, made)
+			visitSetParts(s, v)
+		}
 	}
-}
-
-func visitSet(s *cib.NVSet, made string, v visitor) {
-	if s.IDRef != "" {
-		return
-	}
-	v(&s.ID, made)
-	visitSetParts(s, v)
 }
 
 func visitSetParts(s *cib.NVSet, v visitor) {
@@ -185,10 +181,8 @@ func Of(c *cib.Configuration) map[string]bool {
 	for i := range c.Alerts {
 		take(c.Alerts[i].ID)
 	}
-	for _, sets := range [][]cib.NVSet{c.Options, c.RscDefaults, c.OpDefaults} {
-		for i := range sets {
-			take(sets[i].ID)
-		}
+	for _, s := range slices.Concat(c.Options, c.RscDefaults, c.OpDefaults) {
+		take(s.ID)
 	}
 	Visit(c, func(id *string, _ string) { take(*id) })
 	return taken
@@ -280,10 +274,10 @@ func Referenced(c *cib.Configuration) map[string]bool {
 			note(s.IDRef)
 		}
 	}
-	for i := range c.Alerts {
-		sets(c.Alerts[i].Params, c.Alerts[i].Meta)
-		for j := range c.Alerts[i].Recipients {
-			sets(c.Alerts[i].Recipients[j].Params, c.Alerts[i].Recipients[j].Meta)
+	for _, a := range c.Alerts {
+		sets(a.Params, a.Meta)
+		for _, r := range a.Recipients {
+			sets(r.Params, r.Meta)
 		}
 	}
 	for _, role := range c.ACLs.Roles {
