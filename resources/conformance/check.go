@@ -126,26 +126,23 @@ func (t *tester) judge(check, why string, otherwise Verdict) {
 	t.add(check, otherwise, "%s", why)
 }
 
-// expect adds what came of an operation that has to end with one of some codes.
-func (t *tester) expect(check string, a answer, codes ...resources.ExitCode) bool {
-	if slices.Contains(codes, a.code) && a.fault == nil && !a.timedOut {
+// expect adds what came of an operation that has to end with a given code.
+func (t *tester) expect(check string, a answer, want resources.ExitCode) bool {
+	if a.code == want && a.fault == nil && !a.timedOut {
 		t.add(check, Pass, "")
 		return true
 	}
-	var want []string
-	for _, c := range codes {
-		want = append(want, fmt.Sprint(int(c)))
-	}
-	t.add(check, Fail, "%v, expected %s", a, strings.Join(want, " or "))
+	t.add(check, Fail, "%v, expected %d", a, int(want))
 	return false
 }
 
+// step runs an operation, and expects an exit code of it.
+func (t *tester) step(ctx context.Context, check, operation string, want resources.ExitCode) bool {
+	return t.expect(check, t.op(ctx, operation), want)
+}
+
 func (t *tester) promotable() bool {
-	if t.meta == nil {
-		return false
-	}
-	_, ok := t.meta.Action(resources.Promote)
-	return ok
+	return t.meta != nil && t.has(resources.Promote)
 }
 
 func (t *tester) has(operation string) bool { _, ok := t.meta.Action(operation); return ok }
@@ -157,12 +154,7 @@ func (t *tester) op(ctx context.Context, operation string) answer {
 
 func (t *tester) with(ctx context.Context, operation string, params map[string]string, budget time.Duration) answer {
 	advice, _ := t.meta.Action(operation)
-	if budget == 0 {
-		budget = min(advice.Timeout, operationMax)
-	}
-	if budget == 0 {
-		budget = operationMax
-	}
+	budget = cmp.Or(budget, min(advice.Timeout, operationMax), operationMax)
 	a := t.run(ctx, call{args: []string{operation}, params: params, budget: budget})
 	note := func(list *[]string, bad bool, format string, args ...any) {
 		if s := operation + fmt.Sprintf(format, args...); bad && !slices.Contains(*list, s) {
@@ -262,7 +254,7 @@ func lack(names []string) string {
 }
 
 func strictXML(text string) string {
-	d := xml.NewDecoder(bytes.NewReader([]byte(text)))
+	d := xml.NewDecoder(strings.NewReader(text))
 	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
 	for depth, roots := 0, 0; ; {
 		token, err := d.Token()
@@ -305,7 +297,7 @@ func (t *tester) parameters(ctx context.Context) bool {
 	if !t.has(resources.ValidateAll) {
 		return true
 	}
-	if !t.expect("validate-all accepts the test parameters", t.op(ctx, resources.ValidateAll), resources.OK) {
+	if !t.step(ctx, "validate-all accepts the test parameters", resources.ValidateAll, resources.OK) {
 		var names []string
 		for _, p := range t.meta.Parameters {
 			if p.Required {
@@ -342,44 +334,44 @@ func (t *tester) parameters(ctx context.Context) bool {
 
 // life starts and stops the resource in every order that managers use.
 func (t *tester) life(ctx context.Context) {
-	t.expect("stop succeeds while stopped", t.op(ctx, resources.Stop), resources.OK)
-	t.expect("the resource is stopped", t.op(ctx, resources.Monitor), resources.NotRunning)
-	if !t.expect("start", t.op(ctx, resources.Start), resources.OK) {
-		t.expect("stop after a failed start", t.op(ctx, resources.Stop), resources.OK)
-		t.expect("the resource is stopped after a failed start", t.op(ctx, resources.Monitor), resources.NotRunning)
+	t.step(ctx, "stop succeeds while stopped", resources.Stop, resources.OK)
+	t.step(ctx, "the resource is stopped", resources.Monitor, resources.NotRunning)
+	if !t.step(ctx, "start", resources.Start, resources.OK) {
+		t.step(ctx, "stop after a failed start", resources.Stop, resources.OK)
+		t.step(ctx, "the resource is stopped after a failed start", resources.Monitor, resources.NotRunning)
 		return
 	}
-	t.expect("monitor succeeds while running", t.op(ctx, resources.Monitor), resources.OK)
-	t.expect("start succeeds while running", t.op(ctx, resources.Start), resources.OK)
-	t.expect("the resource is still running", t.op(ctx, resources.Monitor), resources.OK)
+	t.step(ctx, "monitor succeeds while running", resources.Monitor, resources.OK)
+	t.step(ctx, "start succeeds while running", resources.Start, resources.OK)
+	t.step(ctx, "the resource is still running", resources.Monitor, resources.OK)
 	if t.promotable() {
-		t.expect("demote succeeds while unpromoted", t.op(ctx, resources.Demote), resources.OK)
-		t.expect("promote", t.op(ctx, resources.Promote), resources.OK)
-		t.expect("monitor returns 8 while promoted", t.op(ctx, resources.Monitor), resources.RunningPromoted)
-		t.expect("promote succeeds while promoted", t.op(ctx, resources.Promote), resources.OK)
-		t.expect("demote", t.op(ctx, resources.Demote), resources.OK)
-		t.expect("the resource is no longer promoted", t.op(ctx, resources.Monitor), resources.OK)
+		t.step(ctx, "demote succeeds while unpromoted", resources.Demote, resources.OK)
+		t.step(ctx, "promote", resources.Promote, resources.OK)
+		t.step(ctx, "monitor returns 8 while promoted", resources.Monitor, resources.RunningPromoted)
+		t.step(ctx, "promote succeeds while promoted", resources.Promote, resources.OK)
+		t.step(ctx, "demote", resources.Demote, resources.OK)
+		t.step(ctx, "the resource is no longer promoted", resources.Monitor, resources.OK)
 	}
 	for _, op := range []string{resources.Reload, resources.ReloadAgent, resources.Notify} {
 		if t.has(op) {
-			t.expect(op, t.op(ctx, op), resources.OK)
+			t.step(ctx, op, op, resources.OK)
 		}
 	}
 	if t.has(resources.MigrateTo) {
 		t.add("migration", Skip, "requires two nodes")
 	}
-	t.expect("stop", t.op(ctx, resources.Stop), resources.OK)
-	t.expect("monitor returns 7 after stop", t.op(ctx, resources.Monitor), resources.NotRunning)
-	t.expect("a second stop succeeds", t.op(ctx, resources.Stop), resources.OK)
+	t.step(ctx, "stop", resources.Stop, resources.OK)
+	t.step(ctx, "monitor returns 7 after stop", resources.Monitor, resources.NotRunning)
+	t.step(ctx, "a second stop succeeds", resources.Stop, resources.OK)
 }
 
 // interrupted kills a start in the middle, as a time-out does: a stop must mend what is left.
 func (t *tester) interrupted(ctx context.Context) {
 	t.run(ctx, call{args: []string{resources.Start}, params: t.cfg.Params, budget: operationMax, killAt: interruptAfter})
-	t.expect("stop after a killed start", t.op(ctx, resources.Stop), resources.OK)
-	t.expect("the resource is stopped after a killed start", t.op(ctx, resources.Monitor), resources.NotRunning)
-	t.expect("the resource starts again after a killed start", t.op(ctx, resources.Start), resources.OK)
-	t.expect("final stop", t.op(ctx, resources.Stop), resources.OK)
+	t.step(ctx, "stop after a killed start", resources.Stop, resources.OK)
+	t.step(ctx, "the resource is stopped after a killed start", resources.Monitor, resources.NotRunning)
+	t.step(ctx, "the resource starts again after a killed start", resources.Start, resources.OK)
+	t.step(ctx, "final stop", resources.Stop, resources.OK)
 }
 
 // leftovers compares the machine with what it was.

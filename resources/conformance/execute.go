@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,21 +65,16 @@ func (a answer) String() string {
 
 // call is one operation to run.
 type call struct {
-	args     []string
-	params   map[string]string
-	interval time.Duration
-	budget   time.Duration
-	killAt   time.Duration // kill it then, 0: at the end of the budget
-	nobody   bool          // not as root
+	args   []string
+	params map[string]string
+	budget time.Duration
+	killAt time.Duration // kill it then, 0: at the end of the budget
+	nobody bool          // not as root
 }
 
 // run runs an operation in a session of its own.
 func (t *tester) run(ctx context.Context, c call) answer {
-	limit := c.budget
-	if c.killAt > 0 {
-		limit = c.killAt
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.killAt, c.budget))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.cfg.Path, c.args...)
 	cmd.Dir, cmd.Env = "/", t.environment(c)
@@ -111,7 +107,7 @@ func (t *tester) environment(c call) []string {
 		"OCF_ROOT=" + t.cfg.OCFRoot, "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1", "OCF_RESOURCE_TYPE=" + filepath.Base(t.cfg.Path),
 		"OCF_RESOURCE_PROVIDER=test", "OCF_RESOURCE_INSTANCE=" + t.cfg.Name, "OCF_RESKEY_crm_feature_set=3.15.0",
 		"OCF_RESKEY_CRM_meta_on_node=" + t.node, fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", c.budget.Milliseconds()),
-		fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval.Milliseconds()), t.mark,
+		"OCF_RESKEY_CRM_meta_interval=0", t.mark,
 	}
 	if len(c.args) > 0 {
 		env = append(env, "OCF_RESKEY_CRM_meta_name="+c.args[0])

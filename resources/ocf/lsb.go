@@ -1,10 +1,10 @@
 package ocf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 	"time"
 
 	"paceline/resources"
@@ -19,9 +19,7 @@ var scriptWords = map[string]string{
 // output and what is left behind are as for OCF agents; parameters mean nothing to them.
 func NewScripts(dir string, c Config) *Runner {
 	r := New(c)
-	if r.scripts = dir; dir == "" {
-		r.scripts = "/etc/init.d"
-	}
+	r.scripts = cmp.Or(dir, "/etc/init.d")
 	return r
 }
 
@@ -65,10 +63,10 @@ func (r *Runner) scriptMetaData(a resources.Agent) ([]byte, error) {
 	}
 	m := &resources.MetaData{Name: a.Type, AgentVersion: "1.0", ShortDesc: "init script " + path,
 		LongDesc: "The init script " + path + ". It must implement start, stop and status as specified by the Linux Standard Base (LSB)."}
-	for _, op := range []string{resources.Start, resources.Stop} {
-		m.Actions = append(m.Actions, resources.Action{Name: op, Timeout: 15 * time.Second})
+	const advice = 15 * time.Second
+	m.Actions = []resources.Action{
+		{Name: resources.Start, Timeout: advice}, {Name: resources.Stop, Timeout: advice}, {Name: resources.Monitor, Timeout: advice, Interval: advice},
 	}
-	m.Actions = append(m.Actions, resources.Action{Name: resources.Monitor, Timeout: 15 * time.Second, Interval: 15 * time.Second})
 	return m.XML(), nil
 }
 
@@ -99,7 +97,7 @@ func (s Services) Run(ctx context.Context, req resources.Request) resources.Resu
 
 // withoutUnits tells whether this machine was not booted by systemd.
 func (s Services) withoutUnits() bool {
-	_, err := os.Stat(filepath.FromSlash("/run/systemd/system"))
+	_, err := os.Stat("/run/systemd/system")
 	return err != nil
 }
 

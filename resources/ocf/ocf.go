@@ -20,6 +20,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/host/cgroup"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/supervisor"
 
 	"golang.org/x/sys/unix"
 )
@@ -67,11 +68,9 @@ type cachedMeta struct {
 
 // New makes a Runner. It marks all open files of this process as not to be inherited.
 func New(c Config) *Runner {
-	r := &Runner{root: c.Root, scratch: c.Scratch, extra: c.Env, variables: c.Variables, tools: c.Tools, socket: c.Socket, log: c.Logger, meta: map[string]cachedMeta{}, asking: map[string]*sync.Mutex{}}
-	r.root = cmp.Or(r.root, "/usr/lib/ocf")
-	r.scratch = cmp.Or(r.scratch, "/run/resource-agents")
-	if r.log == nil {
-		r.log = slog.New(slog.DiscardHandler)
+	r := &Runner{
+		root: cmp.Or(c.Root, "/usr/lib/ocf"), scratch: cmp.Or(c.Scratch, "/run/resource-agents"), log: supervisor.Logger(c.Logger),
+		extra: c.Env, variables: c.Variables, tools: c.Tools, socket: c.Socket, meta: map[string]cachedMeta{}, asking: map[string]*sync.Mutex{},
 	}
 	r.notes, r.traces = newNotes(c.RunDir), traces{c.Trace}
 	var err error
@@ -248,10 +247,7 @@ func (r *Runner) timeOut(ctx context.Context, req resources.Request, tree procfs
 	if len(left) > 0 {
 		res.Reason += fmt.Sprintf("; process %d (%s) cannot be killed: it is blocked in the kernel", left[0].PID, left[0].Name)
 	}
-	if reason == "" {
-		reason = last
-	}
-	if reason != "" {
+	if reason = cmp.Or(reason, last); reason != "" {
 		res.Reason += "; last output: " + reason
 	}
 	res.Output, res.TimedOut = tail, timedOut
@@ -303,10 +299,7 @@ func interpret(req resources.Request, state *os.ProcessState, err error, o *outp
 		case 127:
 			res.Reason += " (in a shell: command not found)"
 		}
-		if reason == "" {
-			reason = last
-		}
-		if reason != "" {
+		if reason = cmp.Or(reason, last); reason != "" {
 			res.Reason += ": " + reason
 		}
 	case reason == "" && code != resources.NotRunning:

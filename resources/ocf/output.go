@@ -52,20 +52,16 @@ func (o *output) add(b []byte, stderr bool) {
 		return
 	}
 	for len(b) > 0 {
-		i := bytes.IndexByte(b, '\n')
-		part := b
-		if i >= 0 {
-			part = b[:i]
-		}
+		part, rest, complete := bytes.Cut(b, []byte("\n"))
 		if n := lineMax - len(o.line); n < len(part) {
 			part, o.long = part[:max(n, 0)], true
 		}
 		o.line = append(o.line, part...)
-		if i < 0 {
+		if !complete {
 			return
 		}
 		o.endLine()
-		b = b[i+1:]
+		b = rest
 	}
 }
 

@@ -119,13 +119,8 @@ func (t traces) prune(dir string) error {
 	if err != nil {
 		return fmt.Errorf("remove old traces: %w", err)
 	}
-	var names []string
-	for _, e := range es {
-		names = append(names, e.Name())
-	}
-	slices.Sort(names) // they begin with the time
-	for _, name := range names[:max(0, len(names)-traceFilesMax)] {
-		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+	for _, e := range es[:max(0, len(es)-traceFilesMax)] { // sorted by name, which begins with the time
+		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
 			return fmt.Errorf("remove old traces: %w", err)
 		}
 	}

@@ -243,6 +243,15 @@ func (b *bus) call(ctx context.Context, path godbus.ObjectPath, method string, a
 	}
 }
 
+// query calls a method and stores its result in into.
+func (b *bus) query(ctx context.Context, into any, path godbus.ObjectPath, method string, args ...any) error {
+	body, err := b.call(ctx, path, method, args...)
+	if err != nil {
+		return err
+	}
+	return godbus.Store(body, into)
+}
+
 // isTransient reports whether an error comes from the connection rather than from systemd.
 func isTransient(err error) bool {
 	if e, ok := errors.AsType[godbus.Error](err); ok {

@@ -112,12 +112,9 @@ func (r *Runner) await(ctx context.Context, u unit, method string) (string, erro
 }
 
 func (r *Runner) submit(ctx context.Context, u unit, method, mode string) (godbus.ObjectPath, error) {
-	body, err := r.bus.call(ctx, managerPath, manager+method, u.name, mode)
-	if err != nil {
-		return "", err
-	}
 	var path godbus.ObjectPath
-	return path, godbus.Store(body, &path)
+	err := r.bus.query(ctx, &path, managerPath, manager+method, u.name, mode)
+	return path, err
 }
 
 // waiting is a job that another waits for.
@@ -128,15 +125,6 @@ type waiting struct {
 	Job, Path   godbus.ObjectPath
 }
 
-// jobsBefore lists the jobs that a job waits for.
-func (r *Runner) jobsBefore(ctx context.Context, path godbus.ObjectPath) (list []waiting, err error) {
-	body, err := r.bus.call(ctx, path, job+"GetBefore")
-	if err == nil {
-		err = godbus.Store(body, &list)
-	}
-	return list, err
-}
-
 // unblock breaks the deadlock of a job that waits only for the cluster manager, which waits for that job: cluster units are ordered to stop
 // after the manager (see dropIn), which stops them before it exits. Dependent units are stopped first.
 func (r *Runner) unblock(ctx context.Context, u unit, method string) error {
@@ -144,11 +132,8 @@ func (r *Runner) unblock(ctx context.Context, u unit, method string) error {
 	if err != nil || !held {
 		return err
 	}
-	body, err := r.bus.call(ctx, u.job, "org.freedesktop.DBus.Properties.Get", strings.TrimSuffix(job, "."), "State")
 	var state string
-	if err == nil {
-		err = godbus.Store(body, &state)
-	}
+	err = r.bus.query(ctx, &state, u.job, "org.freedesktop.DBus.Properties.Get", strings.TrimSuffix(job, "."), "State")
 	if err != nil || state != "waiting" {
 		return err
 	}
@@ -164,7 +149,8 @@ func (r *Runner) unblock(ctx context.Context, u unit, method string) error {
 
 // waitsForManager reports whether a job waits only for the cluster manager to stop, directly or through the other jobs that it returns.
 func (r *Runner) waitsForManager(ctx context.Context, path godbus.ObjectPath, depth int) (bool, []waiting, error) {
-	list, err := r.jobsBefore(ctx, path)
+	var list []waiting
+	err := r.bus.query(ctx, &list, path, job+"GetBefore")
 	if err != nil || len(list) == 0 || depth == 0 {
 		return false, nil, err
 	}

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"paceline/resources"
-
-	godbus "github.com/godbus/dbus/v5"
 )
 
 // Describe returns a unit's meta-data: it takes no parameters. A unit that this machine cannot start is an error that says why.
@@ -56,13 +54,10 @@ func (r *Runner) Agents(ctx context.Context) ([]resources.Agent, error) {
 	ctx, cancel := context.WithTimeout(ctx, askBudget)
 	defer cancel()
 	// ListUnitFiles would block systemd for a second, so read the directories instead.
-	body, err := r.bus.call(ctx, managerPath, "org.freedesktop.DBus.Properties.Get", strings.TrimSuffix(manager, "."), "UnitPath")
+	var dirs []string
+	err := r.bus.query(ctx, &dirs, managerPath, "org.freedesktop.DBus.Properties.Get", strings.TrimSuffix(manager, "."), "UnitPath")
 	if errors.Is(err, errNoSystemd) {
 		return nil, nil
-	}
-	var dirs []string
-	if err == nil {
-		err = godbus.Store(body, &dirs)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list units: %w", err)
@@ -86,7 +81,7 @@ func (r *Runner) Agents(ctx context.Context) ([]resources.Agent, error) {
 			}
 		}
 	}
-	body, err = r.bus.call(ctx, managerPath, manager+"ListUnitsByPatterns", []string{}, []string{"*@*"})
+	body, err := r.bus.call(ctx, managerPath, manager+"ListUnitsByPatterns", []string{}, []string{"*@*"})
 	if err != nil {
 		return nil, fmt.Errorf("list units: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/clock"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/host/watch"
 
@@ -46,13 +47,9 @@ func New(c Config) *Runner {
 	if c.Dial == nil {
 		c.Dial = dial
 	}
-	r := &Runner{bus: newBus(c.Dial), unitDir: c.UnitDir, log: c.Logger, strays: map[string]string{}}
+	r := &Runner{bus: newBus(c.Dial), unitDir: cmp.Or(c.UnitDir, "/run/systemd/system"), log: supervisor.Logger(c.Logger), strays: map[string]string{}}
 	r.reloads.wg = &r.bus.wg
 	r.bus.listen(r.guardListener())
-	r.unitDir = cmp.Or(r.unitDir, "/run/systemd/system")
-	if r.log == nil {
-		r.log = slog.New(slog.DiscardHandler)
-	}
 	return r
 }
 
@@ -113,7 +110,7 @@ func (r *Runner) monitor(ctx context.Context, u unit, req resources.Request) res
 			r.log.Warn("cannot take control of the unit", "res", req.Resource, "unit", u.name, "cause", err)
 		}
 	}
-	if res, bad := u.unusable(); bad && (u.active == "inactive" || u.active == "failed") {
+	if res, bad := u.unusable(); bad && u.isDown() {
 		return res
 	}
 	for pause := settleMin; ; {
@@ -134,12 +131,10 @@ func (r *Runner) monitor(ctx context.Context, u unit, req resources.Request) res
 				return resources.Errorf(resources.GenericError, "%s", u.ended())
 			}
 		}
-		select { // about to change: what it becomes is the answer
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) { // about to change: what it becomes is the answer
 			return resources.Errorf(resources.GenericError, "unit %s is still %s (%s)", u.name, u.active, u.sub)
-		case <-time.After(pause):
-			pause = min(2*pause, settleMax)
 		}
+		pause = min(2*pause, settleMax)
 		var err error
 		if u, err = r.bus.look(ctx, u.name); err != nil {
 			return failure(err)
@@ -238,7 +233,7 @@ func (r *Runner) stop(ctx context.Context, u unit) resources.Result {
 	}
 	res := r.job(ctx, u, resources.Stop, "StopUnit")
 	now, err := r.bus.look(ctx, u.name)
-	if err == nil && (now.active == "inactive" || now.active == "failed") {
+	if err == nil && now.isDown() {
 		_ = r.forget(ctx, u) // a unit that had to be killed counts as failed; it is stopped, which is all we want
 		return resources.Result{}
 	}
@@ -262,10 +257,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 	own.Store(pathOf(name))
 	defer r.bus.listen(func(e event) {
 		if e.lost || e.path != "" && e.path == own.Load() {
-			select {
-			case events <- struct{}{}:
-			default:
-			}
+			watch.Wake(events)
 		}
 	})()
 	for invocation, known := "", false; ; {
@@ -279,7 +271,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 			return ctx.Err()
 		case err != nil:
 			changed(fmt.Sprintf("unit %s: %v", name, err))
-		case u.active == "inactive" || u.active == "failed" || u.active == "activating" && u.sub == "auto-restart":
+		case u.isDown() || u.active == "activating" && u.sub == "auto-restart":
 			changed(u.ended())
 		case u.active == "active" && known && u.invocation != invocation:
 			changed(fmt.Sprintf("unit %s was restarted outside the cluster", u.name))

@@ -53,7 +53,7 @@ type unit struct {
 	description             string
 	unmet                   bool   // a condition of the unit kept it from starting
 	result                  string // success, exit-code, signal, timeout, ...
-	code, status            int32  // how the main process of a service ended: CLD_* and exit status or signal
+	status                  int32  // how the main process of a service ended: exit status or signal
 }
 
 // pathOf returns where a unit is on the bus. systemd knows it there by each of its names.
@@ -79,12 +79,11 @@ func (b *bus) look(ctx context.Context, name string) (unit, error) {
 		return out
 	}
 	u := unit{
-		name: text("Id"), load: text("LoadState"), active: text("ActiveState"), sub: text("SubState"), file: text("UnitFileState"),
+		name: cmp.Or(text("Id"), name), load: text("LoadState"), active: text("ActiveState"), sub: text("SubState"), file: text("UnitFileState"),
 		description: text("Description"), dropIns: list("DropInPaths"), after: list("After"), parts: list("ConsistsOf"),
 		needers:  list("RequiredBy", "BoundBy", "ConsistsOf"),
 		starters: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}
-	u.name = cmp.Or(u.name, name)
 	u.needReload, _ = p["NeedDaemonReload"].Value().(bool)
 	if met, ok := p["ConditionResult"].Value().(bool); ok {
 		stamp, _ := p["ConditionTimestampMonotonic"].Value().(uint64) // 0: never looked at
@@ -101,7 +100,6 @@ func (b *bus) look(ctx context.Context, name string) (unit, error) {
 			return unit{}, fmt.Errorf("look up unit %s: %w", name, err)
 		}
 		u.result = text("Result")
-		u.code, _ = p["ExecMainCode"].Value().(int32)
 		u.status, _ = p["ExecMainStatus"].Value().(int32)
 	}
 	return u, nil
@@ -114,10 +112,7 @@ var kinds = map[string]string{
 }
 
 func (b *bus) properties(ctx context.Context, name, kind string) (p map[string]godbus.Variant, err error) {
-	body, err := b.call(ctx, pathOf(name), getAll, "org.freedesktop.systemd1."+kind)
-	if err == nil {
-		err = godbus.Store(body, &p)
-	}
+	err = b.query(ctx, &p, pathOf(name), getAll, "org.freedesktop.systemd1."+kind)
 	return p, err
 }
 
@@ -149,9 +144,6 @@ func (u unit) ended() string {
 	}
 	switch u.result {
 	case "", "success":
-		if u.active == "inactive" {
-			return s
-		}
 	case "exit-code":
 		if u.status == 0 { // not of the main process
 			return s + ": one of its commands failed"

@@ -72,8 +72,7 @@ type Runner struct {
 
 // New makes the agent.
 func New(c Config) *Runner {
-	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
-	r := &Runner{runDir: c.RunDir}
+	r := &Runner{runDir: cmp.Or(c.RunDir, "/run/paceline")}
 	r.Agent = &native.Agent{
 		Meta:       meta,
 		Operations: supervisor.Operations(r.start, r.stop, r.monitor),
@@ -125,10 +124,7 @@ func (r *Runner) open(req resources.Request) (lease, resources.Result) {
 	if err != nil {
 		return lease{}, native.Refuse(err)
 	}
-	if name == "" {
-		name = req.Resource
-	}
-	base := filepath.Join(dir, url.PathEscape(name))
+	base := filepath.Join(dir, url.PathEscape(cmp.Or(name, req.Resource)))
 	l := lease{file: base + ".lease", events: base + ".events", resource: req.Resource, node: req.Node, run: identity(r.runDir)}
 	if l.node == "" {
 		l.node, _ = os.Hostname()

@@ -75,7 +75,7 @@ type hook struct {
 
 // New makes the agent.
 func New(c Config) *Runner {
-	c.Tracked, c.Logger = cmp.Or(c.Tracked, &attribute.Local{}), cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Tracked, c.Logger = cmp.Or(c.Tracked, &attribute.Local{}), supervisor.Logger(c.Logger)
 	r := &Runner{config: c, notes: native.NewNotes(c.RunDir, Agent.Type)}
 	r.Agent = plugin.NewWith(plugin.Info{
 		Name: Agent.Type, Version: "1.0", Short: "Runs commands on a node when an address arrives or leaves",

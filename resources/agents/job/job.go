@@ -144,10 +144,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 			err = r.notes.Save(req.Resource, n)
 		}
 	}
-	if err != nil {
-		return supervisor.Result(err)
-	}
-	return resources.Result{}
+	return supervisor.Result(err)
 }
 
 // processRequest builds a request to the process agent for the job's supervising process.

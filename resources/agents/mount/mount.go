@@ -92,16 +92,16 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	why := ""
 	if req.Interval > 0 {
-		e := f.ours[len(f.ours)-1]
+		e := f.uppermost()
 		if f.noted == nil { // the cluster takes it for running: so it is ours, whatever becomes of the device's name
 			r.note(req.Resource, s, e, nil)
 		}
 		native.Doing(ctx, "checking %s", e.point)
 		why, err = r.fault(s, f)
-	} else if over, covered := f.above(f.ours[len(f.ours)-1]); covered {
+	} else if over, covered := f.above(f.uppermost()); covered {
 		why = f.covered(over)
 	} else {
-		why = s.wronglyWritable(f.ours[len(f.ours)-1])
+		why = s.wronglyWritable(f.uppermost())
 	}
 	switch {
 	case err != nil:
@@ -114,12 +114,12 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 
 // covered says in words what hides the resource's mount.
 func (f found) covered(over entry) string {
-	return fmt.Sprintf("%s is mounted, but %s was mounted over it on %s", f.ours[len(f.ours)-1].point, over.describe(), over.point)
+	return fmt.Sprintf("%s is mounted, but %s was mounted over it on %s", f.uppermost().point, over.describe(), over.point)
 }
 
 // fault says what is wrong with the resource's uppermost mount, or "".
 func (r *Runner) fault(s settings, f found) (string, error) {
-	e := f.ours[len(f.ours)-1]
+	e := f.uppermost()
 	if over, covered := f.above(e); covered {
 		return f.covered(over), nil
 	}
@@ -137,7 +137,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 		return supervisor.Result(err)
 	}
 	if len(f.ours) > 0 {
-		e := f.ours[len(f.ours)-1]
+		e := f.uppermost()
 		if over, covered := f.above(e); covered {
 			return resources.Errorf(resources.GenericError, "%s", f.covered(over))
 		}
@@ -180,7 +180,7 @@ func (r *Runner) mount(ctx context.Context, s settings) resources.Result {
 			return res
 		}
 	}
-	if err := os.MkdirAll(s.directory, s.options.top.dirMode()); err != nil {
+	if err := os.MkdirAll(s.directory, cmp.Or(s.options.top.made, 0o755)); err != nil {
 		return resources.Errorf(resources.GenericError, "create the mount point: %v", err)
 	}
 	if tool != "" {
@@ -268,7 +268,7 @@ func (r *Runner) stop(ctx context.Context, req resources.Request) resources.Resu
 		if len(f.ours) == 0 {
 			break
 		}
-		e := f.ours[len(f.ours)-1]
+		e := f.uppermost()
 		if e == last {
 			return resources.Errorf(resources.GenericError, "%s is still mounted on %s, but is not reachable at that path", e.describe(), e.point)
 		}

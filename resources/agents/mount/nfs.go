@@ -1,7 +1,6 @@
 package mount
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -45,10 +44,8 @@ func (s settings) mountNFS(ctx context.Context, tool string) resources.Result {
 	cmd := exec.CommandContext(ctx, tool, s.device, s.directory, "-o", opts)
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8"}
 	cmd.WaitDelay = checkGrace
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	err := cmd.Run()
-	text := resources.CleanText(out.String(), resources.OutputMax, true)
+	out, err := cmd.CombinedOutput()
+	text := resources.CleanText(string(out), resources.OutputMax, true)
 	switch {
 	case err == nil:
 		return resources.Result{Output: text}

@@ -1,6 +1,8 @@
 package mount
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -36,10 +38,7 @@ var propagation = map[string]uintptr{
 }
 
 // ignored are options that only the mount command and fstab know, and those of NFS that say when to give up: the cluster decides that.
-var ignored = map[string]bool{
-	"auto": true, "noauto": true, "user": true, "nouser": true, "users": true, "owner": true, "noowner": true, "group": true, "nogroup": true,
-	"nofail": true, "_netdev": true, "bg": true, "fg": true,
-}
+var ignored = []string{"auto", "noauto", "user", "nouser", "users", "owner", "noowner", "group", "nogroup", "nofail", "_netdev", "bg", "fg"}
 
 // options is an option string, sorted by what mount(2) wants.
 type options struct {
@@ -67,10 +66,8 @@ func parseOptions(s string) (options, error) {
 		case isPropagation:
 			o.after = append(o.after, p)
 		case len(opt) > 2 && strings.EqualFold(opt[:2], "x-"):
-			if err := o.top.read(opt[2:]); err != nil && wrong == nil {
-				wrong = err
-			}
-		case opt != "" && !ignored[opt] && !strings.HasPrefix(opt, "comment="):
+			wrong = cmp.Or(wrong, o.top.read(opt[2:]))
+		case opt != "" && !slices.Contains(ignored, opt) && !strings.HasPrefix(opt, "comment="):
 			data = append(data, opt)
 		}
 	}

@@ -112,6 +112,9 @@ func (f found) inactive(s settings) resources.Result {
 	return resources.Errorf(resources.NotRunning, "%s", s.mismatch(f.all, f.foreign[len(f.foreign)-1]))
 }
 
+// uppermost returns the last of our mounts. There must be one.
+func (f found) uppermost() entry { return f.ours[len(f.ours)-1] }
+
 // describe names a mount in messages.
 func (e entry) describe() string {
 	if e.root == "/" {

@@ -16,6 +16,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/host/diskaccess"
 	"paceline/resources/host/supervisor"
+	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
 )
@@ -66,10 +67,10 @@ func read(req resources.Request) (settings, resources.Result) {
 	}
 	s.instances, _ = strconv.Atoi(req.Meta["clone_max"])
 	var err error
-	if s.options, err = parseOptions(v.String("options")); err != nil && v.Err() == nil {
+	if s.options, err = parseOptions(v.String("options")); err != nil {
 		v.Failf("options", "%v", err)
 	}
-	if !filepath.IsAbs(s.directory) && v.Err() == nil {
+	if !filepath.IsAbs(s.directory) {
 		v.Failf("directory", "%q is not an absolute path", s.directory)
 	}
 	if s.directory = filepath.Clean(s.directory); s.directory == "/" {
@@ -92,10 +93,7 @@ func read(req resources.Request) (settings, resources.Result) {
 				"if the nodes share that disk; put its mounts in one group, set fstype if it has gfs2 or ocfs2, or separate_disks=true if each node has its own", s.device)
 		}
 	}
-	if v.Err() != nil {
-		return s, supervisor.Invalid(v.Err())
-	}
-	return s, resources.Result{}
+	return s, native.Refuse(v.Err())
 }
 
 func (s settings) bind() bool { return s.options.flags&unix.MS_BIND != 0 }

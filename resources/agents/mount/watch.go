@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"paceline/resources"
+	"paceline/resources/host/watch"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,8 +19,7 @@ type events struct {
 	table *view
 
 	mu        sync.Mutex
-	next      int
-	listeners map[int]*listener
+	listeners map[*listener]bool
 	wake      *os.File // closing it ends the thread
 }
 
@@ -46,17 +46,16 @@ func (e *events) listen(point string) (<-chan struct{}, func(), error) {
 			unix.Close(table)
 			return nil, nil, fmt.Errorf("watch mount table: %w", err)
 		}
-		e.listeners = map[int]*listener{}
+		e.listeners = map[*listener]bool{}
 		e.wake = os.NewFile(uintptr(p[1]), "wake")
 		go e.poll(table, p[0])
 	}
-	e.next++
-	id, l := e.next, &listener{point: point, tell: make(chan struct{}, 1)}
-	e.listeners[id] = l
+	l := &listener{point: point, tell: make(chan struct{}, 1)}
+	e.listeners[l] = true
 	return l.tell, func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		delete(e.listeners, id)
+		delete(e.listeners, l)
 		if len(e.listeners) == 0 {
 			e.wake.Close()
 		}
@@ -80,7 +79,7 @@ func (e *events) poll(table, wake int) {
 		}
 		now, err := e.table.now()
 		e.mu.Lock()
-		for _, l := range e.listeners {
+		for l := range e.listeners {
 			var here []entry
 			if err == nil {
 				here = now.at[l.point]
@@ -89,10 +88,7 @@ func (e *events) poll(table, wake int) {
 				continue
 			}
 			l.seen = here
-			select {
-			case l.tell <- struct{}{}:
-			default:
-			}
+			watch.Wake(l.tell)
 		}
 		e.mu.Unlock()
 	}

@@ -1,7 +1,6 @@
 package mount
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	accounts "os/user"
@@ -43,11 +42,6 @@ func (t *rootOptions) read(opt string) error {
 		return fmt.Errorf("option X-%s is not supported: only the mount command implements it", name)
 	}
 	return nil
-}
-
-// dirMode is the mode for a new mount point.
-func (t *rootOptions) dirMode() os.FileMode {
-	return cmp.Or(t.made, 0o755)
 }
 
 // apply sets the owner and mode of the mounted root.

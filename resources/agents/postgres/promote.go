@@ -151,10 +151,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	if err == nil && taken.Code != resources.OK {
 		err = errors.New(taken.Reason)
 	}
-	if err != nil {
-		return supervisor.Result(err)
-	}
-	return resources.Result{}
+	return supervisor.Result(err)
 }
 
 // swapScores updates the scores of the new primary and its rivals before the promotion completes. Otherwise the scheduler would revert it.

@@ -57,10 +57,9 @@ type Runner struct {
 
 // New makes the agent. It marks all open files of this process as not to be inherited.
 func New(c Config) *Runner {
-	c.RunDir = cmp.Or(c.RunDir, "/run/paceline")
 	procfs.Seal()
 	r := &Runner{
-		dir: filepath.Join(c.RunDir, "process"), log: supervisor.Logger(c.Logger), output: c.Output,
+		dir: filepath.Join(cmp.Or(c.RunDir, "/run/paceline"), "process"), log: supervisor.Logger(c.Logger), output: c.Output,
 		exits: map[procfs.ID]string{}, started: map[string]chan struct{}{},
 	}
 	if c.Output != "" {
@@ -318,10 +317,8 @@ func (r *Runner) end(ctx context.Context, req resources.Request, tree procfs.Tre
 	mixed := v.String("kill_mode") == "mixed"
 	kill, err := ask(ctx, soft, tree, sig, mixed)
 	switch {
-	case errors.Is(err, os.ErrPermission):
-		return resources.Errorf(resources.InsufficientPriv, "%v", err)
 	case err != nil:
-		return supervisor.Result(err)
+		return supervisor.PrivilegedResult(err)
 	case !kill:
 		return resources.Result{}
 	}

@@ -142,7 +142,7 @@ func read(req resources.Request) (settings, resources.Result) {
 		}
 		return s, resources.Errorf(code, "command %s: %v", command, err)
 	}
-	if info, err := os.Stat(s.dir); err != nil || !info.IsDir() {
+	if !isDir(s.dir) {
 		return s, resources.Errorf(resources.GenericError, "%s is not a directory on this node", s.dir) // it may come
 	}
 	if s.who, err = Identify(req.Params["user"], req.Params["group"]); err != nil {

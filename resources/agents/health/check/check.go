@@ -16,7 +16,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"regexp"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	"paceline/resources/cluster/attribute"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
 )
@@ -80,7 +80,7 @@ func New(c attribute.Config) *Runner {
 	k := attribute.New(c, "check")
 	ts := &trackers{
 		keeper: k, host: c.Host, local: cmp.Or(c.Local, &attribute.Local{}), notes: native.NewNotes(c.StateDir, "tracker"),
-		log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+		log: supervisor.Logger(c.Logger),
 	}
 	a := plugin.NewWith(plugin.Info{
 		Name: Agent.Type, Version: "1.0", Short: "Health check of a service by TCP, HTTP, DNS or a command",

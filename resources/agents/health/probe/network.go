@@ -15,13 +15,8 @@ import (
 // bodyMax bounds what is read of a response, in bytes: enough for a health page.
 const bodyMax = 1 << 20
 
-func (p Probe) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, network, address)
-}
-
 func (p Probe) tcp(ctx context.Context) (string, error) {
-	c, err := p.dial(ctx, "tcp", p.Target)
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", p.Target)
 	if err != nil {
 		return "", err
 	}
@@ -48,7 +43,7 @@ func (p Probe) http(ctx context.Context) (string, error) {
 		return "", err
 	}
 	req.Header.Set("User-Agent", "paceline-check")
-	t := &http.Transport{DisableKeepAlives: true, TLSClientConfig: certificates(p.Insecure), DialContext: p.dial}
+	t := &http.Transport{DisableKeepAlives: true, TLSClientConfig: certificates(p.Insecure), DialContext: new(net.Dialer).DialContext}
 	if p.Host != "" {
 		req.Host, t.TLSClientConfig.ServerName = p.Host, (&url.URL{Host: p.Host}).Hostname()
 	}
@@ -72,7 +67,7 @@ func (p Probe) dns(ctx context.Context) (string, error) {
 	r := &net.Resolver{PreferGo: true}
 	if p.Server != "" {
 		r.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return p.dial(ctx, network, p.Server)
+			return new(net.Dialer).DialContext(ctx, network, p.Server)
 		}
 	}
 	addresses, err := r.LookupHost(ctx, p.Target)
