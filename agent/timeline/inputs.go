@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -114,11 +115,11 @@ func list(dir string) ([]kept, error) {
 		}
 		out = append(out, kept{id, info.Size()})
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i].id.before(out[j].id) })
+	slices.SortFunc(out, func(a, b kept) int {
+		return cmp.Or(cmp.Compare(a.id.Term, b.id.Term), cmp.Compare(a.id.Graph, b.id.Graph))
+	})
 	return out, nil
 }
-
-func (id ID) before(b ID) bool { return id.Term < b.Term || id.Term == b.Term && id.Graph < b.Graph }
 
 // trim deletes the oldest inputs beyond the bounds. It returns what is left.
 func (r *Recorder) trim(all []kept) []kept {

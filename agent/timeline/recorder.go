@@ -182,7 +182,7 @@ func (r *Recorder) sync(unsynced map[string]bool) {
 	if len(unsynced) == 0 {
 		return
 	}
-	for _, path := range append(names(unsynced), filepath.Clean(r.dir)) {
+	for _, path := range append(slices.Collect(maps.Keys(unsynced)), filepath.Clean(r.dir)) {
 		f, err := os.Open(path)
 		if err != nil {
 			continue // trimmed meanwhile
@@ -193,8 +193,4 @@ func (r *Recorder) sync(unsynced map[string]bool) {
 		f.Close()
 	}
 	clear(unsynced)
-}
-
-func names(m map[string]bool) []string {
-	return slices.Collect(maps.Keys(m))
 }

@@ -25,7 +25,7 @@ type Config struct {
 	// Keys returns the gossip keys that are accepted, the current one first: probes are sealed with it.
 	Keys func() [][]byte
 	// Dial and Listen are the network's. Dial reaches exactly the address that it is given.
-	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	Dial   dialFunc
 	Listen func(ctx context.Context, address string) (net.Listener, error)
 	// Changed is called, without a lock, for each link that goes down or comes back; nil: nobody is told.
 	Changed func(Change)

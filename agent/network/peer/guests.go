@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"net"
 	"slices"
 )
 
@@ -24,7 +23,7 @@ func ParseSiteToken(text string) (Token, error) {
 }
 
 // JoinSites is Join with a site token: the reply holds the key that the sites share.
-func JoinSites(ctx context.Context, t Token, req JoinRequest, dial func(ctx context.Context, address string) (net.Conn, error)) (JoinReply, error) {
+func JoinSites(ctx context.Context, t Token, req JoinRequest, dial DialFunc) (JoinReply, error) {
 	return join(ctx, ALPNSitesJoin, t, req, dial)
 }
 

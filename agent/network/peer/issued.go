@@ -1,8 +1,6 @@
 package peer
 
 import (
-	"errors"
-	"io/fs"
 	"sync"
 	"time"
 
@@ -19,9 +17,9 @@ type Issued struct {
 
 // OpenIssued reads the file; one that is not there, or cannot be read, is as if no token had been issued.
 func OpenIssued(path string) *Issued {
-	t := &Issued{path: path, open: map[string]time.Time{}}
-	if err := durable.ReadJSON(path, &t.open); err != nil && !errors.Is(err, fs.ErrNotExist) || t.open == nil {
-		t.open = map[string]time.Time{} // unreadable: tokens can be issued anew
+	t := &Issued{path: path}
+	if err := durable.ReadJSON(path, &t.open); err != nil || t.open == nil {
+		t.open = map[string]time.Time{} // missing or unreadable: tokens can be issued anew
 	}
 	return t
 }

@@ -52,11 +52,11 @@ func (e *JoinRefused) Error() string { return e.Text }
 // Join asks the members named in the token, one after the other, to take this node in. dial opens a stream to an
 // address; nil means TCP. It ends with ctx, and without a deadline after JoinTimeout. A *JoinRefused in the error is a
 // member's own no.
-func Join(ctx context.Context, t Token, req JoinRequest, dial func(ctx context.Context, address string) (net.Conn, error)) (JoinReply, error) {
+func Join(ctx context.Context, t Token, req JoinRequest, dial DialFunc) (JoinReply, error) {
 	return join(ctx, ALPNJoin, t, req, dial)
 }
 
-func join(ctx context.Context, alpn string, t Token, req JoinRequest, dial func(ctx context.Context, address string) (net.Conn, error)) (JoinReply, error) {
+func join(ctx context.Context, alpn string, t Token, req JoinRequest, dial DialFunc) (JoinReply, error) {
 	if err := t.Check(time.Now()); err != nil {
 		return JoinReply{}, err
 	}
@@ -90,7 +90,7 @@ func join(ctx context.Context, alpn string, t Token, req JoinRequest, dial func(
 }
 
 // joinAt asks one member.
-func joinAt(ctx context.Context, alpn string, t Token, address string, body []byte, dial func(context.Context, string) (net.Conn, error)) (JoinReply, error) {
+func joinAt(ctx context.Context, alpn string, t Token, address string, body []byte, dial DialFunc) (JoinReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinAddressMax)
 	defer cancel()
 	client := http.Client{Transport: &http.Transport{
@@ -165,7 +165,7 @@ func DialAccess(ctx context.Context, want Fingerprint, address string) (net.Conn
 }
 
 // dialStranger opens a stream to a member without a certificate of one's own.
-func dialStranger(ctx context.Context, alpn string, want Fingerprint, address string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
+func dialStranger(ctx context.Context, alpn string, want Fingerprint, address string, dial DialFunc) (net.Conn, error) {
 	raw, err := dial(ctx, address)
 	if err != nil {
 		return nil, err

@@ -285,15 +285,12 @@ func hostOf(a net.Addr) string {
 // quoted lists what a stranger sent, shortened.
 func quoted(names []string) string {
 	const most = 3
-	var b strings.Builder
-	for i, n := range names[:min(len(names), most)] {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(&b, "%.40q", n)
+	var words []string
+	for _, n := range names[:min(len(names), most)] {
+		words = append(words, fmt.Sprintf("%.40q", n))
 	}
 	if len(names) > most {
-		b.WriteString(", ...")
+		words = append(words, "...")
 	}
-	return b.String()
+	return strings.Join(words, ", ")
 }

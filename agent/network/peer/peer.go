@@ -39,7 +39,7 @@ type Config struct {
 	Listen string
 	// NetListen and NetDial replace the kernel's TCP, for simulation.
 	NetListen func(ctx context.Context, address string) (net.Listener, error)
-	NetDial   func(ctx context.Context, address string) (net.Conn, error)
+	NetDial   DialFunc
 	Logger    *slog.Logger
 	// Refuse, if set, is asked about every caller with a valid certificate. An error ends the handshake.
 	Refuse func(caller Identity) error
@@ -110,6 +110,9 @@ func ListenTCP(ctx context.Context, address string) (net.Listener, error) {
 	return (&net.ListenConfig{KeepAlive: keepAlive}).Listen(ctx, "tcp", address)
 }
 
+// DialFunc opens a plain connection to "host:port".
+type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
+
 // DialTCP dials over the kernel's TCP.
 func DialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return (&net.Dialer{KeepAlive: keepAlive}).DialContext(ctx, "tcp", address)
@@ -159,7 +162,7 @@ func (p *Peer) NetDial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // DialBy is Dial over a network that the caller gives.
-func (p *Peer) DialBy(ctx context.Context, dial func(ctx context.Context, address string) (net.Conn, error), address, alpn string) (*Conn, error) {
+func (p *Peer) DialBy(ctx context.Context, dial DialFunc, address, alpn string) (*Conn, error) {
 	if slices.Contains(forStrangers, alpn) {
 		return nil, errors.New("peer: a cluster node has a certificate and needs no token")
 	}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -85,10 +86,7 @@ func (p *Peer) Refusals() []Refusal {
 	list := slices.DeleteFunc(slices.Clone(p.refused.list), func(r Refusal) bool { return now.Sub(r.Last) > refusalKeep })
 	p.mu.Unlock()
 	slices.SortFunc(list, func(a, b Refusal) int {
-		if c := strings.Compare(a.Host, b.Host); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Reason, b.Reason)
+		return cmp.Or(strings.Compare(a.Host, b.Host), strings.Compare(a.Reason, b.Reason))
 	})
 	return list
 }

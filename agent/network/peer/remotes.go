@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"net"
 	"net/url"
 	"time"
 )
@@ -116,7 +115,7 @@ var ErrNotEnrolled = errors.New("it has no valid certificate from this cluster")
 // DialRemote opens an authenticated stream to the named remote node, using dial. With stranger, a machine without a certificate from this
 // cluster is accepted too, and known is false: the caller may ask it to identify itself, but must give it nothing. DialRemote takes at most
 // DialMax.
-func (p *Peer) DialRemote(ctx context.Context, dial func(ctx context.Context, address string) (net.Conn, error), address, node, alpn string, stranger bool) (c *Conn, known bool, err error) {
+func (p *Peer) DialRemote(ctx context.Context, dial DialFunc, address, node, alpn string, stranger bool) (c *Conn, known bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax)
 	defer cancel()
 	stop := context.AfterFunc(p.ctx, cancel)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -33,7 +32,7 @@ type Config struct {
 	// NodeTimeout returns the cluster option: a silent node is dialled again until it has been silent for that long. It may be nil.
 	NodeTimeout func() time.Duration
 	Peer        *peer.Peer
-	Dial        func(ctx context.Context, address string) (net.Conn, error)
+	Dial        peer.DialFunc
 	// Around returns the routes to a remote node through other members; each fails promptly if it cannot connect. It may be nil.
 	Around func(node, address string) []Route
 	// Redeem validates and consumes the token that a machine presents as the named node.

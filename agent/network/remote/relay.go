@@ -15,7 +15,7 @@ import (
 )
 
 // Relay forwards other members' connections to remote nodes until ctx ends. It dials only addresses that may accepts.
-func Relay(ctx context.Context, l net.Listener, may func(node, address string) error, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) {
+func Relay(ctx context.Context, l net.Listener, may func(node, address string) error, dial peer.DialFunc, log *slog.Logger) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	context.AfterFunc(ctx, func() { l.Close() })
@@ -40,7 +40,7 @@ func Relay(ctx context.Context, l net.Listener, may func(node, address string) e
 	}
 }
 
-func relay(ctx context.Context, c net.Conn, may func(node, address string) error, dial func(ctx context.Context, address string) (net.Conn, error)) error {
+func relay(ctx context.Context, c net.Conn, may func(node, address string) error, dial peer.DialFunc) error {
 	if err := c.SetDeadline(time.Now().Add(2 * answerMax)); err != nil {
 		return err
 	}

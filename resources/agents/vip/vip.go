@@ -162,19 +162,15 @@ func read(req resources.Request) (settings, resources.Result) {
 	if v.Bool("dad") {
 		s.dad = v.Duration("dad_time")
 	}
-	s.intervals = announceAt
 	count, every := v.Int("arp_count", 0, 100), v.Duration("arp_interval")
-	if every > 0 || count != len(announceAt) {
-		s.intervals = nil
-		for i := range count {
-			switch {
-			case every > 0:
-				s.intervals = append(s.intervals, every*time.Duration(i))
-			case i < len(announceAt):
-				s.intervals = append(s.intervals, announceAt[i])
-			default: // beyond the usual ones: every 5 s
-				s.intervals = append(s.intervals, announceAt[len(announceAt)-1]+5*time.Second*time.Duration(i-len(announceAt)+1))
-			}
+	for i := range count {
+		switch {
+		case every > 0:
+			s.intervals = append(s.intervals, every*time.Duration(i))
+		case i < len(announceAt):
+			s.intervals = append(s.intervals, announceAt[i])
+		default: // beyond the usual ones: every 5 s
+			s.intervals = append(s.intervals, announceAt[len(announceAt)-1]+5*time.Second*time.Duration(i-len(announceAt)+1))
 		}
 	}
 	if s.every = v.Duration("announce_interval"); s.every > 0 && s.every < announceEveryMin {
