@@ -248,7 +248,7 @@ func (e *Executor) recover() error {
 		// What has migrated away only awaits its stop. A probe would end the pause of its monitors, whose failure restarts it on the target.
 		if (!e.watched(r) || interruptedOf(a.Resource, s.Open) != nil) && a.Ended != resources.MigrateTo {
 			e.probesLeft++
-			probe := recoveryProbe(a, s.Open)
+			probe := recoveryProbe(a, s.Open, e.mono(time.Now()))
 			s.Open = slices.DeleteFunc(s.Open, func(o Open) bool { return probe.awaits != nil && o == *probe.awaits })
 			e.enqueue(r, probe)
 		}

@@ -24,27 +24,30 @@ func interruptedOf(resource string, open []Open) *Open {
 
 // recoveryProbe returns the job that finds out the state of a resource after a restart. Its timeout includes that of the interrupted
 // operation, which may itself be such a probe.
-func recoveryProbe(a Active, open []Open) *job {
+func recoveryProbe(a Active, open []Open, nowMS int64) *job {
 	j := &job{kind: jobProbe, action: probeOf(a), role: a.Role}
 	if interrupted := interruptedOf(a.Resource, open); interrupted != nil {
 		j.action.TimeoutMS += interrupted.Action.Budget().Milliseconds()
 		if changes(interrupted.Action.Operation) {
-			j.awaits, j.unmanaged = interrupted, a.Unmanaged
+			j.awaits, j.unmanaged = interrupted, a.Unmanaged || nowMS > interrupted.BeganMS+j.action.TimeoutMS // maintenance may have begun since
 		}
 	}
 	return j
 }
 
-// completion returns the operation that must follow a recovery probe with this result, or nil. A monitor cannot tell whether a reload took effect.
-// Nor does "not running" exclude the remains of a failed operation: only a successful stop does.
+// completion returns the operation that must follow a recovery probe with this result, or nil. "Running" does not show that a start or reload has
+// finished, and "not running" does not exclude the remains of a failed operation: only a successful stop does.
 func (j *job) completion(code resources.ExitCode) *transition.Action {
-	if j.awaits == nil || j.unmanaged {
+	if j.awaits == nil {
 		return nil
 	}
 	switch a := j.awaits.Action; {
-	case !running(code) && a.Operation == resources.Stop, running(code) && a.Operation == resources.ReloadAgent:
+	case a.Operation == resources.Stop && (!j.unmanaged || code == resources.NotRunning):
 		return a
-	case code == resources.NotRunning, !running(code) && a.Operation == resources.Start: // otherwise dependents may have to stop first
+	case j.unmanaged:
+	case running(code) && (a.Operation == resources.Start || a.Operation == resources.ReloadAgent):
+		return a
+	case code == resources.NotRunning, a.Operation == resources.Start: // otherwise dependents may have to stop first
 		stop := localAction(*j.action, resources.Stop, cmp.Or(time.Duration(a.StopTimeoutMS)*time.Millisecond, transition.TimeoutDefault))
 		stop.Meta["timeout"] = strconv.FormatInt(stop.TimeoutMS, 10)
 		return stop

@@ -58,9 +58,9 @@ func crashDuring(t *testing.T, operation string, crashes int, found resources.Ex
 			}
 		}
 		want, status := operation, cib.OpCancelled
-		if found == resources.NotRunning || found != resources.OK && (operation == resources.Start || operation == resources.Stop) {
+		if found == resources.NotRunning || operation == resources.Stop || found != resources.OK && operation == resources.Start {
 			want, status = resources.Stop, cib.OpDone
-		} else if found == resources.OK && operation == resources.ReloadAgent {
+		} else if found == resources.OK && (operation == resources.Start || operation == resources.ReloadAgent) {
 			status = cib.OpDone
 		}
 		r := c.result()
@@ -77,4 +77,16 @@ func crashDuring(t *testing.T, operation string, crashes int, found resources.Ex
 		c.close()
 		stopExecutor(t, e)
 	})
+}
+
+func TestOnlyAStopIsCompletedWhereAnOperatorMayBeWorking(t *testing.T) {
+	for nowMS, unmanaged := range map[int64]bool{0: true, time.Hour.Milliseconds(): false} {
+		for _, operation := range []string{resources.Start, resources.Stop, resources.Promote} {
+			a := action("db", operation)
+			probe := recoveryProbe(Active{Resource: "db", Action: a, Unmanaged: unmanaged}, []Open{{Action: a}}, nowMS)
+			if probe.completion(resources.OK) != nil || (probe.completion(resources.NotRunning) != nil) != (operation == resources.Stop) {
+				t.Errorf("wrong completion of a %s after %d ms", operation, nowMS)
+			}
+		}
+	}
 }

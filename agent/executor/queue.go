@@ -44,7 +44,7 @@ type job struct {
 
 	expiry    *time.Timer // while waiting
 	withdrawn bool        // see CancelMigration
-	unmanaged bool        // of jobProbe
+	unmanaged bool        // of jobProbe: an operator may be working on the resource
 	preempted bool        // of jobRecurring: something more important wants the resource
 }
 

@@ -48,7 +48,7 @@ func TestRestartTouchesNothing(t *testing.T) {
 		h := hello(2)
 		d := dial(t, e, h)
 		for _, x := range a.history()[before:] {
-			if x.operation != resources.Monitor {
+			if x.operation != resources.Monitor && (x.resource != "d" || x.operation != resources.Start) { // the interrupted start is repeated
 				t.Errorf("after the restart it ran %+v", x)
 			}
 		}
@@ -72,7 +72,7 @@ func TestRestartTouchesNothing(t *testing.T) {
 			r := d.result()
 			told[r.Resource+"/"+r.Operation] = r.RC
 		}
-		if told["gone/monitor"] != 7 || told["d/monitor"] != 0 || len(told) != 2 {
+		if rc, started := told["d/start"]; told["gone/monitor"] != 7 || !started || rc != 0 || len(told) != 2 {
 			t.Errorf("told: %v", told)
 		}
 		d.quiet()
