@@ -45,10 +45,11 @@ type Config struct {
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
-	dir    string
-	log    *slog.Logger
-	groups *cgroup.Parent
-	output output.Store
+	embedded bool // it runs the processes of another agent
+	dir      string
+	log      *slog.Logger
+	groups   *cgroup.Parent
+	output   output.Store
 
 	mu      sync.Mutex
 	exits   map[procfs.ID]string     // how our own children ended, in words
@@ -59,7 +60,7 @@ type Runner struct {
 func New(c Config) *Runner {
 	procfs.Seal()
 	r := &Runner{
-		dir: filepath.Join(cmp.Or(c.RunDir, "/run/paceline"), "process"), log: supervisor.Logger(c.Logger), output: c.Output,
+		dir: filepath.Join(cmp.Or(c.RunDir, "/run/paceline"), "process"), log: supervisor.Logger(c.Logger), output: c.Output, embedded: c.Kind != "",
 		exits: map[procfs.ID]string{}, started: map[string]chan struct{}{},
 	}
 	if c.Output != "" {
@@ -118,6 +119,8 @@ func (r *Runner) monitor(_ context.Context, req resources.Request) resources.Res
 		return resources.Result{}
 	case req.Interval == 0 && r.adopt(req, s):
 		return resources.Result{}
+	case known && req.Interval == 0 && !r.embedded && s.hasMembers(): // no stop would follow a probe's "not running"
+		return resources.Errorf(resources.GenericError, "%s, but its children are still running", r.ended(s.ID))
 	case known && s.PID != 0:
 		return resources.Errorf(resources.NotRunning, "%s", r.ended(s.ID))
 	}

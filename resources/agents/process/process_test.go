@@ -223,7 +223,7 @@ func TestStopEndsWhatHides(t *testing.T) {
 	if err := s.Wait(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	run(t, first, req, "monitor", 7)
+	run(t, first, req, "monitor", resources.GenericError) // a probe must not take it for cleanly stopped
 	begin(t, first, req)
 	if one.Alive() {
 		t.Error("a start after a crash leaves what hides from it")

@@ -71,3 +71,8 @@ func forget(path string) error {
 	}
 	return nil
 }
+
+func (s state) hasMembers() bool {
+	members, err := s.tree().Members()
+	return len(members) > 0 || err != nil
+}
