@@ -49,11 +49,7 @@ func (w *world) configuration(nodes int) *cib.CIB {
 		b.WriteString(`</node>`)
 	}
 	b.WriteString(`</nodes><resources>`)
-	lot := ""
-	if w.opt.Broken.NoCourtesy { // left to the lot, and the lot is always the same
-		lot = `<nvpair id="power-d" name="pcmk_delay_max" value="1ms"/>`
-	}
-	b.WriteString(`<primitive id="power" class="stonith" type="fence_sim"><instance_attributes id="power-p"><nvpair id="power-h" name="pcmk_host_check" value="none"/>` + lot + `</instance_attributes>` + w.takes.deviceOperations() + `</primitive>`)
+	b.WriteString(`<primitive id="power" class="stonith" type="fence_sim"><instance_attributes id="power-p"><nvpair id="power-h" name="pcmk_host_check" value="none"/></instance_attributes>` + w.takes.deviceOperations() + `</primitive>`)
 	ops := func(id string) string {
 		return fmt.Sprintf(`<operations><op id="%[1]s-m" name="monitor" interval="10s" timeout="20s"/><op id="%[1]s-s" name="start" interval="0" timeout="%[2]dms"/>`+
 			`<op id="%[1]s-t" name="stop" interval="0" timeout="%[2]dms"/></operations>`, id, w.takes.timeout(id).Milliseconds())

@@ -337,6 +337,9 @@ func (n *node) tellTakeover(ev coordinator.Event) {
 				n.askPower(e.Order)
 				continue
 			}
+			if n.w.opt.Broken.NoCourtesy {
+				e.Order.Delay = 0
+			}
 			n.w.lossOf(n.w.node(e.Order.Target), n)
 			n.w.takesOver(n, e.Order.Target)
 			n.w.say("%s, alone, orders: %s %s", n.name, e.Order.Action, e.Order.Target)
