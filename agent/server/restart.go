@@ -158,9 +158,12 @@ func (s *handler) startAgain(ctx context.Context, q *request, up edit, deadline 
 		roles, marks := settings.EndRestarts(&c.Configuration, deadline.Equal)
 		return slices.Concat(roles, marks, bans)
 	}
-	roles, _ := settings.EndRestarts(&snap.CIB.Configuration, deadline.Equal)
+	roles, marks := settings.EndRestarts(&snap.CIB.Configuration, deadline.Equal)
 	if up.change.Batch = append(roles, bans...); len(roles) > 0 {
 		return s.commit(ctx, q, up)
+	}
+	if len(marks)+len(bans) == 0 { // the stop was refused, or the resource is deleted
+		return emptyReply(snap), nil
 	}
 	if _, err = s.State.Apply(ctx, Command{Derive: up.derive, User: q.who.user, Message: up.message}); err != nil {
 		return nil, err
