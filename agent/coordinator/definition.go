@@ -80,7 +80,7 @@ func (c *Core) inheritMigrations(e SessionUp) {
 	for _, h := range e.Inventory.Active {
 		a := h.Migration
 		if a != nil && (!c.session(e.Node).remote || a.Resource == h.Resource && a.Node == e.Node && len(a.Args)+len(a.Own) == 0 &&
-			c.definitions.migrating[h.Resource] == nil && c.isAsConfigured(a) && a.Agent == c.snap.CIB.Resource(cib.BaseID(a.Resource)).Agent) {
+			c.definitions.migrating[h.Resource] == nil && c.isAsConfigured(a)) {
 			c.definitions.migrating[h.Resource] = a
 		}
 	}
@@ -100,12 +100,12 @@ func arrives(left *transition.Action, node, operation string, intervalMS int64) 
 		(operation == resources.MigrateFrom || operation == resources.Stop || operation == resources.Monitor)
 }
 
-// isAsConfigured reports whether an order has the parameters that its resource now has on its node. Rules may give it others elsewhere.
+// isAsConfigured reports whether an order has the agent and parameters that its resource now has on its node. Rules may give it others elsewhere.
 func (c *Core) isAsConfigured(a *transition.Action) bool {
 	params := map[string]string{}
 	maps.Copy(params, a.Params)
 	maps.Copy(params, a.Args)
 	maps.DeleteFunc(params, func(name, _ string) bool { return slices.Contains(a.Own, name) })
 	r := c.snap.CIB.Configuration.Resource(cib.BaseID(a.Resource))
-	return r != nil && maps.Equal(params, scheduler.ReadParameters(c.snap.CIB, c.issued).On(r, a.Node))
+	return r != nil && a.Agent == settings.Of(&c.snap.CIB.Configuration).Agent(r) && maps.Equal(params, scheduler.ReadParameters(c.snap.CIB, c.issued).On(r, a.Node))
 }
