@@ -327,10 +327,12 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 	}
 }
 
-// isBoundAway reports whether r must run with a resource that is placed on other nodes than n, or has a dependent that is banned there.
+// isBoundAway reports whether r must run with a resource that is placed or held on other nodes than n, or has a dependent that is banned there.
 func (r *rsc) isBoundAway(n *node) bool {
 	return slices.ContainsFunc(r.withList(), func(c *colocation) bool {
-		return c.score >= infinity && c.depRole == roleUnknown && c.pri.placed && !places(c.pri, n, c.attr)
+		at := c.pri.current()
+		return c.score >= infinity && c.depRole == roleUnknown && (c.pri.placed && !places(c.pri, n, c.attr) ||
+			!c.pri.placed && c.attr == "#uname" && at != n && at.usable() && c.pri.at(at) >= infinity)
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
 		return c.score >= infinity && c.attr == "#uname" && c.influences() && firstLeaf(c.dep).at(n) <= banned && slices.Max(firstLeaf(c.dep).scores) >= 0
 	})

@@ -46,7 +46,7 @@ func (w *world) learnFromBlocks() {
 		}
 		switch {
 		case a.alone && a.task == taskStart && r.parent.clone != nil && !firstLeaf(r).isRunningOn(r.assigned) &&
-			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0): // it, or they, can go elsewhere
+			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0 || crowded): // it, they or its capacity can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
 		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):

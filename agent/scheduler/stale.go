@@ -3,7 +3,6 @@ package scheduler
 import (
 	"fmt"
 	"slices"
-	"sync"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
@@ -134,10 +133,13 @@ func (w *world) orderAfterStale() {
 // orderAfterReconnects makes starts and promotions wait for a failing connection if they rely on what runs behind it. Without fencing, that counts as
 // active until its lease has expired.
 func (w *world) orderAfterReconnects() {
-	ties := sync.OnceValue(w.ties)
+	var t *ties
 	for _, r := range w.all {
 		if n := r.current(); !w.opts.fencing && n != nil && n.conn != nil && w.keepsFailing(n.conn) && (r.role == rolePromoted || !r.exchangeable()) {
-			ties().eachTied(r, func(then *action) {
+			if t == nil {
+				t = w.ties()
+			}
+			t.eachTied(r, func(then *action) {
 				if then.task == taskStart || then.task == taskPromote {
 					w.order(w.existing(n.conn, taskStart, n.conn.assigned), then, yields)
 				}

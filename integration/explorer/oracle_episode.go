@@ -107,7 +107,9 @@ func (w *world) checkEpisode(step Step) {
 func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	if slices.ContainsFunc(w.episode, func(c change) bool {
 		interrupted := w.fenced && c.service == x.service && c.operation == resources.MigrateTo && (c.on.boots != c.boot || !c.on.powered)
-		return interrupted || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
+		k := l.leafOf(c.service) // a new instance restarts what is ordered after its clone, and so their dependents
+		arrived := c.operation == resources.Start && k != nil && k != x && !k.single() && slices.Contains(l.dependents(k), x)
+		return interrupted || arrived || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
 	}) {
 		return
 	}
