@@ -45,7 +45,7 @@ func (w *world) markUnreachable() {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
-			if hidden && w.opts.fencing && (n.conn.active(false) || n.conn.failed || w.keepsFailing(n.conn)) { // a stopped connection is no sign of a failure
+			if hidden && w.opts.fencing && (n.conn.active(false) || n.conn.failed || w.keepsFailing(n.conn) && !r.answeredSinceFailures(n)) { // a stopped connection is no sign of a failure
 				w.lostWith(n, r)
 			} else if hidden {
 				r.unanswered = n
@@ -53,6 +53,15 @@ func (w *world) markUnreachable() {
 			}
 		}
 	}
+}
+
+// answeredSinceFailures reports whether a remote node has reported on r after all failures of its connection.
+func (r *rsc) answeredSinceFailures(n *node) bool {
+	return slices.ContainsFunc(r.hist.on(n), func(answer *record) bool {
+		return !slices.ContainsFunc(n.conn.hist.nodes, func(host *node) bool {
+			return slices.ContainsFunc(n.conn.hist.on(host), func(k *record) bool { return k.failed && !answer.follows(k) })
+		})
+	})
 }
 
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without
