@@ -149,8 +149,13 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 
 func (c *colocation) mandatory() bool { return c.score >= infinity || c.score <= banned }
 
-// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node.
-func (c *colocation) dependentIsPlaced() bool { return c.mandatory() && goesOn(c.dep, false) }
+// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node, or may get one when the
+// starting instances of a clone have set their promotion scores.
+func (c *colocation) dependentIsPlaced() bool {
+	return c.mandatory() && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+		return k.priRole == rolePromoted && !k.pri.anyLeaf(func(l *rsc) bool { return l.next == rolePromoted }) && needsAny(k.pri, taskStart, nil)
+	}))
+}
 
 // applyColocation changes the scores of the dependent r by where the primary is.
 func (w *world) applyColocation(r, pri *rsc, c *colocation) {
