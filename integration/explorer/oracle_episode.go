@@ -65,6 +65,9 @@ func (w *world) checkEpisode(step Step) {
 	if l.limited && slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 || x.clone != nil }) {
 		return // they may compete for capacity, and the plans of one step need not agree on the loser
 	}
+	if slices.ContainsFunc(w.episode, l.causesTimedStandby) {
+		return // everything may leave that node, and return
+	}
 	restarted := l.under[step.arg(0)]
 	if step.Verb != "restart" && step.Verb != "param" {
 		restarted = nil
@@ -100,6 +103,16 @@ func (w *world) checkEpisode(step Step) {
 			w.checkMoves(l, x, step)
 		}
 	}
+}
+
+// causesTimedStandby reports whether an operation has failed with on-fail=standby and a failure-timeout.
+func (l *layout) causesTimedStandby(c change) bool {
+	x := l.leafOf(c.service)
+	if x == nil || *c.failure == "" {
+		return false
+	}
+	_, expires := l.Meta(x.Resource, x.ancestors, "failure-timeout")
+	return expires && slices.ContainsFunc(x.Operations.Ops, func(op *cib.Op) bool { return op.Name == c.operation && op.OnFail == "standby" })
 }
 
 // checkBounce demands that a healthy service is not restarted in place, unless something happened to what it depends on, or the source of its
