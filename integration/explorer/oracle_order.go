@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
@@ -73,7 +74,10 @@ func (c *check) checkStopOrder(o ordering) {
 	unnoticed := func(g ghost) bool { // on a node that the cluster has not missed yet
 		return g.service == c.service && remains(g.instance) && g.on != c.m && time.Since(g.at) < c.w.lossNoticedWithin() && settings.Online(c.then.NodeState(g.on.name))
 	}
-	if slices.ContainsFunc(c.w.running(c.service), remains) || slices.ContainsFunc(c.w.ghosts, unnoticed) || slices.ContainsFunc(c.old.under[o.then], c.exempt) {
+	leftRunning := func(m *machine) bool { // the cluster cannot know that an operator has stopped it since
+		return c.service.byHand && c.leaf.clone != nil && m.executor == nil && history.On(c.then.NodeState(m.name), c.leaf.ID).MayBeActive()
+	}
+	if slices.ContainsFunc(c.w.running(c.service), remains) || slices.ContainsFunc(c.w.members, leftRunning) || slices.ContainsFunc(c.w.ghosts, unnoticed) || slices.ContainsFunc(c.old.under[o.then], c.exempt) {
 		return
 	}
 	for _, k := range c.old.under[o.then] {
