@@ -332,12 +332,23 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 	}
 }
 
-// isBoundAway reports whether r must run with a resource that is placed or held on other nodes than n, or has a dependent that is banned there.
+// isPromotedAway reports whether r has promoted instances on usable nodes, but none on n.
+func (r *rsc) isPromotedAway(n *node) bool {
+	var nodes []*node
+	r.leaves(func(l *rsc) {
+		if l.role == rolePromoted && l.current().usable() {
+			nodes = append(nodes, l.current())
+		}
+	})
+	return nodes != nil && !slices.Contains(nodes, n)
+}
+
+// isBoundAway reports whether r must run with a resource that is placed, promoted or held on other nodes than n, or has a dependent that is banned there.
 func (r *rsc) isBoundAway(n *node) bool {
 	return slices.ContainsFunc(r.withList(), func(c *colocation) bool {
 		at := c.pri.current()
 		return c.score >= infinity && c.depRole == roleUnknown && (c.pri.placed && !places(c.pri, n, c.attr) ||
-			!c.pri.placed && c.attr == "#uname" && at != n && at.usable() && c.pri.at(at) >= infinity)
+			!c.pri.placed && c.attr == "#uname" && (at != n && at.usable() && c.pri.at(at) >= infinity || c.priRole == rolePromoted && c.pri.isPromotedAway(n)))
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
 		return c.score >= infinity && c.attr == "#uname" && c.influences() && firstLeaf(c.dep).at(n) <= banned && slices.Max(firstLeaf(c.dep).scores) >= 0
 	})

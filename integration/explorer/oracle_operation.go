@@ -217,12 +217,12 @@ func (w *world) isCutOff(remote *machine) bool {
 }
 
 // repels reports whether a member may be banned from connecting to a remote node: by its health, because the connection has failed there, or
-// because a failed stop has it fenced.
+// because a failure has it fenced or in standby.
 func (w *world) repels(member, remote *machine) bool {
 	c := w.state()
 	for name, value := range w.layout(c).Values(slices.Concat(c.NodeByName(member.name).Attributes, c.NodeState(member.name).Attributes)) {
 		if strings.HasPrefix(name, "#health") && value != "green" || strings.HasPrefix(name, "fail-count-"+remote.name+"#start") ||
-			member.fenceable && strings.HasSuffix(name, "#stop_0") {
+			member.fenceable && strings.HasSuffix(name, "#stop_0") || w.layout(c).countsStandby(name) {
 			return true
 		}
 	}
@@ -247,4 +247,11 @@ func (w *world) blocksOnStop(x *instance) bool {
 		l := w.layout(c).leafOf(x.service)
 		return l != nil && !slices.ContainsFunc(l.Operations.Ops, func(op *cib.Op) bool { return op.Name == resources.Stop && op.OnFail == "block" })
 	})
+}
+
+// countsStandby reports whether an attribute is the fail count of an operation with on-fail=standby.
+func (l *layout) countsStandby(attribute string) bool {
+	id, operation, _ := strings.Cut(strings.TrimPrefix(attribute, "fail-count-"), "#")
+	x := l.leaves[cib.BaseID(id)]
+	return x != nil && slices.ContainsFunc(x.Operations.Ops, func(op *cib.Op) bool { return strings.HasPrefix(operation, op.Name) && op.OnFail == "standby" })
 }
