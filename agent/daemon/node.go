@@ -265,6 +265,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.served = time.Now()
 	n.serve()
 	n.wg.Go(n.watchViews)
+	n.wg.Go(n.withdrawIfTwin)
 	n.wg.Go(n.announceLineage)
 	n.wg.Go(n.maintainWitnesses)
 	n.wg.Go(n.checkWitnesses)

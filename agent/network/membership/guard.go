@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/serf/serf"
@@ -53,7 +54,8 @@ func newProblems(report func(Problem)) *problems {
 	return &problems{report: report, reported: map[string]time.Time{}}
 }
 
-func (p *problems) add(kind, remote, text string, patience time.Duration) {
+// add notes a sighting, and reports whether the problem has outlasted its patience.
+func (p *problems) add(kind, remote, text string, patience time.Duration) bool {
 	now := time.Now()
 	p.mu.Lock()
 	p.expire(now)
@@ -84,6 +86,7 @@ func (p *problems) add(kind, remote, text string, patience time.Duration) {
 	if due && p.report != nil {
 		p.report(found)
 	}
+	return found.real()
 }
 
 func (p *problems) expire(now time.Time) {
@@ -137,6 +140,7 @@ type guard struct {
 	// patience is how long two of one name and node ID must be seen before they are taken for two machines: a node
 	// that restarted at another address is told from its former self once that is missed.
 	patience time.Duration
+	twin     atomic.Bool // see SawTwin
 
 	mu sync.Mutex
 	// claims are names that were let in and are not in the table yet, by name.
@@ -171,7 +175,9 @@ func (g *guard) NotifyMerge(members []*serf.Member) error {
 	if m.ID == holder.ID {
 		patience = g.patience
 	}
-	g.problems.add(kind, endpoint(m), text, patience)
+	if g.problems.add(kind, endpoint(m), text, patience) && m.ID == g.self.ID {
+		g.twin.Store(true)
+	}
 	return fmt.Errorf("%s", text)
 }
 
@@ -271,6 +277,9 @@ func addressCollision(newcomer, holder Member, at string) string {
 	return fmt.Sprintf("two nodes have the address %s: %s (node %s) is a member, %s (node %s) is refused",
 		at, holder.Name, holder.ID, newcomer.Name, newcomer.ID)
 }
+
+// SawTwin reports whether another machine with this node's ID was seen since the last call, and not just briefly.
+func (m *Membership) SawTwin() bool { return m.guard.twin.Swap(false) }
 
 // resetTaken forgets that our name was found in use.
 func (g *guard) resetTaken() {
