@@ -152,13 +152,10 @@ func writeWatchdog(b *builder) error {
 	}
 	b.object("property stonith-watchdog-timeout=-1")
 	b.needs.node = func(c *cib.CIB, n *cib.NodeState, voters int) (what, hint string) {
-		if _, why := settings.PresumedDead(c, n, voters); why != "" {
-			if facts.PresumedDead.Has(n) {
-				return why, ""
-			}
+		if !facts.Armed.Of(n) && !facts.PresumedDead.Has(n) {
 			return "the watchdog is not armed", watchdogHint
 		}
-		return "", ""
+		return settings.WatchdogObstacle(c, n.Uname, voters), ""
 	}
 	b.goal = func(st *api.Status) string {
 		switch w := st.Fencing.Watchdog; {

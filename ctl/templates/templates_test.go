@@ -145,7 +145,7 @@ func TestPrepareChecksEveryNode(t *testing.T) {
 	for _, n := range state.Configuration.Nodes {
 		ns := &cib.NodeState{ID: n.ID, Uname: n.Uname}
 		if n.Uname != "node2" {
-			ns.Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.PresumedDeadAttribute, Value: "27000"}, {Name: cib.PillAttribute, Value: "set 22000"}}}}
+			ns.Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "#watchdog-armed", Value: "true"}, {Name: cib.PillAttribute, Value: "set 22000"}}}}
 		}
 		state.Status.Nodes = append(state.Status.Nodes, ns)
 	}

@@ -41,6 +41,9 @@ var (
 	// PresumedDead is how long after its last session the node's watchdog has reset it.
 	PresumedDead = Fact[time.Duration]{cib.PresumedDeadAttribute, duration, func(d time.Duration) string { return decimal(d.Milliseconds()) }}
 
+	// Armed says that the node has an armed watchdog, whether or not it self-fences.
+	Armed = flag("#watchdog-armed")
+
 	// Releasing replaces PresumedDead when self-fencing is switched off, until the node has confirmed that.
 	Releasing = flag("#watchdog-releasing")
 

@@ -50,7 +50,7 @@ func PresumedDead(c *cib.CIB, st *cib.NodeState, voters int) (time.Duration, str
 	if st == nil {
 		return 0, "its watchdog is unknown: the node has never joined"
 	}
-	announced := facts.PresumedDead.Of(st)
+	announced, obstacle := facts.PresumedDead.Of(st), WatchdogObstacle(c, st.Uname, voters)
 	switch {
 	case st.Expected == "down" && st.Fenced == "" && st.Incarnation != "":
 		return 0, "its watchdog was disarmed when it left"
@@ -58,14 +58,23 @@ func PresumedDead(c *cib.CIB, st *cib.NodeState, voters int) (time.Duration, str
 		return 0, "self-fencing is suspended for network maintenance"
 	case announced <= 0:
 		return 0, "its watchdog was not armed when it was last online"
-	case !watchdogFor(c, st.Uname):
-		return 0, "the configured watchdog fence device does not list it"
-	case voters < watchdogVoters:
-		return 0, fmt.Sprintf("watchdog-only fencing needs three voters, but the cluster has %d: add a node or a witness", voters)
+	case obstacle != "":
+		return 0, obstacle
 	case chosen > 0 && chosen < announced:
 		return 0, fmt.Sprintf("fencing-watchdog-timeout is %v, but the node may keep running for %v: set it to -1 to derive it automatically", chosen, announced)
 	}
 	return max(chosen, announced), ""
+}
+
+// WatchdogObstacle says why even an armed watchdog cannot fence a node; "" if it can.
+func WatchdogObstacle(c *cib.CIB, node string, voters int) string {
+	switch {
+	case !watchdogFor(c, node):
+		return "the configured watchdog fence device does not list it"
+	case voters < watchdogVoters:
+		return fmt.Sprintf("watchdog-only fencing needs three voters, but the cluster has %d: add a node or a witness", voters)
+	}
+	return ""
 }
 
 // watchdogFor says whether the watchdog of a node counts: it does unless a device for it is configured that lists other nodes only.
