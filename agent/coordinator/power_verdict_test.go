@@ -1,12 +1,14 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -89,7 +91,7 @@ func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
 		t.Fatalf("a reboot has reopened the verdict: %+v", w.fences[queries:])
 	}
 	for p, corrects := range map[cib.NVPair]bool{
-		{Name: "pcmk_reboot_timeout", Value: "2m"}: false, {Name: "pcmk_host_map", Value: "b:2;c:c"}: false,
+		{Name: "pcmk_reboot_timeout", Value: "2m"}: false, {Name: "username", Value: "admin"}: false, {Name: "pcmk_host_map", Value: "b:2;c:c"}: false,
 		{Name: "ip", Value: "192.0.2.1"}: true, {Name: "pcmk_host_map", Value: "c:3"}: true,
 	} {
 		c := device(w.snap.CIB)
@@ -160,5 +162,56 @@ func TestANodeIsNotAdmittedWhileTheTakeoversOrderIsOut(t *testing.T) {
 	out = false
 	if w.step(Tick{}); !w.isOnline("c") {
 		t.Error("it is not admitted after the order has ended")
+	}
+}
+
+func TestOnlyAnEarlyOffIsTakenForStale(t *testing.T) {
+	for offs, usable := range map[int]bool{1: true, 2: true, 3: false} {
+		w := surveyed(t, saysOff)
+		for answered, seconds := 1, 0; seconds < 300; seconds++ {
+			if w.usableAfterHeartbeat(); len(w.fences) > answered+2 { // a and b were queried once
+				w.answerPower(map[bool]string{true: saysOff, false: saysOn}[answered < offs])
+				answered++
+			}
+		}
+		if w.usableAfterHeartbeat() != usable {
+			t.Errorf("after %d times off: want usable %v", offs, usable)
+		}
+	}
+}
+
+func TestAConfirmationWaitsForGossipIfTheFencingEndedTheSession(t *testing.T) {
+	for _, dies := range []bool{true, false} {
+		w := watched(t)
+		w.snap.CIB = device(w.snap.CIB)
+		w.step(Changed{Snapshot: w.snap, Why: "a test"})
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.answerFence()
+		if w.sleep(time.Second); w.state("c").Fenced != "" {
+			t.Fatal("a node that sends heartbeats counts as fenced")
+		}
+		if dies {
+			w.status("c", membership.Failed)
+		}
+		if w.sleep(5 * time.Second); (w.state("c").Fenced != "") != dies || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != dies {
+			t.Errorf("want fenced and usable %v; orders: %+v", dies, w.fences)
+		}
+	}
+}
+
+func TestAPeerThatOutlivesALateFencingDisprovesItsDevice(t *testing.T) {
+	for boot, want := range map[string]bool{"1": true, "2": false} {
+		p := newPair(t, device(&cib.CIB{}))
+		p.cib.Status.Nodes = append(p.cib.Status.Nodes, &cib.NodeState{ID: "id-b", Uname: "b", Boot: "1"})
+		p.together("id-a")
+		p.peer(membership.Alive)
+		p.leader("id-a")
+		p.fenced(true)
+		p.now, p.view.Members[1].Boot = p.now.Add(fencer.SurvivalMax), boot
+		p.peer(membership.Alive)
+		effects := p.m.Step(p.now, LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Contact: 1})
+		if got := slices.ContainsFunc(effects, func(e Effect) bool { u, _ := e.(Unrecorded); return u.Event.Detail == fencer.Survived }); got != want {
+			t.Errorf("in boot %s: survived is %v", boot, got)
+		}
 	}
 }

@@ -38,6 +38,7 @@ type Takeover struct {
 	race
 	contest  contest
 	adoption *adoption
+	doubted  *doubt
 	fence    *pairFence
 	taking   bool   // asked for, not answered yet
 	told     string // the last reason that was logged
@@ -241,6 +242,7 @@ func partnerOf(self string, e LeaderIs) string {
 func (t *Takeover) decide(now time.Time) {
 	t.judgePeer(now)
 	t.adopt(now)
+	t.settleDoubt()
 	t.contend(now)
 	if t.leader != "" {
 		t.late, t.behind, t.toldWait = false, 0, nil

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/scheduler/outcome"
 	"paceline/fencing"
 )
@@ -105,9 +106,27 @@ func (t *Takeover) adopt(now time.Time) {
 func (t *Takeover) reportLateFencing(ev cib.FenceEvent, boot string) {
 	if heard(t.view, t.snap, ev.Target) && t.bootOf(ev.Target) == boot {
 		t.reportFailedFencing(ev, "the device confirmed it, but the node is reachable and has not rebooted")
+		t.doubted = &doubt{ev, boot}
 		return
 	}
 	t.emit(Unrecorded{Event: ev})
+}
+
+// doubt is a confirmed fencing whose target gossip still reported in this boot.
+type doubt struct {
+	cib.FenceEvent
+	boot string
+}
+
+// settleDoubt reports that the peer has survived its fencing, once it has been in contact for too long after that.
+func (t *Takeover) settleDoubt() {
+	d := t.doubted
+	if d == nil || t.leader == "" || t.met.Sub(time.UnixMilli(d.Completed)) < fencer.SurvivalMax || !heard(t.view, t.snap, d.Target) {
+		return
+	}
+	if t.doubted = nil; t.bootOf(d.Target) == d.boot && t.partnerRun().boot == d.boot {
+		t.reportFailedFencing(d.FenceEvent, fencer.Survived)
+	}
 }
 
 func (t *Takeover) reportFailedFencing(ev cib.FenceEvent, detail string) {

@@ -127,12 +127,15 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 	}
 }
 
-// askRecordFence reports a fencing that one of two voters completed without a coordinator. It changes only the history.
+// askRecordFence reports a fencing that one of two voters completed without a coordinator. It changes the history, or the verdict on its devices.
 var askRecordFence = nodeapi.Call[cib.FenceEvent, nodeapi.None]{Method: "POST", Path: "/node/v1/fenced", Max: 64 << 10}
 
 // fenceRecorder registers the askRecordFence handler and returns its client.
 func (n *node) fenceRecorder() func(context.Context, cib.FenceEvent) error {
 	askRecordFence.Handle(n.asked, func(ctx context.Context, _ peer.Identity, ev cib.FenceEvent) (nodeapi.None, error) {
+		if wrong := fencer.Disprove(n.State(), ev.Target, ev.Device); ev.Detail == fencer.Survived && wrong != nil {
+			return nodeapi.None{}, n.commitHere(ctx, ev.Target+" has survived its fencing", cib.Change{Batch: wrong})
+		}
 		if coordinator.Recorded(n.State(), ev.Target, ev.Started) {
 			return nodeapi.None{}, nil
 		}

@@ -8,13 +8,13 @@ import (
 	"regexp"
 )
 
-// tuning matches the parameters that do not say which machine a device switches. Of the host map, only the target's entry does.
-var tuning = regexp.MustCompile(`timeout|delay|wait|retr|verbose|debug|passw|^pcmk_(host_(list|map|check)|action_limit)$`)
+// addressing matches the parameters that say which machine a device switches, and whether that is checked.
+var addressing = regexp.MustCompile(`^(ip|ipaddr|ipport|host|hostname|port|plug|switch|target|uuid|pcmk_host_argument|pcmk_identify)$|ur[il]$`)
 
 // AddressDigest identifies what a device switches for a node.
 func AddressDigest(d fencing.Device, node string) string {
 	d.Agent, d.Params = d.Agent+" "+fencing.Plug(d, node), maps.Clone(d.Params)
-	maps.DeleteFunc(d.Params, func(name, _ string) bool { return tuning.MatchString(name) })
+	maps.DeleteFunc(d.Params, func(name, _ string) bool { return !addressing.MatchString(name) })
 	return Digest(d)
 }
 
@@ -30,7 +30,7 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 	}
 }
 
-// ToVerify makes the wrong devices usable again, for the test that may clear them. It changes its argument.
+// ToVerify makes the wrong devices usable again, for the queries that may clear them. It changes its argument.
 func ToVerify(c *cib.CIB, devices []fencing.Device) []fencing.Device {
 	WrongDevices(c, devices, func(d *fencing.Device, node, why string) {
 		if d.Unsafe[node] == why {

@@ -80,7 +80,7 @@ func sharesLevel(c *cib.CIB, device, node string) bool {
 
 // cutsPower reports whether a device switches a power supply of a node.
 func cutsPower(d fencing.Device, node string) bool {
-	return !ByAccess(d) && !isTimed(d) && d.Agent != "" && settings.MayReach(d, node)
+	return !ByAccess(d) && !isTimed(d) && d.Agent != "" && !strings.HasPrefix(d.Agent, "fence_heuristics_") && settings.MayReach(d, node)
 }
 
 // reportsPower reports whether a device's "off" means that the node has no power.
@@ -108,6 +108,7 @@ func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.D
 		list = slices.DeleteFunc(list, ByAccess)
 	case !x.unfences() && (wait > 0 || slices.ContainsFunc(list, isPill)) && f.Link(x.Target).Up: // with a session it would survive
 		f.Disconnect(now, x.Target, "the node must self-fence through its watchdog")
+		x.disconnected = true
 	}
 	if x.timedFrom = f.Link(x.Target).Tied; wait == 0 || x.unfences() {
 		return list

@@ -58,16 +58,17 @@ func Manual(now time.Time, target, origin string, reachable bool) (cib.FenceEven
 // fence is the fencing or unfencing of one target. It outlives transitions.
 type fence struct {
 	Status
-	attempt   *task
-	manual    bool          // only an operator has asked for it, so it is tried once
-	cause     string        // why the plan wants it
-	delay     time.Duration // priority-fencing-delay, as planned
-	notBefore time.Time
-	waited    bool // for an order that unfences the target
-	staysOff  bool
-	obsolete  bool // the target was given work during the attempt, possibly after it had rebooted
-	canceled  string
-	timedFrom time.Time // a session since then restarts the target's watchdog
+	attempt      *task
+	manual       bool          // only an operator has asked for it, so it is tried once
+	cause        string        // why the plan wants it
+	delay        time.Duration // priority-fencing-delay, as planned
+	notBefore    time.Time
+	waited       bool // for an order that unfences the target
+	staysOff     bool
+	obsolete     bool // the target was given work during the attempt, possibly after it had rebooted
+	canceled     string
+	disconnected bool      // its session was ended, so that its watchdog runs out
+	timedFrom    time.Time // a session since then restarts the target's watchdog
 }
 
 // confirmation is a success in this term.
@@ -187,6 +188,7 @@ func (f *Fencer) stepFences(now time.Time) {
 			f.Say("info", "fencing canceled", "node", x.Target, "cause", x.canceled)
 			delete(f.fences, x.Target)
 			f.Replan("fencing of " + x.Target + " was canceled")
+		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
 		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"

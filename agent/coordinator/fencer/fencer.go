@@ -38,10 +38,11 @@ type Host struct {
 
 // Cluster is the coordinator's current state.
 type Cluster struct {
-	CIB    *cib.CIB
-	Self   string
-	Voters int
-	Rand   *rand.Rand
+	CIB        *cib.CIB
+	Self       string
+	Voters     int
+	HeardAgain time.Duration // see lifecycle.Timing
+	Rand       *rand.Rand
 	// Describe says how a fence agent fences; see coordinator.Config.FenceAgent. It may be nil.
 	Describe func(agent string) (how string, asked bool)
 
@@ -72,6 +73,7 @@ type Fencer struct {
 	tests     map[string]*task
 	// superseded has, by target, the attempt during which an operator confirmed the fencing. It ends with the order that it has sent.
 	superseded map[string]*task
+	dying      *task // see death
 	power      powerOns
 	checks     checks
 	survey     survey

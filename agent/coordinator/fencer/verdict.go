@@ -21,6 +21,8 @@ import (
 const (
 	// surveyEvery is how often a changing state is searched for devices that are not trusted yet.
 	surveyEvery = 100 * time.Millisecond
+	// staleQueries is how often an "off" is queried again before it is final: a BMC may report an outdated state after a boot.
+	staleQueries = 2
 	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
 	verdictMargin = 500 * time.Millisecond
 )
@@ -32,7 +34,7 @@ type survey struct {
 	retryAt    time.Time // when the same state is searched again; zero: never
 	query      *task
 	retries    map[subject]retry
-	off        map[subject]bool // the last response was "off"
+	off        map[subject]bool // the last query did not show power
 	verdicts   []verdict        // not committed yet
 	committing bool
 }
@@ -43,6 +45,7 @@ type subject struct{ nodeID, boot, digest string }
 type retry struct {
 	failures int
 	at       time.Time
+	off      bool // the last response
 }
 
 type verdict struct {
@@ -70,24 +73,32 @@ func (f *Fencer) stepSurvey(now time.Time) {
 
 func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 	s, live := &f.survey, f.online()
-	for _, d := range settings.Devices(c) {
+	targets := slices.Clone(live)
+	for _, r := range settings.RemoteNodes(c) {
+		if r.Guest == nil && settings.InMembership(f.node(r.Name)) && f.Link(r.Name).Up {
+			targets = append(targets, r.Name)
+		}
+	}
+	for _, d := range settings.ToVerify(c, settings.Devices(c)) {
 		if len(d.ActiveOn) == 0 { // its start will show whether the login works
 			continue
 		}
 		digest := settings.Digest(d)
-		for _, name := range live {
+		for _, name := range targets {
 			if !cutsPower(d, name) || slices.Contains(facts.Trusted.Of(f.node(name)), digest) {
 				continue
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
-			if last := s.retries[key]; f.Before(now, last.at) {
+			if last := s.retries[key]; facts.WrongDevice.For(settings.AddressDigest(d, name)).Has(st) && (!last.off || last.failures > staleQueries) {
+				continue
+			} else if f.Before(now, last.at) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
 				s.searched, s.searchedAt = nil, time.Time{}
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, PowerTime), func(now time.Time, r fencing.Result) {
 					if delete(s.retries, key); !f.observePower(now, st, d, r) {
-						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
+						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures)), r.PowerOff()}
 					}
 				})
 				return
@@ -99,7 +110,8 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result) bool {
 	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}, d.ID+" is not used for "+st.Uname+": "
-	if delete(f.survey.off, v.subject); r.PowerOff() {
+	powered := r.OK || strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error())
+	if delete(f.survey.off, v.subject); !powered {
 		f.survey.off[v.subject] = true
 	}
 	switch {
@@ -109,7 +121,7 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = unused + outcome.Bounded(r.Detail)
-	case !r.OK && !strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error()):
+	case !powered:
 		return false
 	}
 	f.survey.verdicts = append(slices.DeleteFunc(f.survey.verdicts, func(old verdict) bool { return old.subject == v.subject }), v)
@@ -117,7 +129,7 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 	return v.wrong == ""
 }
 
-// mayHaveOtherSupply reports whether a power device in a level with d has not reported the node as off.
+// mayHaveOtherSupply reports whether a power device in a level with d has reported power, or was not queried yet.
 func (f *Fencer) mayHaveOtherSupply(st *cib.NodeState, d fencing.Device) bool {
 	return slices.ContainsFunc(settings.Levels(f.state(), st.Uname), func(ids []string) bool {
 		return slices.Contains(ids, d.ID) && slices.ContainsFunc(named(f.state(), strings.Join(ids, "+")), func(other fencing.Device) bool {
@@ -131,7 +143,7 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 	s := &f.survey
 	s.verdicts = slices.DeleteFunc(s.verdicts, func(v verdict) bool {
 		st := f.state().NodeState(v.nodeID)
-		if !settings.Online(st) || st.Boot != v.boot {
+		if !settings.InMembership(st) || st.Boot != v.boot {
 			return true
 		}
 		link := f.Link(st.Uname)
@@ -161,7 +173,10 @@ func (f *Fencer) Test(now time.Time, target, origin string) {
 	}
 	c, st, up := f.state(), f.node(target), f.Link(target).Up
 	s := Status{Target: target, Action: settings.FencingAction(c), Origin: origin}
-	req := f.request(s, settings.ToVerify(c, settings.DevicesFor(c, target)))
+	req := f.request(s, settings.DevicesFor(c, target))
+	if up { // only then can the test clear a verdict
+		req.Devices = settings.ToVerify(c, req.Devices)
+	}
 	f.tests[target] = f.start(now, &task{fencing.NewRehearsal(req, up), func(now time.Time, ask fencing.Ask) {
 		f.Send(now, ask)
 		for _, d := range req.Devices {
