@@ -11,6 +11,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
+	"paceline/agent/cib/settings"
 	"paceline/ctl/crm/draft"
 	"paceline/ctl/render"
 	"paceline/ctl/rolling"
@@ -252,7 +253,7 @@ func revert(current, earlier *cib.Configuration) (*cib.Configuration, []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	next, notes := draft.Load(current, earlier, true)
+	next, notes := draft.Load(current, settings.WithoutRestarts(earlier), true)
 	return next, notes, nil
 }
 

@@ -128,7 +128,7 @@ func (w *world) undo(Step) error {
 		return errors.New("nothing to undo")
 	}
 	base := w.state().Configuration
-	next, _ := draft.Load(&base, &w.configurations[len(w.configurations)-1], true)
+	next, _ := draft.Load(&base, settings.WithoutRestarts(&w.configurations[len(w.configurations)-1]), true)
 	return w.configure(next)
 }
 

@@ -51,6 +51,14 @@ func FinishRestarts(c *cib.Configuration, now time.Time) []cib.Change {
 	return append(changes, marks...)
 }
 
+// WithoutRestarts returns an earlier configuration as its restarts left it. If they were restored with it, nothing would finish them.
+func WithoutRestarts(c *cib.Configuration) *cib.Configuration {
+	if next, err := cib.Apply(&cib.CIB{Configuration: *c}, cib.Change{Batch: FinishRestarts(c, time.Time{})}); err == nil {
+		return &next.Configuration
+	}
+	return c
+}
+
 // ownMeta returns the value that a change of a resource's meta attribute would replace.
 func ownMeta(r *cib.Resource, name string) string {
 	for _, set := range cib.OrderSets(r.Meta) {
