@@ -23,12 +23,14 @@ type unfenceable struct {
 func (u unfenceable) text(nodes ...string) string { return u.before + List(nodes) + u.after }
 
 // unfenceables lists the nodes that no working device covers: none lists them, those that do are unsafe or work on no other node, or the
-// last fence test failed. Witnesses, remote nodes and nodes that self-fence by watchdog are skipped.
+// last fence test failed. Nodes that self-fence by watchdog are skipped, and so are witnesses and remote nodes without a wrong device.
 func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
 	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
+	hasWrong := map[string]bool{}
+	settings.WrongDevices(c, e.devices, func(_ *fencing.Device, node, _ string) { hasWrong[node] = true })
 	for _, n := range st.Nodes {
-		if !n.IsFullMember() || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
+		if !n.IsFullMember() && !hasWrong[n.Name] || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
 		}
 		u := fencingGap(c, st, e, n.Name)
