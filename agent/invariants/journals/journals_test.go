@@ -152,3 +152,9 @@ func TestACheckpointIsNoNewSession(t *testing.T) {
 	expect(t, read(NewReader("a"), lines("1", 1, checkpoint, refused, checkpoint)),
 		"1s led b  rc0", "1s session a  rc0", "2s led c  rc0", "2s session a1  rc0", "2s member a1  rc0")
 }
+
+func TestAnInterruptedOperationEndsBeforeItsProbeBegins(t *testing.T) {
+	expect(t, read(NewReader("n"), lines("b", 1, begin("db", resources.Stop, 1), executor.Entry{Kind: executor.KindDaemonStart},
+		begin("db", resources.Monitor, 2), executor.Entry{Kind: executor.KindEnd, Resource: "db", Operation: resources.Stop, CallID: 1})),
+		"1s begin nb dbstop rc0", "2s end nb dbstop rc-1", "3s begin nb dbmonitor rc0")
+}

@@ -19,11 +19,12 @@ type Reader struct {
 	cluster string
 	last    time.Duration // of the line before
 	// idle are the starts under way of what was not active before, by call: one that is called off leaves nothing behind.
-	idle    map[int64]bool
-	active  map[string]bool
-	begun   map[int64]invariants.Fact // operations whose end was not told yet, by call
-	fencing map[fenceOf]time.Duration // fencings under way: since when
-	cut     map[string]time.Duration  // by target: when a device was last told to cut its power
+	idle        map[int64]bool
+	active      map[string]bool
+	begun       map[int64]invariants.Fact // operations whose end was not told yet, by call
+	interrupted []int64                   // the calls that a restart of the daemon has ended
+	fencing     map[fenceOf]time.Duration // fencings under way: since when
+	cut         map[string]time.Duration  // by target: when a device was last told to cut its power
 
 	// PowerIsKnown says that the machine's losses of power come as facts from elsewhere: then a new boot tells nothing new.
 	PowerIsKnown bool
@@ -84,7 +85,16 @@ func (r *Reader) Line(at time.Duration, e *executor.Entry) []invariants.Fact {
 			r.active[f.Resource] = true
 		}
 		return append(out, f)
+	case executor.KindDaemonStart: // the journal ends the previous daemon's operations only after the probes that wait for them
+		ends := r.endAllBut(at, nil)
+		for _, end := range ends {
+			r.interrupted = append(r.interrupted, end.Call)
+		}
+		return append(out, ends...)
 	case executor.KindEnd:
+		if e.Result == nil && slices.Contains(r.interrupted, e.CallID) {
+			return out
+		}
 		return append(out, r.end(f, e)...)
 	case executor.KindSession:
 		return append(out, r.session(f, e)...)
@@ -109,10 +119,9 @@ func (r *Reader) Ended(at time.Duration, s *executor.State) []invariants.Fact {
 	return r.ended(at, s)
 }
 
-func (r *Reader) ended(at time.Duration, s *executor.State) []invariants.Fact {
-	var out []invariants.Fact
+func (r *Reader) endAllBut(at time.Duration, open []executor.Open) (out []invariants.Fact) {
 	runs := map[int64]bool{}
-	for _, o := range s.Open {
+	for _, o := range open {
 		runs[o.CallID] = true
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.begun)) {
@@ -122,7 +131,11 @@ func (r *Reader) ended(at time.Duration, s *executor.State) []invariants.Fact {
 			out = append(out, f)
 		}
 	}
-	has := map[string]bool{}
+	return out
+}
+
+func (r *Reader) ended(at time.Duration, s *executor.State) []invariants.Fact {
+	out, has := r.endAllBut(at, s.Open), map[string]bool{}
 	for _, a := range s.Active {
 		has[a.Resource] = true
 	}
