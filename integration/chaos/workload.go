@@ -57,7 +57,7 @@ func atRest(s *api.Status, nodes []string, stateful bool) string {
 		return "no status"
 	case !cluster.Online(s, nodes...):
 		return "not all nodes are online with a coordinator"
-	case s.Quorum.Total != len(nodes):
+	case s.Quorum.Total < min((len(nodes)-1)|1, 5): // the cluster keeps an odd number of voters
 		return fmt.Sprintf("%d of %d nodes vote", s.Quorum.Total, len(nodes))
 	case !cluster.Quiet(s):
 		return "something is being done"
