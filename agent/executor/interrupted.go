@@ -44,7 +44,7 @@ func (j *job) completion(code resources.ExitCode) *transition.Action {
 	switch a := j.awaits.Action; {
 	case a.Operation == resources.Stop && (!j.unmanaged || code == resources.NotRunning):
 		return a
-	case j.unmanaged:
+	case j.unmanaged, running(code) && a.Operation == resources.Start && j.awaits.ranToItsEnd():
 	case running(code) && (a.Operation == resources.Start || a.Operation == resources.ReloadAgent):
 		return a
 	case code == resources.NotRunning, a.Operation == resources.Start: // otherwise dependents may have to stop first
@@ -53,6 +53,12 @@ func (j *job) completion(code resources.ExitCode) *transition.Action {
 		return stop
 	}
 	return nil
+}
+
+// ranToItsEnd reports whether the agent is a program of its own, which the daemon's exit has not cut short.
+func (o *Open) ranToItsEnd() bool {
+	agent := o.Action.Agent
+	return !o.Aborted && (agent.Class == "lsb" || agent.Class == "ocf" && agent.Provider != "paceline")
 }
 
 // complete turns a recovery probe into another operation, whose result takes the place of the interrupted one's.

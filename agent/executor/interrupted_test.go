@@ -60,7 +60,7 @@ func crashDuring(t *testing.T, operation string, crashes int, found resources.Ex
 		want, status := operation, cib.OpCancelled
 		if found == resources.NotRunning || operation == resources.Stop || found != resources.OK && operation == resources.Start {
 			want, status = resources.Stop, cib.OpDone
-		} else if found == resources.OK && (operation == resources.Start || operation == resources.ReloadAgent) {
+		} else if found == resources.OK && operation == resources.ReloadAgent {
 			status = cib.OpDone
 		}
 		r := c.result()
@@ -77,6 +77,21 @@ func crashDuring(t *testing.T, operation string, crashes int, found resources.Ex
 		c.close()
 		stopExecutor(t, e)
 	})
+}
+
+func TestAStartIsRepeatedOnlyIfItsAgentWasCutShort(t *testing.T) {
+	for _, provider := range []string{"paceline", "heartbeat"} {
+		for _, last := range []Entry{{Kind: KindDaemonStart}, {Kind: KindDaemonStop}} {
+			a := action("db", resources.Start)
+			a.Agent.Provider = provider
+			s := State{Open: []Open{{Action: a}}}
+			s.Apply(last)
+			repeated := recoveryProbe(Active{Resource: "db", Action: a}, s.Open, 0).completion(resources.OK) == a
+			if repeated != (provider == "paceline" || last.Kind == KindDaemonStop) {
+				t.Errorf("%s after %s: repeated is %v", provider, last.Kind, repeated)
+			}
+		}
+	}
 }
 
 func TestOnlyAStopIsCompletedWhereAnOperatorMayBeWorking(t *testing.T) {

@@ -131,6 +131,7 @@ type Open struct {
 	CallID  int64              `json:"call_id"`
 	Action  *transition.Action `json:"action"`
 	BeganMS int64              `json:"began_mono_ms"`
+	Aborted bool               `json:"aborted,omitempty"` // a daemon has killed its agent before it exited
 }
 
 // State is what a journal says, line by line. It is a step machine: Apply takes one line in.
@@ -187,6 +188,10 @@ func (s *State) Apply(e Entry) {
 		s.runsLost()
 	case KindDaemonStart:
 		s.Boot, s.Incarnation = e.Boot, e.Incarnation
+	case KindDaemonStop:
+		for i := range s.Open {
+			s.Open[i].Aborted = true
+		}
 	case KindBegin:
 		s.begin(e)
 	case KindEnd:
