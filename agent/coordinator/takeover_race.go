@@ -76,14 +76,19 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 
 // turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
 // each for the length of the lead, and give orders only at the beginning of their turn. It is nil without a single, fixed lead.
-func (t *Takeover) turns(f *pairFence) func(time.Time) time.Duration {
+// What the first order is held back beyond that lead does not shift the turns, because the peer does not know it.
+func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.Duration {
 	lead := max(t.longestLead(t.self, f.Target), t.longestLead(f.Target, t.self))
 	if lead != (t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)).Abs() || randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
 		return nil
 	}
-	lead = cmp.Or(lead, courtesy(t.snap)+switchMargin(t.snap))
+	if lead == 0 {
+		if lead, held = courtesy(t.snap)+switchMargin(t.snap), 0; RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, f.Target) {
+			held = t.idleWait(f.Target)
+		}
+	}
 	return func(at time.Time) time.Duration {
-		f.firstTurn = cmp.Or(f.firstTurn, at)
+		f.firstTurn = cmp.Or(f.firstTurn, at.Add(-held))
 		if into := at.Sub(f.firstTurn) % (2 * lead); into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && !f.expels && !f.manual {
 			return 2*lead - into
 		}

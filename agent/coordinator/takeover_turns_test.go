@@ -1,46 +1,48 @@
 package coordinator
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"paceline/agent/cib"
 )
 
-// failingOrders returns when one side's orders reach a device that fails each of them after a random time.
-func failingOrders(t *testing.T, rng *rand.Rand, leader, delays string) (at []time.Duration) {
-	c := device(&cib.CIB{})
-	params := &c.Configuration.Resources[0].Params[0]
-	params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delays})
-	p := newPair(t, c)
-	began := p.now
-	for p.together(leader); len(at) < 12; {
-		if len(p.fences) == len(at) {
-			p.now = p.now.Add(100 * time.Millisecond)
-			p.step(Tick{})
-			continue
-		}
-		p.now = p.now.Add(p.fences[len(at)].Order.Delay)
-		at = append(at, p.now.Sub(began))
-		p.now = p.now.Add(time.Duration(rng.Int64N(int64(2 * time.Second))))
-		p.fenced(false)
+// orderTimes returns when a side of a split may give orders, if node a has coordinated.
+func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Duration) {
+	p, f := newPair(t, device(&cib.CIB{})), &pairFence{}
+	m := p.m
+	m.snap, m.self, m.selfID, m.led, m.ledTerm, f.Target = c, self, "id-"+self, "id-a", m.term, target
+	m.met, m.resumed, m.peer.Restart = time.Time{}, time.Time{}, 4*time.Second
+	held := m.delay(p.now, target)
+	turn := m.turns(f, held)
+	for at := held + m.fixedDelay(self, target); at < 3*time.Minute; at += 250 * time.Millisecond {
+		times = append(times, at+turn(p.now.Add(at)))
 	}
-	return at
+	return times
 }
 
-// Whenever the devices recover, one side's order has 3 s to cut the power before the other side gives its next one.
-func TestRetriesOfBothSidesStayApart(t *testing.T) {
-	for seed := range uint64(20) {
-		rng := rand.New(rand.NewPCG(seed, 0))
-		for _, delays := range [][2]string{{"0s", "0s"}, {"a:10s", "b:10s"}, {"b:10s", "a:10s"}} { // each side calls itself a
-			followers := failingOrders(t, rng, "id-b", delays[1])
-			for _, a := range failingOrders(t, rng, "id-a", delays[0]) {
-				for _, b := range followers {
-					if (a - b).Abs() < 3*time.Second {
-						t.Fatalf("seed %d, delays %v: orders at %v and %v", seed, delays, a, b)
-					}
+func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
+	for _, delay := range []string{"0", "5s", "a:5s", "b:5s", "a:12s", "b:12s"} {
+		for _, standby := range []string{"", "a", "b"} {
+			c := device(&cib.CIB{})
+			params := &c.Configuration.Resources[0].Params[0]
+			params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delay})
+			for _, name := range []string{"a", "b"} {
+				n := &cib.Node{ID: "id-" + name, Uname: name}
+				if name == standby {
+					n.Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "standby", Value: "on"}}}}
 				}
+				c.Configuration.Nodes = append(c.Configuration.Nodes, n)
+				c.Status.Nodes = append(c.Status.Nodes, &cib.NodeState{ID: n.ID, Uname: name, InCCM: "true", CRMD: "online", Join: "member"})
+			}
+			ofA, ofB, gap := orderTimes(t, c, "a", "b"), orderTimes(t, c, "b", "a"), time.Hour
+			for _, a := range ofA {
+				for _, b := range ofB {
+					gap = min(gap, (a - b).Abs())
+				}
+			}
+			if gap < 3*time.Second || standby != "" && (ofA[0] < ofB[0]) == (standby == "a") {
+				t.Errorf("delay %s, standby %q: the first orders are at %v and %v, and the smallest gap is %v", delay, standby, ofA[0], ofB[0], gap)
 			}
 		}
 	}
