@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -75,7 +76,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 // bar keeps out a node that is reachable in the boot that was fenced. Unless it was only to lose its storage, it is fenced again (safety rule 9).
 func (c *Core) bar(now time.Time, st *cib.NodeState) {
 	devices, byAccess := fencer.FencedByAccess(c.snap.CIB, st.Uname)
-	cause := "it was fenced by " + devices + " and has no access to the shared storage it uses: " + cib.MustRestart
+	cause := "it was fenced by " + strings.ReplaceAll(devices, "+", " and ") + " and has no access to the shared storage it uses: " + cib.MustRestart
 	if byAccess && st.Cause != cause {
 		c.nodeCommit(st.ID, st.Uname+" is not admitted: "+cause, []cib.Change{departure(now, st.ID, "down", cause)})
 	} else if !byAccess && st.Expected != "member" {

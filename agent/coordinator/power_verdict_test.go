@@ -215,3 +215,18 @@ func TestAPeerThatOutlivesALateFencingDisprovesItsDevice(t *testing.T) {
 		}
 	}
 }
+
+func TestADisprovedConfirmationServesNoLaterOrder(t *testing.T) {
+	w := surveyed(t, saysOn)
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	w.core.Hear(map[string]time.Time{"c": w.now.Add(fencer.SurvivalMax)})
+	if w.answerFence().Boot == "" || w.usableAfterHeartbeat() {
+		t.Fatal("want an order that may be shared, and a wrong device")
+	}
+	w.step(FenceRehearsed{Target: "c"})
+	w.answerPower(saysOn)
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	if o := w.answerFence(); o.Action != fencing.Off || o.Boot != "" {
+		t.Errorf("the next order is %+v", o)
+	}
+}

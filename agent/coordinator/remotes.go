@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -173,13 +174,16 @@ func (c *Core) commitExpected(r settings.RemoteNode, why string, batch []cib.Cha
 	})
 }
 
-// reportFalseFencing handles a remote node that is reachable in the boot that was confirmed fenced (safety rule 9). It is fenced again.
+// reportFalseFencing handles a remote node that is reachable in the boot that was confirmed fenced (safety rule 9). Its devices
+// are wrong, unless the reset may still be due. It then joins without a history, so that all resources are probed.
 func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
 	why, record := falseFencing(now, r.Name)
-	c.nodeCommit(r.ID, why, []cib.Change{
-		record,
-		{NodeStatus: &cib.NodeStatus{ID: r.ID, Fenced: "-", InCCM: "false", Boot: "-", Since: now.UnixMilli(), Cause: why}},
-	})
+	if c.before(now, c.fencer.ConfirmedAt(r.Name).Add(fencer.SurvivalMax)) {
+		return
+	}
+	devices, _ := fencer.FencedByAccess(c.snap.CIB, r.Name)
+	c.nodeCommit(r.ID, why, append(fencer.Disprove(c.snap.CIB, r.Name, devices), record,
+		cib.Change{NodeStatus: &cib.NodeStatus{ID: r.ID, Fenced: "-", InCCM: "false", Boot: "-", Since: now.UnixMilli(), Cause: why}}))
 }
 
 // disconnectRemote takes a node offline whose connection was stopped or lost. It keeps its session for a while, because the connection may

@@ -80,7 +80,7 @@ func (e *Executor) runFence(o fencing.Order, arrived time.Time) (err error) {
 		return nil
 	}
 	defer func() {
-		own.err = err
+		own.err, own.ended = err, time.Now()
 		close(own.done)
 	}()
 	e.beginFence(o)
@@ -113,7 +113,11 @@ type fenceRun struct {
 	boot, device, action string
 	done                 chan struct{} // closed when it has ended
 	err                  error         // set before
+	ended                time.Time     // likewise
 }
+
+// fenceReuse is how long a confirmed run serves other orders. That covers an election; a later order suggests that the target has survived.
+const fenceReuse = 30 * time.Second
 
 // fenceRun returns the run that an order is to make; nil if one that was confirmed serves it: what it names is over, whoever asked. One
 // that is under way is waited for, as long as the order is good.
@@ -137,12 +141,12 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 		case <-limit:
 			return own
 		}
-		if before.err == nil {
+		if before.err == nil && time.Since(before.ended) < fenceReuse {
 			return nil
 		}
 		e.mu.Lock()
 		if e.fenceRuns[o.Target] == before {
-			delete(e.fenceRuns, o.Target) // it failed: the next is made anew
+			delete(e.fenceRuns, o.Target) // it failed or expired: the next is made anew
 		}
 		e.mu.Unlock()
 	}

@@ -237,6 +237,12 @@ func TestAFencingCountsForWhoeverAsks(t *testing.T) {
 		if runs != 4 {
 			t.Errorf("the device ran %d times, want 4", runs)
 		}
+		time.Sleep(fenceReuse)
+		close(ends)
+		c = ask(6, "b2")
+		if answer(c, 6, true); runs != 5 {
+			t.Error("an expired confirmation was reused")
+		}
 		c.close()
 		stopExecutor(t, e)
 	})

@@ -41,6 +41,9 @@ var (
 	// PresumedDead is how long after its last session the node's watchdog has reset it.
 	PresumedDead = Fact[time.Duration]{cib.PresumedDeadAttribute, duration, func(d time.Duration) string { return decimal(d.Milliseconds()) }}
 
+	// Survivor is the boot that has outlived a confirmed fencing. No executor's memory of that confirmation may serve another fencing.
+	Survivor = Text("#fence-survivor")
+
 	// Armed says that the node has an armed watchdog, whether or not it self-fences.
 	Armed = flag("#watchdog-armed")
 

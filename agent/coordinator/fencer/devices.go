@@ -50,7 +50,7 @@ func isFencing(e *cib.FenceEvent, target string) bool {
 func FencedByAccess(c *cib.CIB, node string) (devices string, yes bool) {
 	for _, e := range slices.Backward(c.Status.Fencing) {
 		if isFencing(e, node) && e.State == fencing.StateOK {
-			return strings.ReplaceAll(e.Device, "+", " and "), revokesAccess(c, e.Device)
+			return e.Device, revokesAccess(c, e.Device)
 		}
 	}
 	return "", false

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -212,7 +213,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	if st != nil {
 		req.DeferOn, req.StayOff = f.QuorateWithout(st), f.keepOff(x, st, devices)
 		// The previous coordinator's order against this boot counts, unless it proved false or relies on the passing of time.
-		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && !slices.ContainsFunc(devices, isTimed) {
+		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && facts.Survivor.Of(st) != st.Boot && !slices.ContainsFunc(devices, isTimed) {
 			req.Boot = st.Boot
 		}
 	}

@@ -76,7 +76,8 @@ func (f *Fencer) Barred(node string) []cib.Change {
 func Disprove(c *cib.CIB, target, ids string) (changes []cib.Change) {
 	st := settings.StateOf(c, target)
 	for _, d := range slices.DeleteFunc(named(c, ids), func(d fencing.Device) bool { return st == nil || !cutsPower(d, target) }) {
-		changes = append(changes, facts.WrongDevice.For(settings.AddressDigest(d, target)).Set(st.ID, d.ID+" is not used for "+target+": "+Survived))
+		changes = append(changes, facts.WrongDevice.For(settings.AddressDigest(d, target)).Set(st.ID, d.ID+" is not used for "+target+": "+Survived),
+			facts.Survivor.Set(st.ID, st.Boot))
 	}
 	return changes
 }
