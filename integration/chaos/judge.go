@@ -181,7 +181,9 @@ func (r *run) judge(ctx context.Context, round Round, s *api.Status, events []la
 	r.others = nil
 	r.mu.Unlock()
 	slices.SortStableFunc(others, func(a, b invariants.Fact) int { return int(a.At - b.At) })
-	facts := r.teller.Tell(r.fresh, events, others)
+	power := r.c.Switch().Events()[r.powerTold:] // also those between two rounds
+	r.powerTold += len(power)
+	facts := r.teller.Tell(r.fresh, power, others)
 	r.fresh = map[string][]executor.Entry{}
 	for _, f := range facts {
 		if found := r.auditor.See(f); found != nil {

@@ -37,16 +37,17 @@ type options struct {
 // run is one run of chaos.
 type run struct {
 	options
-	out      io.Writer // what happens
-	proof    io.Writer // what is there when a rule did not hold
-	c        *cluster.Cluster
-	nodes    []string
-	stateful bool
-	writer   *writer
-	stall    *stall
-	auditor  *invariants.Auditor
-	teller   *cluster.Teller
-	config   *invariants.Config // as it is when nobody has taken the hands off anything
+	out       io.Writer // what happens
+	proof     io.Writer // what is there when a rule did not hold
+	c         *cluster.Cluster
+	nodes     []string
+	stateful  bool
+	writer    *writer
+	stall     *stall
+	auditor   *invariants.Auditor
+	teller    *cluster.Teller
+	powerTold int                // how many power events the teller has seen
+	config    *invariants.Config // as it is when nobody has taken the hands off anything
 
 	// Of the goroutine that judges:
 	seen   map[string]*lines
