@@ -94,7 +94,7 @@ type Order struct {
 	Delay  time.Duration `json:"delay"`  // to wait before acting (pcmk_delay_base, pcmk_delay_max, priority-fencing-delay)
 	Budget time.Duration `json:"budget"` // for the action itself, without Delay
 	// Boot, if not empty, names the run of the target's machine that is to end. Where the same action of the same device against it is
-	// under way already, or was confirmed, by the order of a coordinator before, that counts.
+	// under way already, or was just confirmed, by the order of a coordinator before, that counts.
 	Boot string `json:"boot,omitempty"`
 	// Completes says that the success of this order is the success of the whole fencing. Origin and StartedMS (Unix milliseconds) are then
 	// those of the fencing, so that the node that runs the order can record it if the coordinator cannot.

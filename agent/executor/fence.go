@@ -146,7 +146,7 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 		}
 		e.mu.Lock()
 		if e.fenceRuns[o.Target] == before {
-			delete(e.fenceRuns, o.Target) // it failed or expired: the next is made anew
+			delete(e.fenceRuns, o.Target) // it failed or expired, so the device runs again
 		}
 		e.mu.Unlock()
 	}

@@ -72,7 +72,7 @@ func (f *Fencer) Barred(node string) []cib.Change {
 	return Disprove(f.state(), node, f.confirmed[node].againBy)
 }
 
-// Disprove returns the changes that mark the power devices of a confirmation as wrong.
+// Disprove returns the changes that mark the power devices of a confirmation as wrong, and keep it from being reused.
 func Disprove(c *cib.CIB, target, ids string) (changes []cib.Change) {
 	st := settings.StateOf(c, target)
 	for _, d := range slices.DeleteFunc(named(c, ids), func(d fencing.Device) bool { return st == nil || !cutsPower(d, target) }) {
