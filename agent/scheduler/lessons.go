@@ -55,6 +55,8 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).dependentIsPlaced):
 			w.pinned[r.id] = "what it would move for cannot run anyway"
+		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
+			w.starved[r.uber().id] = true
 		case !a.isBlocked():
 		case a.task == taskStart && r.at(a.node) <= 0 && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot(): // one that prefers the guest waits for it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
@@ -169,6 +171,13 @@ func (w *world) learnFromEvictions() {
 
 // displaces reports whether a resource leaves n, where it may run, while there is no capacity left for it.
 func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
+
+// restartsForRoom reports whether n displaces a resource whose priority is at least that of r, and whose move restarts others.
+func (n *node) restartsForRoom(r *rsc) bool {
+	return slices.ContainsFunc(n.running, func(x *rsc) bool {
+		return n.displaces(x) && x.uber().priority >= r.uber().priority && len(forcedStops(x)) > 0
+	})
+}
 
 // isCrowded reports whether a resource leaves n for lack of capacity: its own, or that of what must run with it.
 func (n *node) isCrowded() bool {
