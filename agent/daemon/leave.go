@@ -167,7 +167,11 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	if !alone {
 		// Another coordinator forgets this node, and sees before that it was let go: it does not take it in again.
 		n.handOver(ctx)
-		if err := n.askToBeForgotten(ctx); err != nil {
+		err := n.askToBeForgotten(ctx)
+		for until := time.Now().Add(leaveQuiet); err != nil && time.Now().Before(until) && clock.Sleep(ctx, 200*time.Millisecond); { // an election may intervene
+			err = n.askToBeForgotten(ctx)
+		}
+		if err != nil {
 			return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err)
 		}
 	}
