@@ -9,10 +9,13 @@ import (
 	"paceline/fencing"
 )
 
-// randomDelay returns the most that the devices can add at random (pcmk_delay_max) to a fencing of target.
+// takesTurns reports whether the head start is long enough for a power switch. Random delays would only make the two sides' orders coincide.
+func takesTurns(c *cib.CIB) bool { return courtesy(c)+switchMargin(c) >= switchTime }
+
+// randomDelay returns the most that the devices can add at random (pcmk_delay_max) to a fencing of target by its peer.
 func randomDelay(c *cib.CIB, target string) (most time.Duration) {
 	for _, d := range settings.Devices(c) {
-		if settings.MayReach(d, target) {
+		if settings.MayReach(d, target) && !takesTurns(c) {
 			limit, _ := fencing.ParseTime(d.Params["pcmk_delay_max"])
 			most += max(limit-fencing.DelayBase(d, target), 0)
 		}

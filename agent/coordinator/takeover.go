@@ -351,7 +351,10 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 // order sets the devices to work, that much later than is configured.
 func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration) {
 	req := t.tasks.Request(t.snap, f.Status, settings.Devices(t.snap), t.self, t.alone())
-	req.PriorityDelay, req.Rand, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, t.rng, true, t.turns(f, wait)
+	req.PriorityDelay, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, true, t.turns(f, wait)
+	if !takesTurns(t.snap) {
+		req.Rand = t.rng
+	}
 	f.machine, f.number, f.held, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), fencer.Poll{}
 	t.step(now, nil)
 }

@@ -21,16 +21,14 @@ func TestUnusedRandomDelayKeepsTheWait(t *testing.T) {
 	}
 }
 
-// A device without a random delay may be the one that fences, so the follower waits, also for the longest delay that its peer can draw.
-func TestRandomDelayOfOneDeviceKeepsTheWait(t *testing.T) {
+func TestAPairWithPowerSwitchesDrawsNoDelay(t *testing.T) {
 	c := device(&cib.CIB{})
-	second := *device(&cib.CIB{}).Configuration.Resources[0]
-	second.ID = "second"
-	second.Params[0].Pairs = append(second.Params[0].Pairs, cib.NVPair{Name: "pcmk_delay_max", Value: "20s"})
-	c.Configuration.Resources = append(c.Configuration.Resources, &second)
-	p := newPair(t, c)
-	p.together("id-b")
-	if d, want := p.fences[0].Order.Delay, courtesyMin+20*time.Second; d < want {
-		t.Errorf("the follower waits %v, want at least %v", d, want)
+	params := &c.Configuration.Resources[0].Params[0]
+	params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_max", Value: "20s"})
+	for leader, want := range map[string]time.Duration{"id-a": 0, "id-b": switchTime} {
+		p := newPair(t, c)
+		if p.together(leader); p.fences[0].Order.Delay != want {
+			t.Errorf("coordinator %s: a waits %v, want %v", leader, p.fences[0].Order.Delay, want)
+		}
 	}
 }

@@ -42,16 +42,15 @@ func (t *Takeover) ledLast() bool { return t.led == t.selfID && t.ledTerm == t.t
 // delay returns how long the fencing is held back beyond what is configured. Where that does not tell the two
 // sides apart - no delay, or the same for both, or nearly - the side that did not coordinate waits until the other side's
 // fencing is over, which may begin only when gossip has noticed the loss there too: both must never die from one cut link.
-// The price is paid only when it is the coordinator of two that died. Random delays (pcmk_delay_max) add to the wait with
-// power switches, and otherwise replace it. The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
+// The price is paid only when it is the coordinator of two that died. Random delays on both sides replace the wait.
+// The side that did coordinate waits as well where it begins late: by then the other may have waited long enough.
 // A node that may run nothing goes second, whatever the delays say.
 func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	late, behind := t.late || t.behind > 0 || now.Sub(t.resumed) < 2*t.detect+t.peer.Silence(), t.behind
 	t.late, t.behind = false, 0 // what is tried again is not held back again
 	own, other := randomDelay(t.snap, target), randomDelay(t.snap, t.self)
 	idle := RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, target)
-	drawn := own > 0 && other > 0 && courtesy(t.snap)+switchMargin(t.snap) < switchTime
-	if t.peer.IsOff() || !idle && (t.ledLast() && !late || drawn) {
+	if t.peer.IsOff() || !idle && (t.ledLast() && !late || own > 0 && other > 0) {
 		return 0
 	}
 	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
@@ -82,10 +81,15 @@ func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.
 	if lead != (t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)).Abs() || randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
 		return nil
 	}
-	if lead == 0 {
-		if lead, held = courtesy(t.snap)+switchMargin(t.snap), 0; RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, f.Target) {
+	switch least := courtesy(t.snap) + switchMargin(t.snap); {
+	case lead == 0:
+		if lead, held = least, 0; RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, f.Target) {
 			held = t.idleWait(f.Target)
 		}
+	case lead < switchTime && t.longestLead(t.self, f.Target) < 0: // its first order precedes its first turn
+		lead, held = least, held+lead-least
+	case lead < switchTime:
+		lead = least
 	}
 	return func(at time.Time) time.Duration {
 		f.firstTurn = cmp.Or(f.firstTurn, at.Add(-held))

@@ -267,7 +267,7 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 		"a:3s;b:1s":    0,                                 // the other side waits long enough
 		"a:1s;b:3s":    0,                                 // this one does, by the device
 		"a:1;b:1300ms": switchTime - 300*time.Millisecond, // it does not wait long enough
-		"a:1300ms;b:1": switchTime + 300*time.Millisecond, // the other one would come second by too little
+		"a:1300ms;b:1": 2 * switchTime,                    // the other one would come second by too little, so it gets its turn first
 	} {
 		c := device(&cib.CIB{})
 		c.Configuration.Resources[0].Params[0].Pairs = append(c.Configuration.Resources[0].Params[0].Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: base})
@@ -281,7 +281,7 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	c.Configuration.Resources[0].Params[0].Pairs = append(c.Configuration.Resources[0].Params[0].Pairs, cib.NVPair{Name: "pcmk_delay_max", Value: "1ms"})
 	drawn := newPair(t, c)
 	drawn.together("id-b")
-	if d := drawn.fences[0].Order.Delay; d < switchTime+time.Millisecond {
+	if d := drawn.fences[0].Order.Delay; d < switchTime {
 		t.Error("a random delay has shortened the head start:", d)
 	}
 }

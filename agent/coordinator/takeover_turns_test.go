@@ -22,11 +22,11 @@ func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Dur
 }
 
 func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
-	for _, delay := range []string{"0", "5s", "a:5s", "b:5s", "a:12s", "b:12s"} {
+	for _, delay := range []string{"0", "5s", "a:200ms", "b:200ms", "a:4500ms", "b:4500ms", "a:5s", "b:5s", "a:12s", "b:12s"} {
 		for _, standby := range []string{"", "a", "b"} {
 			c := device(&cib.CIB{})
 			params := &c.Configuration.Resources[0].Params[0]
-			params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delay})
+			params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delay}, cib.NVPair{Name: "pcmk_delay_max", Value: "30s"})
 			for _, name := range []string{"a", "b"} {
 				n := &cib.Node{ID: "id-" + name, Uname: name}
 				if name == standby {
