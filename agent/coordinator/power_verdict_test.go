@@ -82,7 +82,9 @@ func TestAWithdrawnWatchdogCountsOnlyAfterANewSession(t *testing.T) {
 }
 
 func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
-	w := surveyed(t, saysOff)
+	w := surveyed(t, saysOn)
+	w.step(FenceRehearsed{Target: "c"})
+	w.answerPower(saysOff)
 	w.usableAfterHeartbeat()
 	queries := len(w.fences)
 	w.status("c", membership.Failed)
@@ -228,5 +230,30 @@ func TestADisprovedConfirmationServesNoLaterOrder(t *testing.T) {
 	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 	if o := w.answerFence(); o.Action != fencing.Off || o.Boot != "" {
 		t.Errorf("the next order is %+v", o)
+	}
+}
+
+func TestTheNextCoordinatorQueriesAnOffThatMayBeStale(t *testing.T) {
+	w := surveyed(t, saysOff)
+	if w.usableAfterHeartbeat() {
+		t.Fatal("the device is usable")
+	}
+	w.fences = nil
+	w.reelect()
+	w.up("c", "boot1", "inc1")
+	w.sleep(3 * time.Second)
+	if w.orderEnds(w.ordered("power", fencing.Status), saysOn); !w.usableAfterHeartbeat() {
+		t.Error("the stale report has outlasted the election")
+	}
+}
+
+// A wrong device may have switched off an outlet, which only it can switch on again.
+func TestAnOperatorCanSwitchOnWithAWrongDevice(t *testing.T) {
+	w := surveyed(t, saysOff)
+	w.usableAfterHeartbeat()
+	w.fences = nil
+	w.step(FenceAsked{Target: "c", Action: fencing.On, Origin: "user root"})
+	if w.orderEnds(w.ordered("power", fencing.On), ""); w.usableAfterHeartbeat() {
+		t.Error("the verdict has ended")
 	}
 }

@@ -192,6 +192,16 @@ func TestNoPowerOnAfter(t *testing.T) {
 			w.status("c", membership.Failed)
 			w.orderEnds(w.ordered("bmc", fencing.Off), "")
 		},
+		"an operator's off during a reboot that the next coordinator repeats": func(w *world) {
+			w.status("c", membership.Failed)
+			w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
+			w.ordered("bmc", fencing.Off)
+			w.sleep(time.Second)
+			w.step(off)
+			w.reelect()
+			w.sleep(time.Hour)
+			w.loseC("bmc")
+		},
 		"an operator's off whose coordinator died": func(w *world) {
 			w.step(off)
 			w.ordered("bmc", fencing.Off)

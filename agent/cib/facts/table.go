@@ -85,6 +85,9 @@ var (
 		func(s string) CheckResult { w := words(s, 2); return CheckResult{w[0], w[1]} },
 		func(r CheckResult) string { return join(r.Digest, r.Failure) }}
 
+	// OffAsked is when an operator asked to switch the node off, in Unix milliseconds.
+	OffAsked = Fact[int64]{"#off-asked", integer, decimal}
+
 	// PowerOn says that the node was switched off for a reboot, and has yet to be switched on.
 	PowerOn = Fact[PendingOn]{"#power-on",
 		func(s string) PendingOn {

@@ -104,6 +104,8 @@ func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.D
 	list := settings.DevicesFor(f.state(), x.Target)
 	wait, _ := settings.PresumedDead(f.state(), st, f.Cluster().Voters)
 	switch {
+	case x.unfences() && x.manual && settings.Online(st): // this undoes what a wrong device has switched off
+		list = settings.ToVerify(f.state(), list)
 	case x.unfences() && !settings.Online(st): // it may have survived its fencing, so only its next boot gets the access back
 		list = slices.DeleteFunc(list, ByAccess)
 	case !x.unfences() && (wait > 0 || slices.ContainsFunc(list, isPill)) && f.Link(x.Target).Up: // with a session it would survive

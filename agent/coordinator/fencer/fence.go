@@ -113,9 +113,13 @@ func (f *Fencer) Order(now time.Time, a *transition.Action) {
 // Ask takes on an operator's request.
 func (f *Fencer) Ask(now time.Time, target, action, origin string) {
 	x, _ := f.join(now, target, action, origin)
+	var offAt int64
 	if x.notBefore = now; action == fencing.Off {
-		x.staysOff = true
+		x.staysOff, offAt = true, now.UnixMilli()
 		f.CancelPowerOn(target)
+	}
+	if st := f.node(target); st != nil && facts.OffAsked.Of(st) != offAt {
+		f.Commit(nil, facts.OffAsked.Set(st.ID, offAt))
 	}
 }
 
@@ -264,7 +268,7 @@ func (f *Fencer) succeeded(now time.Time, x *fence, ev cib.FenceEvent) {
 // Conclude returns the changes for a confirmed fencing or unfencing. committed must be called when their commit has ended.
 func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (changes []cib.Change, committed func()) {
 	c, st, action := f.state(), f.node(ev.Target), ev.Action
-	if action == fencing.Reboot && (staysOff || offRequested(now, c, ev)) {
+	if action == fencing.Reboot && (staysOff || offRequested(now, c, st)) {
 		action = fencing.Off
 	}
 	changes = append([]cib.Change{Record(ev)}, outcome.Fenced(c, st, action, now)...)

@@ -51,19 +51,11 @@ type powerOn struct {
 	writing   bool // its record is being committed
 }
 
-// offRequested reports whether an operator has just tried to power off the target of a fencing. If that killed the coordinator, or was not
-// confirmed, the target is fenced as a lost node, and must not be powered on afterwards.
-func offRequested(now time.Time, c *cib.CIB, ev cib.FenceEvent) bool {
-	for _, e := range slices.Backward(append(slices.Clone(c.Status.Fencing), &ev)) {
-		switch {
-		case !isFencing(e, ev.Target):
-		case strings.HasPrefix(e.Origin, "user "):
-			return e.Action == fencing.Off && e.State != fencing.StateOK && now.Sub(time.UnixMilli(e.Started)) < 2*settings.FencingTimeout(c)
-		case e.State == fencing.StateOK && e != &ev:
-			return false
-		}
-	}
-	return false
+// offRequested reports whether an operator has tried to power off a node just now, or since it was lost. If that killed the coordinator, or
+// was not confirmed, the node is fenced with a reboot, and must not be powered on afterwards.
+func offRequested(now time.Time, c *cib.CIB, st *cib.NodeState) bool {
+	at := facts.OffAsked.Of(st)
+	return at != 0 && (now.Sub(time.UnixMilli(at)) < 2*settings.FencingTimeout(c) || !settings.InMembership(st) && at > st.Since)
 }
 
 // keepOff returns Request.StayOff. The action stays a reboot, so that its timeouts and retries apply, and because a poison pill "off" would

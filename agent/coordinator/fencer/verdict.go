@@ -23,6 +23,8 @@ const (
 	surveyEvery = 100 * time.Millisecond
 	// staleQueries is how often an "off" is queried again before it is final: a BMC may report an outdated state after a boot.
 	staleQueries = 2
+	// provisional ends the text of a verdict until then, so that the next coordinator continues the queries.
+	provisional = "; it will be queried again"
 	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
 	verdictMargin = 500 * time.Millisecond
 )
@@ -45,7 +47,6 @@ type subject struct{ nodeID, boot, digest string }
 type retry struct {
 	failures int
 	at       time.Time
-	off      bool // the last response
 }
 
 type verdict struct {
@@ -90,15 +91,16 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
-			if last := s.retries[key]; facts.WrongDevice.For(settings.AddressDigest(d, name)).Has(st) && (!last.off || last.failures > staleQueries) {
+			last, wrong := s.retries[key], facts.WrongDevice.For(settings.AddressDigest(d, name)).Of(st)
+			if wrong != "" && !strings.HasSuffix(wrong, provisional) {
 				continue
 			} else if f.Before(now, last.at) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
 				s.searched, s.searchedAt = nil, time.Time{}
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, PowerTime), func(now time.Time, r fencing.Result) {
-					if delete(s.retries, key); !f.observePower(now, st, d, r) {
-						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures)), r.PowerOff()}
+					if delete(s.retries, key); !f.observePower(now, st, d, r, last.failures < staleQueries) {
+						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
 				})
 				return
@@ -108,7 +110,7 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 }
 
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
-func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result) bool {
+func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
 	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}, d.ID+" is not used for "+st.Uname+": "
 	powered := r.OK || strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error())
 	if delete(f.survey.off, v.subject); !powered {
@@ -119,6 +121,9 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		return false
 	case r.PowerOff():
 		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
+		if mayBeStale {
+			v.wrong += provisional
+		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = unused + outcome.Bounded(r.Detail)
 	case !powered:
@@ -181,7 +186,7 @@ func (f *Fencer) Test(now time.Time, target, origin string) {
 		f.Send(now, ask)
 		for _, d := range req.Devices {
 			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && cutsPower(d, target) {
-				f.await(now, ask, func(now time.Time, r fencing.Result) { f.observePower(now, st, d, r) }) // before the test's own result
+				f.await(now, ask, func(now time.Time, r fencing.Result) { f.observePower(now, st, d, r, false) }) // before the test's own result
 			}
 		}
 	}, func(now time.Time, d fencing.Done) {
