@@ -149,11 +149,18 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 
 func (c *colocation) mandatory() bool { return c.score >= infinity || c.score <= banned }
 
-// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node, or may get one when the
+// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node and its role, or may get them when the
 // starting instances of a clone have set their promotion scores.
 func (c *colocation) dependentIsPlaced() bool {
-	return c.mandatory() && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
-		return k.priRole == rolePromoted && !k.pri.anyLeaf(func(l *rsc) bool { return l.next == rolePromoted }) && needsAny(k.pri, taskStart, nil)
+	if d := firstLeaf(c.dep); c.score >= infinity && d.content && d.current() == currentOf(c.pri) && !d.merging && d.inClone() == nil && len(d.withList()) == 1 { // it only follows
+		d.merging = true
+		defer func() { d.merging = false }()
+		return slices.ContainsFunc(d.dependentList(), (*colocation).dependentIsPlaced)
+	}
+	promoted := func(l *rsc) bool { return l.next == rolePromoted }
+	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil)
+	return c.mandatory() && getsRole && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+		return k.priRole == rolePromoted && !k.pri.anyLeaf(promoted) && needsAny(k.pri, taskStart, nil)
 	}))
 }
 

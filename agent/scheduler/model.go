@@ -227,6 +227,7 @@ type rsc struct {
 	placed     bool
 	placing    bool
 	merging    bool
+	content    bool   // apart from colocations, it may stay on its node
 	mayStay    bool   // only its dependents can have ruled out its node
 	fed        bool   // its prerequisites have been placed ahead of it
 	turns      []*rsc // clone: its instances in the order in which they were placed, and promoted

@@ -61,6 +61,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	r.placing = true
 	defer func() { r.placing = false }()
 	w.avoidUnready(r)
+	r.content = r.current() != nil && r.at(r.current()) >= 0
 	for _, must := range []bool{true, false} {
 		w.followPrimaries(r, must)
 		if must && w.opts.placement != "default" && len(r.util) > 0 {
