@@ -77,10 +77,15 @@ func (w *world) learnFromBlocks() {
 // others, or it only balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
 	n := r.current()
-	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) || !fitsOn(n, r.util) {
+	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
 		return false
 	}
-	return len(r.dependentList()) == 0 && len(w.pinned) > 0 || len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(forcedStops(r)) > 0)
+	stops := forcedStops(r)
+	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && a.rsc.promotable() }) {
+		return true // their promotion scores end with them, and the next plan would distribute the load differently
+	}
+	return fitsOn(n, r.util) && (len(r.dependentList()) == 0 && len(w.pinned) > 0 ||
+		len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(stops) > 0))
 }
 
 // keepsExpected reports whether the plan stops only the unexpected copies of a primitive.
