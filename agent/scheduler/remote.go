@@ -46,7 +46,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		}
 	case c.role < roleStarted || c.container != nil && c.container.role < roleStarted:
 		n.online, n.needsReset = false, false
-	case host != nil && host.unclean && !host.online:
+	case host != nil && host.unclean && (!host.online || c.container != nil && c.container.isRunningOn(host)):
 		n.online = false
 		if c.container != nil || n.kind == kindGuest {
 			n.needsReset = true
