@@ -14,6 +14,7 @@ import (
 // The intervals of the monitors that every scenario configures.
 const (
 	monitorInterval         = 10 * time.Second
+	monitorRound            = monitorInterval + 3500*time.Millisecond // by then the next monitor has ended, even at the slowest pace
 	promotedMonitorInterval = 9 * time.Second
 )
 

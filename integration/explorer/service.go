@@ -131,7 +131,7 @@ func (m *machine) runningOn(s *service) *instance {
 func (w *world) hurt(x *instance, crash bool) {
 	x.service.disturbed, x.sick, x.tainted, x.crashed = true, true, true, crash
 	w.faulted = true
-	w.expectReaction(monitorInterval + 2*time.Second + max(x.service.delays[delayKey{resources.Monitor, ""}], x.service.delays[delayKey{resources.Monitor, x.on.name}]))
+	w.expectReaction(monitorRound + max(x.service.delays[delayKey{resources.Monitor, ""}], x.service.delays[delayKey{resources.Monitor, x.on.name}]))
 	if w.layout(w.state()).notifies { // a stop that is announced and then called off suspends the monitors for a minute
 		w.expectReaction(65 * time.Second)
 	}

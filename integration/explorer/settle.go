@@ -124,7 +124,7 @@ func (w *world) heal() {
 	failed := ""
 	for range 5 {
 		if w.unwatched { // monitors find what was changed by hand
-			w.expectReaction(monitorInterval + 2*time.Second)
+			w.expectReaction(monitorRound)
 			w.unwatched = false
 		}
 		if far := w.findMachine(remoteNode); far != nil && len(far.instances) > 0 {
@@ -144,10 +144,10 @@ func (w *world) heal() {
 			w.endFaults()
 		} else if w.resolveBlocked() {
 			w.perform(Step{Verb: "refresh"})
-			w.expectReaction(monitorInterval + 2*time.Second)
+			w.expectReaction(monitorRound)
 		} else if failed = failedResource(w.state()); failed != "" {
 			w.perform(Step{Verb: "cleanup"})
-			w.expectReaction(monitorInterval + 2*time.Second)
+			w.expectReaction(monitorRound)
 		} else {
 			w.checkRest()
 			return
