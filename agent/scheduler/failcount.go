@@ -94,7 +94,7 @@ func (w *world) lasts(k *record) bool { return w.hopeless(k) && k.rsc.target != 
 // searches: that something failed there may be all that tells that it was there.
 func (w *world) expire(k *record) {
 	r := k.rsc
-	if r.failTimeout <= 0 || !k.node.online && k.interval > 0 || w.lasts(k) {
+	if k.expired = w.reconnectedSince(k); k.expired || r.failTimeout <= 0 || !k.node.online && k.interval > 0 || w.lasts(k) {
 		return
 	}
 	last := k.changed()
@@ -233,6 +233,9 @@ func (w *world) clearFailures(r *rsc, n *node) {
 func (w *world) clearWhy(r *rsc, n *node) string {
 	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 {
 		return "it is no longer configured"
+	}
+	if r.reconnect > 0 && slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.expired && k.probe() }) {
+		return "reconnect_interval has elapsed" // a probe has no fail count, and its failure would get the node fenced again once it is back
 	}
 	if !r.knownOn(n) {
 		return ""

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 )
 
 // Remote nodes have no daemon of their own: a cluster node runs their operations through a connection, which is a
@@ -88,6 +89,12 @@ func (w *world) unpackReconnect(r *rsc) {
 func (w *world) mustFenceFirst(k *record) bool {
 	n := w.byName[k.rsc.id]
 	return k.task == taskMonitor && k.rsc.reconnect > 0 && n != nil && !n.fencedOnce && (w.opts.fencing || !stoppedOn(k.rsc, k.node))
+}
+
+// reconnectedSince reports whether a remote node has joined through another member, while the one that had lost it was away.
+func (w *world) reconnectedSince(k *record) bool {
+	n := w.byName[k.rsc.id]
+	return w.mustFenceFirst(k) && settings.InMembership(n.stat) && n.stat.Since/1000 > k.changed() && stoppedOn(k.rsc, k.node)
 }
 
 // loseConnection does what a connection's failure calls for: its node is fenced, and it is made again at once, or only
