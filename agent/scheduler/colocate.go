@@ -482,5 +482,16 @@ func scale(score int, factor float64) int {
 
 // mustFollow reports whether r goes wherever another resource does, so that where it is now says nothing about that.
 func (r *rsc) mustFollow(other *rsc) bool {
-	return slices.ContainsFunc(r.withList(), func(c *colocation) bool { return c.score >= infinity && c.pri.uber() == other.uber() })
+	for i, chain := 0, []*rsc{r}; i < len(chain); i++ {
+		for _, c := range chain[i].withList() {
+			switch next := firstLeaf(c.pri); {
+			case c.score < infinity:
+			case c.pri.uber() == other.uber():
+				return true
+			case !c.pri.hasInstances() && !slices.Contains(chain, next):
+				chain = append(chain, next)
+			}
+		}
+	}
+	return false
 }
