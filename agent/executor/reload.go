@@ -20,7 +20,8 @@ type reloading struct {
 // the answer for so long: no result is held up by an agent that cannot say what it is.
 func (e *Executor) reloading(runner resources.Runner, j *job) func(limit time.Duration) reloading {
 	none := reloading{operation: resources.ReloadAgent}
-	if j.kind != jobOrdered || !takesParameters(j.action) {
+	completes := j.awaits != nil || j.action.Operation == resources.Start || j.action.Operation == resources.ReloadAgent
+	if j.kind != jobOrdered && !completes || !takesParameters(j.action) {
 		return func(time.Duration) reloading { return none }
 	}
 	answer := make(chan reloading, 1)
