@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"maps"
 	"slices"
 )
 
@@ -30,7 +31,9 @@ func (w *world) voluntary(r *rsc) bool {
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
-func (w *world) learnFromOutlooks() {
+// Demotions are judged when the plan has no lesson beyond the known ones: a move that is called off may be what stops the next primary.
+func (w *world) learnFromOutlooks(known int) {
+	promotions := map[string]string{}
 	for o := allManaged; o <= finished && slices.ContainsFunc(w.all, w.voluntary); o++ {
 		next := w.settledIn(o)
 		for i, r := range w.all {
@@ -39,9 +42,12 @@ func (w *world) learnFromOutlooks() {
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = "the reason for a move would not last"
 			case r.assigned == r.current() && then.next == rolePromoted && o != finished: // agents have other scores by then
-				w.pinned[r.id+promotionPin] = "the reason for a demotion would not last"
+				promotions[r.id+promotionPin] = "the reason for a demotion would not last"
 			}
 		}
+	}
+	if w.lessons.count() == known {
+		maps.Copy(w.pinned, promotions)
 	}
 }
 

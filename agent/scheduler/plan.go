@@ -132,7 +132,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.learnFromGuests()
 	w.learnFromBlocks()
 	w.learnFromRepulsions()
-	w.learnFromOutlooks()
+	w.learnFromOutlooks(known)
 	w.keepMonitors()
 	w.actMigrations()
 	w.actNotifications()
