@@ -8,8 +8,31 @@ import (
 
 // orderAll turns the orderings between resources into edges between their actions.
 func (w *world) orderAll() {
+	gaps := map[*rsc][]*ordering{}
 	for _, o := range w.orderings {
-		w.expandOrdering(o)
+		if w.expandOrdering(o); o.inverse && o.mandatory && o.firstTask == taskStop && !o.first.active(false) {
+			gaps[o.first] = append(gaps[o.first], o)
+		}
+	}
+	for _, o := range w.orderings {
+		if gaps[o.then] != nil && o.inverse && o.mandatory && o.first.active(false) {
+			w.orderAcross(o, o.then, gaps, map[*rsc]bool{})
+		}
+	}
+}
+
+// orderAcross continues a chain of stops through a resource that is not active. gaps has the stop orderings of all such resources.
+func (w *world) orderAcross(o *ordering, gap *rsc, gaps map[*rsc][]*ordering, seen map[*rsc]bool) {
+	seen[gap] = true
+	for _, next := range gaps[gap] {
+		for _, a := range w.endsOf(o.first, o.firstTask) {
+			for _, b := range w.beginsOf(next.then, next.thenTask) {
+				w.order(a, b, yields)
+			}
+		}
+		if !seen[next.then] {
+			w.orderAcross(o, next.then, gaps, seen)
+		}
 	}
 }
 
