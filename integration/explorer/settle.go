@@ -184,11 +184,12 @@ func (w *world) resolveBlocked() (found bool) {
 		if policy, _ := l.Meta(x.Resource, x.ancestors, "multiple-active"); policy != "block" || !x.single() {
 			continue
 		}
-		for _, m := range w.machines { // what is blocked has no monitor
-			found = found || slices.ContainsFunc(m.instances, func(y *instance) bool { return y.service == x.service && y.crashed })
-		}
 		hidden := func(y *instance) bool { // no probe has found it, so it blocks nothing
-			return y.unseen && y.place != l.Params(x.Resource)["place"] && !history.On(w.state().NodeState(y.on.name), x.ID).MayBeActive()
+			configured := identity{service: x.service, place: l.Params(x.Resource)["place"]}
+			return y.unseen && y.place != configured.place && (y.on.find(configured) != nil || !history.On(w.state().NodeState(y.on.name), x.ID).MayBeActive())
+		}
+		for _, m := range w.machines { // what is blocked has no monitor
+			found = found || slices.ContainsFunc(m.instances, func(y *instance) bool { return y.service == x.service && y.crashed && !hidden(y) })
 		}
 		for i, y := range slices.DeleteFunc(w.running(x.service), hidden) {
 			if i > 0 || y.sick {
