@@ -440,6 +440,9 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		if !n.usable() || c.score >= infinity && n.health < 0 && src.at(n) < 0 && !src.active(false) { // it cannot start there, whatever holds its primary
 			return banned
 		}
+		if c.score >= infinity && c.depRole == rolePromoted && slices.ContainsFunc(w.promotedAt[src], func(i int) bool { return w.locations[i].scores[n] <= banned }) {
+			return banned
+		}
 		return src.scores[n.idx]
 	}
 	best, any := 0, false
