@@ -54,7 +54,7 @@ func (w *world) keepMonitors() {
 				a.need = a.need && (a.interval == 0 || a.targetRC != rcPromoted)
 			}
 		}
-		if len(r.running) > 1 && (!r.frozen && (!r.managed || r.partialTo != nil || r.changes()) || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
+		if len(r.running) > 1 && (!r.frozen && (!r.managed || r.partialTo != nil) || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
 			continue
 		}
 		for _, n := range r.running {

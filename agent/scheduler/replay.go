@@ -89,6 +89,9 @@ func (s *replayed) step(k *record) {
 		s.succeeded(k)
 	case k.expired && s.w.maskedProbe(k):
 		s.unknown()
+	case k.expired && k.refused(): // the instance stayed, and this record has replaced that of its start
+		s.known()
+		s.role = max(s.role, roleStarted)
 	case k.expired:
 	default:
 		s.failedStep(k)
