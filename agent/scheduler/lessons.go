@@ -84,7 +84,7 @@ func (w *world) movesInVain(r *rsc) bool {
 	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && a.rsc.promotable() }) {
 		return true // their promotion scores end with them, and the next plan would distribute the load differently
 	}
-	return fitsOn(n, r.util) && (len(r.dependentList()) == 0 && len(w.pinned) > 0 ||
+	return fitsOn(n, r.util) && (!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
 		len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(stops) > 0))
 }
 
