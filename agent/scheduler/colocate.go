@@ -290,7 +290,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	}
 	src.merging = true
 	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
-	if c.score >= infinity && !w.rating && !slices.ContainsFunc(w.required(scores), func(n *node) bool { return src.at(n) >= 0 }) {
+	if c.score >= infinity && factor > 0 && !w.rating && !slices.ContainsFunc(w.required(scores), func(n *node) bool { return src.at(n) >= 0 }) {
 		w.narrowToPlaced(src, target)
 	}
 	work := w.mergeScores(scores, src, c, factor, positive)
@@ -485,16 +485,5 @@ func scale(score int, factor float64) int {
 
 // mustFollow reports whether r goes wherever another resource does, so that where it is now says nothing about that.
 func (r *rsc) mustFollow(other *rsc) bool {
-	for i, chain := 0, []*rsc{r}; i < len(chain); i++ {
-		for _, c := range chain[i].withList() {
-			switch next := firstLeaf(c.pri); {
-			case c.score < infinity:
-			case c.pri.uber() == other.uber():
-				return true
-			case !c.pri.hasInstances() && !slices.Contains(chain, next):
-				chain = append(chain, next)
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.withList(), func(c *colocation) bool { return c.score >= infinity && c.pri.uber() == other.uber() })
 }
