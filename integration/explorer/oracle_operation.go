@@ -67,7 +67,7 @@ func (c *check) others() []*instance {
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
 		assumed = assumed && (!y.leftBehind || y.byHand || y.on.executor != nil) // but it knows what a daemon has left running
 		// What is renamed and also given other parameters in maintenance counts as another service: docs/reference/operations.md.
-		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID && c.w.inMaintenance(c.then, y.on)
+		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID && c.w.isMaintained(c.then, y.on)
 		redefined := y.unseen && y.place != c.place
 		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed
 	})

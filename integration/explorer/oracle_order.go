@@ -154,7 +154,7 @@ func (c *check) checkRemovedOrder() {
 		}
 		if slices.ContainsFunc(c.w.machines, func(k *machine) bool {
 			recorded := k.runningOn(y.service) != nil || !k.powered && k.member || y.service.paused != nil || y.service.byHand // the cluster cannot know that it has ended
-			return recorded && c.w.inMaintenance(c.now, k) || k.runningOn(y.service) != nil && k.executor == nil && !settings.FencingEnabled(c.then)
+			return recorded && c.w.isMaintained(c.now, k) || k.runningOn(y.service) != nil && k.executor == nil && !settings.FencingEnabled(c.then)
 		}) {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md
 		}

@@ -159,3 +159,11 @@ func (w *world) release(node string) {
 		}
 	}
 }
+
+// isMaintained reports whether a node is in maintenance, or the member that connects to it is.
+func (w *world) isMaintained(c *cib.CIB, m *machine) bool {
+	return w.inMaintenance(c, m) || slices.ContainsFunc(w.members, func(host *machine) bool {
+		_, connects := host.connections[m.name]
+		return connects && w.inMaintenance(c, host)
+	})
+}
