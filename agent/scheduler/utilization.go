@@ -77,7 +77,9 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 			continue
 		}
 		own = append(own, n)
-		if (fitsOn(n, all) || w.pinned[r.id] != "" && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
+		crowds := r.parent != nil && r.parent.kind == cib.KindGroup && !r.isRunningOn(n) &&
+			r.parent.anyLeaf(func(l *rsc) bool { return w.crowding[[2]string{l.base, n.name}] }) && !fitsBeside(n, all, n.running)
+		if (fitsOn(n, all) && !crowds || w.pinned[r.id] != "" && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
 		}
 	}
