@@ -103,7 +103,7 @@ func (w *world) startsInstance(clone string, n *node) bool {
 }
 
 // neededToStay returns r, and the primitives on its node that it is colocated with or ordered after, directly or not. It returns nil if
-// one of them must not stay.
+// one of them must not stay. A promotion that has moved ahead to its target is included, because another demotion would stop r.
 func (w *world) neededToStay(r *rsc) []*rsc {
 	n, list := r.current(), []*rsc{r}
 	if n == nil || !n.online || n.unclean || n.shutdown || n.pending || w.opts.stopAll {
@@ -119,7 +119,8 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			return false // a group has begun to move, or to be demoted
 		}
 		needed.leaves(func(l *rsc) {
-			if l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
+			ahead := l.role == rolePromoted && r.refused != nil && l.isRunningOn(w.byName[r.refused.op.MigrateTarget]) && l.current().usable() && !l.failed && needed.isPromotedAway(n)
+			if ahead || l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
 				if here = true; !slices.Contains(list, l) {
 					list = append(list, l)
 				}
