@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/scheduler"
 	"paceline/resources"
 	"paceline/resources/extension"
 )
@@ -131,11 +132,20 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		for _, down := range w.episode[:i] {
 			same := up.service == x.service && down.service == x.service && up.on == down.on && up.number == down.number && down.operation == opposite[up.operation]
 			rescored := up.operation == resources.Promote && l.othersRescored(x, down.input, up.input)
-			if same && !rescored && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) {
+			if same && !rescored && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) && !w.lostItsTarget(x, down) {
 				w.violate(RuleBounce, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
 			}
 		}
 	}
+}
+
+// lostItsTarget reports whether a stop began a move to a node that was then fenced, because an operation had failed there.
+func (w *world) lostItsTarget(x *leaf, stop change) bool {
+	return w.fenced && x.single() && slices.ContainsFunc(scheduler.Plan(stop.input, time.Now()).Placements, func(p scheduler.Placement) bool {
+		return p.Resource == x.ID && slices.ContainsFunc(w.episode, func(c change) bool {
+			return c.on.name == p.Node && *c.failure != "" && (c.on.boots != c.boot || !c.on.powered)
+		})
+	})
 }
 
 // othersRescored reports whether another member of x's cloned group has set a promotion score between two states. The scores of a group add up.
