@@ -64,6 +64,8 @@ func (w *world) learnFromBlocks() {
 			w.futile[a.key] = true
 		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
 			w.crowding[[2]string{r.base, a.node.name}] = true
+		case a.task == taskStart && crowded && len(r.util) > 0 && len(r.running) == 0 && w.lacksPrerequisite(r.uber()):
+			w.unready[[2]string{r.base, a.node.name}] = a.blocked
 		case a.task == taskStart && crowded && len(r.util) > 0:
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node),
@@ -176,6 +178,11 @@ func (w *world) learnFromEvictions() {
 
 // displaces reports whether a resource leaves n, where it may run, while there is no capacity left for it.
 func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 && !fitsOn(n, r.util) }
+
+// lacksPrerequisite reports whether a starved resource depends on one that got no node, although it was placed first.
+func (w *world) lacksPrerequisite(r *rsc) bool {
+	return r.fed && slices.ContainsFunc(reachable(r, w.prerequisites)[1:], func(first *rsc) bool { return !goesOn(first, !first.hasInstances()) })
+}
 
 // restartsForRoom reports whether n displaces a resource whose priority is at least that of r, and whose move restarts others.
 func (n *node) restartsForRoom(r *rsc) bool {
