@@ -181,7 +181,9 @@ func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 &
 
 // lacksPrerequisite reports whether a starved resource depends on one that got no node, although it was placed first.
 func (w *world) lacksPrerequisite(r *rsc) bool {
-	return r.fed && slices.ContainsFunc(reachable(r, w.prerequisites)[1:], func(first *rsc) bool { return !goesOn(first, !first.hasInstances()) })
+	return r.fed && slices.ContainsFunc(reachable(r, w.prerequisites)[1:], func(first *rsc) bool {
+		return !goesOn(first, false) || !first.hasInstances() && first.anyLeaf(func(l *rsc) bool { return l.assigned == nil })
+	})
 }
 
 // restartsForRoom reports whether n displaces a resource whose priority is at least that of r, and whose move restarts others.
