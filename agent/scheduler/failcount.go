@@ -160,7 +160,7 @@ func hasFailAttrs(n *node) bool {
 }
 
 func (w *world) applyThreshold(r *rsc, n *node) {
-	if r.threshold == 0 || r.removed || w.failedOtherwise(r, n) || r.ignoresFailure(n) {
+	if r.threshold == 0 || r.removed || w.failedOtherwise(r, n) {
 		return
 	}
 	f := w.effective(r, n)
@@ -170,7 +170,7 @@ func (w *world) applyThreshold(r *rsc, n *node) {
 		}
 		f.count = add(f.count, w.effective(in, n).count) // what fails inside of it is restarted with it
 	}
-	if f.count <= 0 || f.count < r.threshold {
+	if f.count <= 0 || f.count < r.threshold || r.ignoresFailure(n) {
 		return
 	}
 	// A stop that failed and is to be ignored does not move anything.
@@ -181,10 +181,13 @@ func (w *world) applyThreshold(r *rsc, n *node) {
 	w.banFailed(r, n, why)
 }
 
-// ignoresFailure tells whether an instance failed on a node in an operation whose failures are to be ignored.
+// ignoresFailure tells whether an instance failed on a node in an operation whose failures are to be ignored. The instances of an
+// anonymous clone share their fail count, and so their failures.
 func (r *rsc) ignoresFailure(n *node) bool {
-	return slices.ContainsFunc(r.hist.on(n), func(k *record) bool {
-		return k.failed && !k.expired && k.fail == failIgnore && k.status != cib.OpNotInstalled
+	return slices.ContainsFunc(r.likes(), func(l *rsc) bool {
+		return (l == r || r.exchangeable()) && slices.ContainsFunc(l.hist.on(n), func(k *record) bool {
+			return k.failed && !k.expired && k.fail == failIgnore && k.status != cib.OpNotInstalled
+		})
 	})
 }
 
