@@ -187,6 +187,8 @@ func (w *world) weight(e *edge, loop []*edge) int {
 		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
 	case f.isProbe() && (beginning(t.task) == taskStop || t.task == taskDemote) && e.flags == 0:
 		return -1 // a search that only comes back when something has stopped cannot come before that
+	case endsRole(f) && endsRole(t) && f.node != nil && t.node != nil && f.node != t.node && f.rsc.uber() == t.rsc.uber() && !e.isAsStarted() && slices.ContainsFunc(loop, (*edge).isAsStarted):
+		return -1 // the members of a group that was cloned need only those on their own node
 	case f.task == taskDelete && f.node != t.node:
 		return -1 // the history on one node does not affect a start on another
 	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node &&
