@@ -222,7 +222,7 @@ func (w *world) repels(member, remote *machine) bool {
 	c := w.state()
 	for name, value := range w.layout(c).Values(slices.Concat(c.NodeByName(member.name).Attributes, c.NodeState(member.name).Attributes)) {
 		if strings.HasPrefix(name, "#health") && value != "green" || strings.HasPrefix(name, "fail-count-"+remote.name+"#start") ||
-			member.fenceable && strings.HasSuffix(name, "#stop_0") || w.layout(c).countsStandby(name) {
+			member.fenceable && (strings.HasSuffix(name, "#stop_0") || w.layout(c).fencesOnFailure && strings.HasPrefix(name, "fail-count-")) || w.layout(c).countsStandby(name) {
 			return true
 		}
 	}
