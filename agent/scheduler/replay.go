@@ -49,8 +49,8 @@ func (w *world) silent(n *node) bool {
 		return false
 	case n.kind == kindGuest:
 		return n.conn != nil && n.conn.container != nil && len(n.conn.container.running) == 0
-	case n.maintenance:
-		return false
+	case n.maintenance: // one that was lost before its maintenance has stopped its resources
+		return n.hasJoined() && n.expectedUp && n.attrs[cib.LeftAloneAttribute] != settings.Everything
 	case n.kind == kindRemote && settings.InMembership(n.stat) && n.stat.Boot != "":
 		return false // the coordinator takes it out of the membership when its lease has expired
 	}
@@ -440,10 +440,15 @@ func (w *world) leftAlone(r *rsc, n *node) bool {
 	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && r.agent.Class != "stonith" && n.leftRunning(r)
 }
 
-// leftRunning reports whether the node's daemon was told not to stop r when it leaves.
+// leftRunning reports whether the node's daemon was told not to stop r when it leaves, or was released while r was active: the maintenance
+// of another node may have held it.
 func (n *node) leftRunning(r *rsc) bool {
-	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], cib.BaseID(r.id))
+	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], cib.BaseID(r.id)) ||
+		n.hasJoined() && !n.expectedUp && !isRemoteAgent(r.agent) && instance.On(n.stat, r.nameOn(n)).MayBeActive()
 }
+
+// hasJoined reports whether n is a member whose state a coordinator has recorded, as opposed to an imported one.
+func (n *node) hasJoined() bool { return n.kind == kindMember && n.stat != nil && n.stat.Boot != "" }
 
 // instanceOf stands for all instances of one primitive of a clone.
 type instanceOf struct {
