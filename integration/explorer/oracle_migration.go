@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	facts "paceline/agent/cib/instance"
+	"paceline/agent/cib/facts"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -24,7 +25,7 @@ func (w *world) checkHandover(op *operation, x *instance) {
 	}
 	x.arriving = op.Operation == resources.Notify
 	c := w.states[op.Revision]
-	f := facts.On(c.NodeState(op.m.name), op.Resource)
+	f := history.On(c.NodeState(op.m.name), op.Resource)
 	if op.Operation != resources.Monitor || !f.Stale || f.Resumed || w.faulted || unmanagedAnywhere(c, op.Resource) {
 		return
 	}
@@ -43,9 +44,8 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 			continue
 		}
 		placed := func(p scheduler.Placement) bool { return p.Resource == a.Resource }
-		shutsDown := func(b *transition.Action) bool { return b.Operation == "do_shutdown" && b.Node == a.Node }
 		migrates := func(b *transition.Action) bool { return b.Resource == a.Resource && b.Operation == resources.MigrateTo }
-		if !slices.ContainsFunc(plan.Placements, placed) && !slices.ContainsFunc(plan.Graph.Actions, shutsDown) && wasRejected(c, a.Resource) &&
+		if !slices.ContainsFunc(plan.Placements, placed) && !facts.ShuttingDown(c.NodeState(a.Node)) && wasRejected(c, a.Resource) &&
 			!w.layout(c).isDisplaced(l, a.Node, plan) &&
 			slices.ContainsFunc(scheduler.Plan(c, plan.Recheck).Graph.Actions, migrates) {
 			w.violate(RuleImpatient, c, "%s, although it could migrate later", a.Label())
@@ -82,7 +82,7 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 				return a.Resource == resource && a.Operation == operation && a.Node == p.Node
 			})
 		}
-		if plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !plans("", "do_shutdown") {
+		if plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !facts.ShuttingDown(c.NodeState(p.Node)) {
 			w.violate(RuleImpatient, c, "%s is disconnected, although %s keeps running", guest, vm.ID)
 		}
 	}
