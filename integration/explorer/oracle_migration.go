@@ -73,7 +73,8 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 	l := w.layout(c)
 	for _, p := range plan.Placements {
 		vm := l.leaves[p.Resource]
-		if vm == nil || !slices.Contains(plan.Initial, p) || !wasRejected(c, p.Resource) || unmanagedAnywhere(c, p.Resource) {
+		elsewhere := func(q scheduler.Placement) bool { return q.Resource == p.Resource && q.Node != p.Node } // a later migration has failed
+		if vm == nil || slices.ContainsFunc(plan.Placements, elsewhere) || !slices.Contains(plan.Initial, p) || !wasRejected(c, p.Resource) || unmanagedAnywhere(c, p.Resource) {
 			continue
 		}
 		guest, _ := l.Meta(vm.Resource, nil, "remote-node")
