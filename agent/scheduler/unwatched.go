@@ -5,7 +5,7 @@ import "paceline/agent/cib"
 // Unwatched is what the cluster leaves to an operator, who may start, stop or move it.
 type Unwatched struct {
 	Nodes      map[string]bool // in maintenance, or remote and disconnected
-	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance
+	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance, also under a former name
 	Leaving    map[string]bool // nodes that are shutting down, and remote nodes whose connection is about to stop
 	Standby    map[string]bool // nodes in standby, where a package upgrade may start a service
 	Maintained map[string]bool // those of Primitives that are in maintenance
@@ -44,7 +44,7 @@ func (r *Result) Unwatched() Unwatched {
 		}
 	}
 	for _, p := range r.world.all {
-		if id := cib.BaseID(p.id); p.primitive() && !p.managed {
+		if id := cib.BaseID(p.id); p.primitive() && (!p.managed || p.formerWhy != "") {
 			out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
 		}
 	}
