@@ -83,7 +83,7 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 		}
 		for _, item := range m.executor.Inventory() {
 			x := l.leaves[cib.BaseID(item.Resource)]
-			if x == nil || !x.monitored() {
+			if x == nil || !x.monitored() || m.leaving && item.Role == executor.RoleUnsure { // its failed probe is repeated when it returns
 				continue
 			}
 			has := func(interval time.Duration) bool {
