@@ -75,8 +75,8 @@ func (w *world) learnFromBlocks() {
 	}
 }
 
-// movesInVain reports whether a primitive that fits on its node moves to one with no better score, and the target is fuller, the move restarts
-// others, or it only balances pinned resources, which the next plan may pin differently.
+// movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone. If it fits on its node, it is enough
+// that the target is fuller, the move restarts others, or it only balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
 	n := r.current()
 	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
