@@ -88,7 +88,11 @@ func (w *world) blockingFailure(r *rsc, n *node) bool {
 
 // lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
 // what it was before that stop, although nobody knows what is left of it.
-func (w *world) lasts(k *record) bool { return w.hopeless(k) && k.rsc.target != roleStopped }
+// The loss of an unmanaged connection lasts too: only its restart repairs it, and the next monitor would get a healthy node fenced.
+func (w *world) lasts(k *record) bool {
+	r := k.rsc
+	return w.hopeless(k) && r.target != roleStopped || r.isRemote && k.interval > 0 && (!r.managed || k.node.maintenance) && !stoppedOn(r, k.node)
+}
 
 // expire decides whether a failure in the history is too old to count. On a node that is gone none is, but for failed
 // searches: that something failed there may be all that tells that it was there.
