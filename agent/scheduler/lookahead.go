@@ -46,7 +46,7 @@ func (w *world) learnFromOutlooks(known int) {
 			}
 		}
 	}
-	if w.lessons.count() == known {
+	if w.count() == known {
 		maps.Copy(w.pinned, promotions)
 	}
 }
