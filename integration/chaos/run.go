@@ -47,7 +47,7 @@ type run struct {
 	auditor   *invariants.Auditor
 	teller    *cluster.Teller
 	powerTold int                // how many power events the teller has seen
-	config    *invariants.Config // as it is when nobody has taken the hands off anything
+	config    *invariants.Config // with all resources managed
 
 	// Of the goroutine that judges:
 	seen   map[string]*lines
