@@ -14,6 +14,7 @@ import (
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
+	"paceline/fencing"
 	"paceline/resources"
 )
 
@@ -135,6 +136,9 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		c.reportFalseFencing(now, r)
 		return
 	}
+	if c.dropStaleConnection(now, r, s, st) {
+		return
+	}
 	batch := c.rejoined(st, s)
 	cause, fresh := "connected", len(batch) == 0
 	if c.snap.CIB.NodeByName(r.Name) == nil {
@@ -160,6 +164,20 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		return
 	}
 	c.commitExpected(r, why, batch)
+}
+
+// dropStaleConnection treats the reboot of a remote node like its fencing, if the managed connection to its previous boot is still on record.
+// That connection is restarted before the node joins, because a late report of its loss would get the new boot fenced.
+func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *session, st *cib.NodeState) bool {
+	if r.Guest != nil || !settings.InMembership(st) || st.Boot == s.Boot || len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(r.Via[0]), r.Name) {
+		return false
+	}
+	host, why := c.stateByName(r.Via[0]), r.Name+" has rebooted"
+	if len(c.commits) == 0 { // one may be about the connection
+		c.nodeCommit(r.ID, why, slices.Concat(outcome.Changes(c.snap.CIB, host, lostConnection(now, host, r.Name, why), now),
+			outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), []cib.Change{departure(now, r.ID, "", why)}))
+	}
+	return true
 }
 
 // commitExpected commits a remote node's change that the current transition expects, without aborting it.
