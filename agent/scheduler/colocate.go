@@ -159,7 +159,8 @@ func (c *colocation) dependentIsPlaced() bool {
 	}
 	promoted := func(l *rsc) bool { return l.next == rolePromoted }
 	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil)
-	return c.mandatory() && getsRole && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
+	return benefits && getsRole && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
 		return k.priRole == rolePromoted && !k.pri.anyLeaf(promoted) && needsAny(k.pri, taskStart, nil)
 	}))
 }

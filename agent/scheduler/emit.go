@@ -179,7 +179,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 		return -2
 	}
 	if t.rsc != nil && t.rsc != f.rsc && (f.rsc != nil && f.rsc.migrating && f.task == taskStop && beginning(t.task) == taskStop && !e.protectsSource(f) ||
-		f.rsc == nil && t.rsc.migrating && e.flags == 0) {
+		t.rsc.migrating && (t.task == taskStop || f.rsc == nil && e.flags == 0)) {
 		return -1
 	}
 	switch {

@@ -224,7 +224,7 @@ func (w *world) clearFailures(r *rsc, n *node) {
 	w.needOp(a, why)
 	if r.removed {
 		for _, stop := range r.acting(taskStop) {
-			w.order(a, stop, 0)
+			w.order(a, stop, yields)
 		}
 	} else if r.failedOn[n] && !isRemoteAgent(r.agent) {
 		w.order(w.existing(r, taskStop, n), a, needsFirst) // until then, the failure is the only reason to recover it

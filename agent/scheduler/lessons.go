@@ -36,7 +36,7 @@ func (l lessons) count() int {
 // It also pins a resource that would move in vain or before a probe has answered, and finds the nodes on which an interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
-		return r.primitive() && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
+		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) })
 	for _, a := range w.actions {

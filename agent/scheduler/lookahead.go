@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -27,7 +28,7 @@ func (w *world) voluntary(r *rsc) bool {
 	n := r.current()
 	return n.usable() && r.assigned != nil && !r.failed && r.managed &&
 		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted) &&
-		(w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance)
+		(w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance || len(forcedStops(r)) > 0)
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
@@ -40,7 +41,7 @@ func (w *world) learnFromOutlooks(known int) {
 			switch then := next.all[i]; {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name:
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
-				w.pinned[r.id] = "the reason for a move would not last"
+				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
 			case r.assigned == r.current() && then.next == rolePromoted && o != finished: // agents have other scores by then
 				promotions[r.id+promotionPin] = "the reason for a demotion would not last"
 			}
