@@ -184,7 +184,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	err := r.c.Connections.Check(req.Resource)
 	if errors.Is(err, ErrNotHeld) { // the daemon has restarted
-		err = r.connect(ctx, req.Resource, m)
+		err = r.connectWithRetry(ctx, req, m)
 	}
 	// A loss is reported first, and at once. A later probe (a cleanup while the connection is unmanaged) finds out whether the node is back.
 	if _, again := r.reported.LoadAndDelete(req.Resource); again && req.Interval == 0 && err != nil && !errors.Is(err, ErrRelayed) {
