@@ -82,9 +82,7 @@ func TestAWithdrawnWatchdogCountsOnlyAfterANewSession(t *testing.T) {
 }
 
 func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
-	w := surveyed(t, saysOn)
-	w.step(FenceRehearsed{Target: "c"})
-	w.answerPower(saysOff)
+	w := surveyed(t, saysOff)
 	w.usableAfterHeartbeat()
 	queries := len(w.fences)
 	w.status("c", membership.Failed)
@@ -244,6 +242,27 @@ func TestTheNextCoordinatorQueriesAnOffThatMayBeStale(t *testing.T) {
 	w.sleep(3 * time.Second)
 	if w.orderEnds(w.ordered("power", fencing.Status), saysOn); !w.usableAfterHeartbeat() {
 		t.Error("the stale report has outlasted the election")
+	}
+}
+
+func TestFailedQueriesDoNotKeepAVerdictOpen(t *testing.T) {
+	w := surveyed(t, saysOff)
+	w.usableAfterHeartbeat()
+	w.sleep(2 * time.Minute) // no query is answered
+	queries := len(w.fences)
+	if w.sleep(time.Hour); len(w.fences) > queries {
+		t.Errorf("the device is still queried: %+v", w.fences[queries:])
+	}
+}
+
+func TestAnOperatorsRebootOverridesAnEarlierOff(t *testing.T) {
+	for origin, want := range map[string]string{"user root": fencing.Reboot, "takeover": fencing.Off} {
+		w := surveyed(t, saysOn)
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		changes, _ := w.core.fencer.Conclude(w.now, cib.FenceEvent{Target: "c", Action: fencing.Reboot, Origin: origin, Device: "power"}, false)
+		if !slices.ContainsFunc(changes, func(c cib.Change) bool { return c.NodeStatus != nil && c.NodeStatus.Cause == "fenced ("+want+")" }) {
+			t.Errorf("a reboot by %s does not count as %s", origin, want)
+		}
 	}
 }
 

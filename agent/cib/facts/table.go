@@ -80,6 +80,8 @@ var (
 	// WrongDevice, by settings.AddressDigest, says why that device controls another machine than this node.
 	WrongDevice = Text("#wrong-device:")
 
+	// RequeryUntil, by the same key, is until when an "on" withdraws that verdict without a fence test, in Unix seconds.
+	RequeryUntil = Fact[int64]{"#requery-until:", integer, decimal}
 	// Check, by "DEVICE:TARGET", is the result of a check that this node has run.
 	Check = Fact[CheckResult]{"#fence-check:",
 		func(s string) CheckResult { w := words(s, 2); return CheckResult{w[0], w[1]} },

@@ -268,7 +268,7 @@ func (f *Fencer) succeeded(now time.Time, x *fence, ev cib.FenceEvent) {
 // Conclude returns the changes for a confirmed fencing or unfencing. committed must be called when their commit has ended.
 func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (changes []cib.Change, committed func()) {
 	c, st, action := f.state(), f.node(ev.Target), ev.Action
-	if action == fencing.Reboot && (staysOff || offRequested(now, c, st)) {
+	if action == fencing.Reboot && (staysOff || !strings.HasPrefix(ev.Origin, "user ") && offRequested(now, c, st)) {
 		action = fencing.Off
 	}
 	changes = append([]cib.Change{Record(ev)}, outcome.Fenced(c, st, action, now)...)

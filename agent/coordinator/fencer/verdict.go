@@ -1,6 +1,7 @@
 package fencer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -21,10 +22,8 @@ import (
 const (
 	// surveyEvery is how often a changing state is searched for devices that are not trusted yet.
 	surveyEvery = 100 * time.Millisecond
-	// staleQueries is how often an "off" is queried again before it is final: a BMC may report an outdated state after a boot.
-	staleQueries = 2
-	// provisional ends the text of a verdict until then, so that the next coordinator continues the queries.
-	provisional = "; it will be queried again"
+	// staleFor is how long the survey repeats a query after an "off": a BMC may report an outdated state after a boot.
+	staleFor = time.Minute
 	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
 	verdictMargin = 500 * time.Millisecond
 )
@@ -54,6 +53,8 @@ type verdict struct {
 	address string // its settings.AddressDigest
 	wrong   string // why; empty if the device is right
 	at      time.Time
+
+	requeryUntil int64
 }
 
 func (f *Fencer) stepSurvey(now time.Time) {
@@ -91,15 +92,15 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
-			last, wrong := s.retries[key], facts.WrongDevice.For(settings.AddressDigest(d, name)).Of(st)
-			if wrong != "" && !strings.HasSuffix(wrong, provisional) {
+			last, address := s.retries[key], settings.AddressDigest(d, name)
+			if facts.WrongDevice.For(address).Has(st) && now.Unix() >= facts.RequeryUntil.For(address).Of(st) {
 				continue
 			} else if f.Before(now, last.at) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
 				s.searched, s.searchedAt = nil, time.Time{}
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, PowerTime), func(now time.Time, r fencing.Result) {
-					if delete(s.retries, key); !f.observePower(now, st, d, r, last.failures < staleQueries) {
+					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
 						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
 				})
@@ -122,7 +123,7 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 	case r.PowerOff():
 		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
 		if mayBeStale {
-			v.wrong += provisional
+			v.requeryUntil = cmp.Or(facts.RequeryUntil.For(v.address).Of(st), now.Add(staleFor).Unix())
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = unused + outcome.Bounded(r.Detail)
@@ -166,7 +167,8 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 			}
 		}
 		s.committing = true
-		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.address).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted))
+		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.address).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted),
+			facts.RequeryUntil.For(v.address).Set(st.ID, v.requeryUntil))
 		return true
 	})
 }
