@@ -49,7 +49,7 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	late, behind := t.late || t.behind > 0 || now.Sub(t.resumed) < 2*t.detect+t.peer.Silence(), t.behind
 	t.late, t.behind = false, 0 // what is tried again is not held back again
 	own, other := randomDelay(t.snap, target), randomDelay(t.snap, t.self)
-	idle := RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, target)
+	idle := t.isIdleBeside(t.self, target)
 	if t.peer.IsOff() || !idle && (t.ledLast() && !late || own > 0 && other > 0) {
 		return 0
 	}
@@ -65,7 +65,7 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	case idle:
 		held = wait + margin + other + t.idleWait(target)
 	case apart < wait+other && -apart < wait+own:
-		held = wait + margin + other + t.longestLead(t.self, target)
+		held = wait + margin + other + t.concededLead(target)
 	}
 	if behind > 0 {
 		return max(held, t.yield(target, behind+held))
@@ -73,20 +73,34 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	return held
 }
 
+// concededLead returns how much of its configured lead the side that goes second waits out. It concedes none to a peer that runs nothing.
+func (t *Takeover) concededLead(target string) time.Duration {
+	if lead := t.longestLead(t.self, target); lead < 0 || !t.isIdleBeside(target, t.self) {
+		return lead
+	}
+	return 0
+}
+
+// isIdleBeside reports whether only the other node may run resources.
+func (t *Takeover) isIdleBeside(node, other string) bool {
+	return RunsNothing(t.snap, node) && !RunsNothing(t.snap, other)
+}
+
 // turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
-// each for the length of the lead, and give orders only at the beginning of their turn. It is nil without a single, fixed lead.
+// each for the length of the lead, and give orders only at the beginning of their turn. It is nil with random delays.
 // What the first order is held back beyond that lead does not shift the turns, because the peer does not know it.
 func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.Duration {
-	lead := max(t.longestLead(t.self, f.Target), t.longestLead(f.Target, t.self))
-	if lead != (t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)).Abs() || randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
+	apart := t.fixedDelay(t.self, f.Target) - t.fixedDelay(f.Target, t.self)
+	lead := apart.Abs()
+	if randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
 		return nil
 	}
 	switch least := courtesy(t.snap) + switchMargin(t.snap); {
 	case lead == 0:
-		if lead, held = least, 0; RunsNothing(t.snap, t.self) && !RunsNothing(t.snap, f.Target) {
+		if lead, held = least, min(held, t.concededLead(f.Target)); t.isIdleBeside(t.self, f.Target) {
 			held = t.idleWait(f.Target)
 		}
-	case lead < switchTime && t.longestLead(t.self, f.Target) < 0: // its first order precedes its first turn
+	case lead < switchTime && apart > 0: // its first order precedes its first turn
 		lead, held = least, held+lead-least
 	case lead < switchTime:
 		lead = least

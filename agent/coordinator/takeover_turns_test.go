@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -23,8 +24,15 @@ func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Dur
 
 func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
 	for _, delay := range []string{"0", "5s", "a:200ms", "b:200ms", "a:4500ms", "b:4500ms", "a:5s", "b:5s", "a:12s", "b:12s"} {
-		for _, standby := range []string{"", "a", "b"} {
+		for i, standby := range slices.Repeat([]string{"", "a", "b"}, 2) {
 			c := device(&cib.CIB{})
+			if i >= 3 { // only the second level has the delay
+				first := device(&cib.CIB{}).Configuration.Resources[0]
+				first.ID, c.Configuration.Resources = "first", append(c.Configuration.Resources, first)
+				c.Configuration.Topology = []cib.FencingLevel{
+					{TargetPattern: ".", Index: "1", Devices: []string{"first"}}, {TargetPattern: ".", Index: "2", Devices: []string{"power"}},
+				}
+			}
 			params := &c.Configuration.Resources[0].Params[0]
 			params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delay}, cib.NVPair{Name: "pcmk_delay_max", Value: "30s"})
 			for _, name := range []string{"a", "b"} {
@@ -42,7 +50,7 @@ func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
 				}
 			}
 			if gap < 3*time.Second || standby != "" && (ofA[0] < ofB[0]) == (standby == "a") {
-				t.Errorf("delay %s, standby %q: the first orders are at %v and %v, and the smallest gap is %v", delay, standby, ofA[0], ofB[0], gap)
+				t.Errorf("level %d, delay %s, standby %q: the first orders are at %v and %v, and the smallest gap is %v", 1+i/3, delay, standby, ofA[0], ofB[0], gap)
 			}
 		}
 	}
