@@ -140,7 +140,8 @@ type guard struct {
 	// patience is how long two of one name and node ID must be seen before they are taken for two machines: a node
 	// that restarted at another address is told from its former self once that is missed.
 	patience time.Duration
-	twin     atomic.Bool // see SawTwin
+	twin     atomic.Bool            // see SawTwin
+	rival    atomic.Pointer[Member] // see TwinResponds
 
 	mu sync.Mutex
 	// claims are names that were let in and are not in the table yet, by name.
@@ -174,6 +175,9 @@ func (g *guard) NotifyMerge(members []*serf.Member) error {
 	patience := time.Duration(0)
 	if m.ID == holder.ID {
 		patience = g.patience
+	}
+	if m.ID == g.self.ID && shared(m, g.self) == "" {
+		g.rival.Store(&m)
 	}
 	if g.problems.add(kind, endpoint(m), text, patience) && m.ID == g.self.ID {
 		g.twin.Store(true)
@@ -280,6 +284,16 @@ func addressCollision(newcomer, holder Member, at string) string {
 
 // SawTwin reports whether another machine with this node's ID was seen since the last call, and not just briefly.
 func (m *Membership) SawTwin() bool { return m.guard.twin.Swap(false) }
+
+// TwinResponds reports whether gossip has named another address for this node's ID, and a daemon responds there.
+func (m *Membership) TwinResponds() bool {
+	rival := m.guard.rival.Swap(nil)
+	if rival == nil {
+		return false
+	}
+	_, err := m.serf.Memberlist().Ping(rival.Name, &net.UDPAddr{IP: net.ParseIP(rival.Addr), Port: rival.Port})
+	return err == nil
+}
 
 // resetTaken forgets that our name was found in use.
 func (g *guard) resetTaken() {

@@ -328,6 +328,9 @@ func TestCopiedMachineIsRefused(t *testing.T) {
 		if _, err := clone.Join(t.Context(), []string{ipOf(1) + ":7946"}); !errors.Is(err, ErrNameTaken) {
 			t.Errorf("join: %v", err)
 		}
+		if !clone.TwinResponds() {
+			t.Error("the copy has not found the original")
+		}
 		// Seen once it may be a node that has moved. The copy exchanges all it knows with one of the three every half minute or so,
 		// drawn by lot: within minutes each has seen it twice.
 		for range 30 {
@@ -374,6 +377,9 @@ func TestMovedNodeIsLetInOnceItsOldSelfIsMissed(t *testing.T) {
 		c.Address = ipOf(33)
 		c.Seeds = []string{ipOf(1) + ":7946"}
 		moved := w.start(c)
+		if time.Sleep(100 * time.Millisecond); moved.guard.rival.Load() == nil || moved.TwinResponds() {
+			t.Error("want a former address, at which nothing responds")
+		}
 		for _, m := range ms[:2] {
 			// It was refused while its old self was not missed yet, and is heard again by the next exchange of all state, of which
 			// each has one about every PushPull with somebody drawn by lot.
