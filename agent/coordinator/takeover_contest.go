@@ -1,14 +1,14 @@
 package coordinator
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store/quorum"
 	"paceline/fencing"
 )
@@ -81,19 +81,8 @@ func (t *Takeover) preferredTo(peer string) bool {
 }
 
 // activeCount counts the resources that the history has active on a node, without fencing devices.
-func activeCount(c *cib.CIB, node string) (count int) {
-	st, devices := c.NodeState(node), settings.DeviceIDs(&c.Configuration)
-	if st == nil {
-		return 0
-	}
-	for _, h := range st.Resources {
-		for _, op := range h.Ops {
-			if op.ID == h.ID+"_last_0" && op.Operation != "stop" && (op.RC == "0" || op.RC == "8") && !slices.Contains(devices, h.ID) {
-				count++
-			}
-		}
-	}
-	return count
+func activeCount(c *cib.CIB, node string) int {
+	return len(outcome.StillActive(cmp.Or(c.NodeState(node), &cib.NodeState{})))
 }
 
 // MayFence returns the peer's name while this node has no coordinator and could continue after fencing it, or "".

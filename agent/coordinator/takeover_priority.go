@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"strconv"
 	"time"
 
 	"paceline/agent/cib"
@@ -60,27 +59,17 @@ func nodePriority(c *cib.CIB, node string) (sum int) {
 
 // activePriority returns the priority of an active instance, plus one if it is promoted.
 func activePriority(h *cib.ResourceHistory, priorities map[string]int) int {
-	op, priority := instance.Of(h).Latest(), priorities[cib.BaseID(h.ID)]
-	if op == nil || op.Operation == resources.Stop {
-		return 0
+	f, priority := instance.Of(h), priorities[cib.BaseID(h.ID)]
+	state := instance.Stopped
+	if op := f.Pending; op != nil && op.Operation != resources.Start && op.Operation != resources.Monitor && op.Operation != resources.Stop {
+		state = instance.Started // the other operations run only on an active instance
+	} else if op == nil && f.Last != nil && f.Last.Operation != resources.MigrateTo {
+		state = instance.StateAfter(f.Last)
 	}
-	if op.OpStatus == strconv.Itoa(cib.OpPending) {
-		if op.Operation == resources.Start || op.Operation == resources.Monitor {
-			return 0
-		}
-		return priority // the other operations run only on an active instance
-	}
-	rc, err := strconv.Atoi(op.RC)
-	if err != nil || op.Operation == resources.MigrateTo {
-		return 0
-	}
-	code := resources.ExitCode(rc)
-	running := code == resources.OK || code == resources.Degraded
-	promoted := code == resources.RunningPromoted || code == resources.DegradedPromoted || running && op.Operation == resources.Promote
 	switch {
-	case promoted && priority > 0:
+	case state == instance.Promoted && priority > 0:
 		return priority + 1
-	case promoted || running:
+	case state == instance.Promoted || state == instance.Started:
 		return priority
 	}
 	return 0

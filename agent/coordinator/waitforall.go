@@ -19,18 +19,12 @@ func comesUp(c *cib.CIB, v membership.View) bool {
 
 // awaited names the nodes for which a cluster that comes up waits: members by what is committed, and not heard. One that was
 // let go in good order, or confirmed fenced, is not among them.
-func awaited(c *cib.CIB, v membership.View) []string {
+func awaited(c *cib.CIB, v membership.View) (out []string) {
 	if c == nil || !settings.WaitForAll(c) {
 		return nil
 	}
-	var out []string
 	for _, n := range c.Configuration.Nodes {
-		st := c.NodeState(n.ID)
-		if !isMemberType(n) || !settings.InMembership(st) {
-			continue
-		}
-		heard := slices.ContainsFunc(v.Members, func(m membership.Member) bool { return m.ID == n.ID && m.Status == membership.Alive })
-		if !heard {
+		if isMemberType(n) && settings.InMembership(c.NodeState(n.ID)) && !heard(v, c, n.Uname) {
 			out = append(out, n.Uname)
 		}
 	}
