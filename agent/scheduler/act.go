@@ -40,7 +40,9 @@ func (w *world) actPrimitive(r *rsc) {
 	stay := n != nil && r.isRunningOn(n) && r.role >= roleStarted
 	multi := r.activeTwice()
 	if len(r.running) > 1 && r.partialTo != nil {
-		w.actPartial(r)
+		if r.assigned != r.partialTo { // the migration is given up
+			r.partialTo, r.partialFrom = nil, nil
+		}
 		stay = false
 	}
 	restart := stay && w.mustRestart(r, n, multi)
@@ -233,12 +235,8 @@ func (w *world) orderPrimitive(r *rsc) {
 		}
 	}
 	for _, promote := range promotes {
-		for _, start := range starts {
-			w.order(start, promote, needsFirst)
-		}
-		for _, demote := range demotes {
-			w.order(demote, promote, 0)
-		}
+		w.orderBefore(starts, promote, needsFirst)
+		w.orderBefore(demotes, promote, 0)
 	}
 	w.orderProbes(r, starts)
 }
@@ -259,9 +257,7 @@ func (w *world) orderProbes(r *rsc, starts []*action) {
 			continue
 		}
 		probe := w.existing(r, taskMonitor, n)
-		for _, start := range starts {
-			w.order(probe, start, flags)
-		}
+		w.orderAfter(probe, starts, flags)
 	}
 }
 
@@ -270,32 +266,19 @@ func (w *world) actReload(r *rsc, n *node, start *action) {
 	a := w.action(r, taskReload, n, 0)
 	w.needOp(a, "its parameters changed")
 	w.order(start, a, 0)
-	for _, p := range w.beforeAll(r, taskStop) {
-		if p.task == taskMonitor {
-			w.order(p, a, 0)
-		}
-	}
+	w.orderBefore(r.acting(taskMonitor), a, 0)
 	a.unless = start
 }
 
 // beforeAll lists what must be over before one can rely on a resource having stopped: its stops, and the probes that
 // tell whether there is anything to stop.
-func (w *world) beforeAll(r *rsc, task string) []*action {
-	list := r.acting(task)
-	if task != taskStop || !r.primitive() {
-		return list
-	}
-	for _, a := range r.acts {
-		if a.task == taskMonitor && a.interval == 0 {
-			list = append(list, a)
-		}
-	}
-	return list
+func (w *world) beforeAll(r *rsc) []*action {
+	return append(r.acting(taskStop), r.acting(taskMonitor)...)
 }
 
 // orderStop puts the stop of first (and its probes) before then.
 func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
-	for _, a := range w.beforeAll(first, taskStop) {
+	for _, a := range w.beforeAll(first) {
 		if a.task == taskMonitor {
 			kept := flags & sameNode
 			if flags&forcesFirst != 0 && a.node.pending && a.node.expectedUp { // a member that has lost its session may run it: wait until it is back or fenced
@@ -358,9 +341,7 @@ func (w *world) actGroup(r *rsc) {
 func (w *world) probeBeforeLater(before []*rsc, k *rsc) {
 	for _, stop := range k.acting(taskStop) {
 		for _, l := range before {
-			for _, p := range l.acting(taskMonitor) {
-				w.order(p, stop, 0)
-			}
+			w.orderBefore(l.acting(taskMonitor), stop, 0)
 		}
 	}
 }
@@ -372,28 +353,16 @@ func (w *world) wrap(r, k *rsc, task, done string, flags edgeFlag) {
 	if collective(k) {
 		kidEnd = done
 	}
-	for _, a := range k.acting(kidTask) {
-		w.order(begin, a, forcesFirst|upward)
-	}
-	for _, a := range k.acting(kidEnd) {
-		w.order(a, end, forcesThen|upward|flags)
-	}
+	w.orderAfter(begin, k.acting(kidTask), forcesFirst|upward)
+	w.orderBefore(k.acting(kidEnd), end, forcesThen|upward|flags)
 	if task == taskStop && k.primitive() {
-		for _, a := range w.beforeAll(k, taskStop) {
-			if a.task == taskMonitor {
-				w.order(a, end, 0)
-			}
-		}
+		w.orderBefore(k.acting(taskMonitor), end, 0)
 	}
 }
 
 // orderMembers orders a group member after the one before it, and the other way round for stops.
 func (w *world) orderMembers(prev, k *rsc, promotable bool) {
-	for _, a := range prev.acting(taskStart) {
-		for _, b := range k.acting(taskStart) {
-			w.order(a, b, needsFirst|forcesThen)
-		}
-	}
+	w.orderEach(prev.acting(taskStart), k.acting(taskStart), needsFirst|forcesThen)
 	if len(prev.acting(taskStart)) == 0 {
 		for _, b := range k.acting(taskStart) {
 			b.block(prev.id + " cannot run")
@@ -404,25 +373,13 @@ func (w *world) orderMembers(prev, k *rsc, promotable bool) {
 	}
 	if !prev.active(false) && k.active(false) && !k.blocked {
 		// What runs above a gap has to stop before the gap is filled.
-		for _, a := range k.acting(taskStop) {
-			for _, b := range prev.acting(taskStart) {
-				w.order(a, b, forcesFirst)
-			}
-		}
+		w.orderEach(k.acting(taskStop), prev.acting(taskStart), forcesFirst)
 	}
 	if !promotable {
 		return
 	}
-	for _, a := range prev.acting(taskPromote) {
-		for _, b := range k.acting(taskPromote) {
-			w.order(a, b, needsFirst|forcesThen)
-		}
-	}
-	for _, a := range k.acting(taskDemote) {
-		for _, b := range prev.acting(taskDemote) {
-			w.order(a, b, forcesFirst)
-		}
-	}
+	w.orderEach(prev.acting(taskPromote), k.acting(taskPromote), needsFirst|forcesThen)
+	w.orderEach(k.acting(taskDemote), prev.acting(taskDemote), forcesFirst)
 }
 
 // pairs makes the marks around promotion and demotion.

@@ -237,11 +237,23 @@ func (w *world) order(first, then *action, flags edgeFlag) {
 	then.in = append(then.in, e)
 }
 
-func (w *world) orderEach(firsts, thens []*action) {
+// orderBefore puts several actions before one.
+func (w *world) orderBefore(firsts []*action, then *action, flags edgeFlag) {
 	for _, first := range firsts {
-		for _, then := range thens {
-			w.order(first, then, 0)
-		}
+		w.order(first, then, flags)
+	}
+}
+
+// orderAfter puts several actions after one.
+func (w *world) orderAfter(first *action, thens []*action, flags edgeFlag) {
+	for _, then := range thens {
+		w.order(first, then, flags)
+	}
+}
+
+func (w *world) orderEach(firsts, thens []*action, flags edgeFlag) {
+	for _, first := range firsts {
+		w.orderAfter(first, thens, flags)
 	}
 }
 

@@ -353,7 +353,7 @@ func (w *world) actReplica(r *rsc, p *replica) {
 		}
 	}
 	if p.ip != nil {
-		w.orderEach([]*action{start}, p.ip.acting(taskStart))
+		w.orderEach([]*action{start}, p.ip.acting(taskStart), 0)
 	}
 	for _, a := range p.container.acting(taskStop) {
 		w.order(stop, a, forcesFirst|upward)
@@ -379,11 +379,7 @@ func (w *world) orderReplicasAfterProbes(b *bundleSpec) {
 		if p.inst != nil {
 			p.inst.leaves(func(l *rsc) { ends = append(append(ends, l.acting(taskDemote)...), l.acting(taskStop)...) })
 		}
-		for _, probe := range probes {
-			for _, a := range append(ends, starts...) {
-				w.order(probe, a, 0)
-			}
-		}
+		w.orderEach(probes, append(ends, starts...), 0)
 	}
 }
 

@@ -453,16 +453,10 @@ func (w *world) orderInstances() {
 func (w *world) orderInTurn(kids []*rsc, task string) {
 	var before []*action
 	for _, k := range kids {
-		now := slices.DeleteFunc(k.acting(task), func(a *action) bool { return !a.done() })
-		if len(now) == 0 {
-			continue
+		if now := slices.DeleteFunc(k.acting(task), func(a *action) bool { return !a.done() }); len(now) > 0 {
+			w.orderEach(before, now, 0)
+			before = endsOfInstance(k, task)
 		}
-		for _, a := range before {
-			for _, b := range now {
-				w.order(a, b, 0)
-			}
-		}
-		before = endsOfInstance(k, task)
 	}
 }
 
@@ -481,11 +475,7 @@ func (w *world) interleave(o *ordering) bool {
 			w.interleaveOne(o, t, b)
 		}
 	}
-	for _, a := range w.endsOf(o.first, o.firstTask) {
-		for _, b := range w.beginsOf(o.then, o.thenTask) {
-			w.order(a, b, 0)
-		}
-	}
+	w.orderEach(w.endsOf(o.first, o.firstTask), w.beginsOf(o.then, o.thenTask), 0)
 	return true
 }
 
@@ -574,9 +564,7 @@ func (w *world) minimumGate(o *ordering) *action {
 	g := w.actionVariant(nil, "clone-one-or-more:"+o.id, nil, 0, o.firstTask+o.then.id)
 	g.pseudo, g.kind, g.key, g.minimum = true, "pseudo", "clone-one-or-more:"+o.id, least
 	for _, k := range c.instances() {
-		for _, a := range endsOfInstance(k, o.firstTask) {
-			w.order(a, g, anyOf)
-		}
+		w.orderBefore(endsOfInstance(k, o.firstTask), g, anyOf)
 	}
 	return g
 }

@@ -36,7 +36,7 @@ func (r *rsc) parentWith() []*colocation {
 			}
 			break
 		}
-		list := append(append([]*colocation{}, p.with...), p.parentWith()...)
+		list := slices.Concat(p.with, p.parentWith())
 		for _, k := range p.kids[1:] {
 			for _, c := range k.with {
 				if c.id != groupMembers && c.mandatory() {
@@ -56,21 +56,13 @@ func (r *rsc) parentWith() []*colocation {
 		}
 		return list
 	}
-	return append(append([]*colocation{}, p.with...), p.parentWith()...)
+	return slices.Concat(p.with, p.parentWith())
 }
 
 // afterUnmanaged tells whether a member before r is not managed: that one stays wherever it is, so that what follows it has
 // to obey the colocations of the group itself.
 func afterUnmanaged(g, r *rsc) bool {
-	for _, k := range g.kids {
-		if k == r {
-			return false
-		}
-		if !k.managed {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g.kids[:slices.Index(g.kids, r)], func(k *rsc) bool { return !k.managed })
 }
 
 // dependentList returns the colocations in which r is the primary, those of what holds it included.
@@ -106,7 +98,7 @@ func (r *rsc) parentDependents() []*colocation {
 		}
 		return list
 	}
-	return append(append([]*colocation{}, p.dependents...), p.parentDependents()...)
+	return slices.Concat(p.dependents, p.parentDependents())
 }
 
 // groupMembers is the ID of the colocations within groups.

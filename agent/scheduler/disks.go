@@ -55,11 +55,7 @@ func (w *world) orderReaders() {
 		}
 	}
 	for _, d := range slices.Sorted(maps.Keys(starts)) {
-		for _, start := range starts[d] {
-			for _, probe := range probes[d] {
-				w.order(probe, start, 0)
-			}
-		}
+		w.orderEach(probes[d], starts[d], 0)
 	}
 }
 

@@ -137,14 +137,12 @@ func (w *world) awaitUnprobed(r *rsc, n *node, then *action) {
 		flags = guards
 	}
 	if c := n.conn.container; c != nil {
-		firsts = w.beforeAll(c, taskStop)
+		firsts = w.beforeAll(c)
 	}
 	if !n.online {
 		firsts = append(firsts, n.conn.acting(taskMonitor)...)
 	}
-	for _, first := range firsts {
-		w.order(first, then, flags)
-	}
+	w.orderBefore(firsts, then, flags)
 }
 
 // protects reports whether safety rule 1 or 2 needs an ordering, or an action could not reach its node without it. Of the fencings, only that of a

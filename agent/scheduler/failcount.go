@@ -20,11 +20,9 @@ type failures struct {
 // rawFailures sums the fail counts that a node's attributes hold for an instance: of one operation when task is given.
 func rawFailures(r *rsc, n *node, task string) failures {
 	var f failures
-	names := map[string]bool{r.base: true}
-	if r.number >= 0 || r.inClone() != nil {
-		if c := r.inClone(); c != nil && c.clone.unique {
-			names = map[string]bool{r.id: true}
-		}
+	own := r.base
+	if r.inClone() != nil {
+		own = r.historyName()
 	}
 	for name, value := range n.attrs {
 		kind, rest, ok := cutFailAttr(name)
@@ -32,8 +30,8 @@ func rawFailures(r *rsc, n *node, task string) failures {
 			continue
 		}
 		who, op, perOp := strings.Cut(rest, "#")
-		if !names[who] {
-			if b, num := splitInstance(who); num < 0 || !names[b] || r.removed {
+		if who != own {
+			if b, num := splitInstance(who); num < 0 || b != own || r.removed {
 				continue
 			}
 		}
@@ -66,7 +64,7 @@ func cutFailAttr(name string) (kind, rest string, ok bool) {
 func (w *world) effective(r *rsc, n *node) failures {
 	f := rawFailures(r, n, "")
 	if f.count > 0 && r.failTimeout > 0 && f.last > 0 && !w.blockingFailure(r, n) {
-		due := unixTime(f.last).Add(time.Duration(r.failTimeout) * time.Millisecond)
+		due := r.expiryOf(f.last)
 		if !w.now.Before(due) {
 			f.count = 0
 		} else {
@@ -74,6 +72,11 @@ func (w *world) effective(r *rsc, n *node) failures {
 		}
 	}
 	return f
+}
+
+// expiryOf returns when failure-timeout ends for a failure at a Unix time.
+func (r *rsc) expiryOf(failed int64) time.Time {
+	return unixTime(failed).Add(time.Duration(r.failTimeout) * time.Millisecond)
 }
 
 // blockingFailure tells whether the history holds a failure that never expires: its on-fail is block, or it is a stop that lasts.
@@ -105,9 +108,9 @@ func (w *world) expire(k *record) {
 	if last == 0 {
 		return
 	}
-	due := unixTime(last).Add(time.Duration(r.failTimeout) * time.Millisecond)
-	counted := rawFailures(r, k.node, "").count > 0
-	if counted && w.onFailText(r, k.task, k.interval) == "block" {
+	due := r.expiryOf(last)
+	f := rawFailures(r, k.node, "")
+	if f.count > 0 && w.onFailText(r, k.task, k.interval) == "block" {
 		return
 	}
 	if w.now.Before(due) {
@@ -117,25 +120,13 @@ func (w *world) expire(k *record) {
 	if k.status == cib.OpDone || w.mustFenceFirst(k) {
 		return
 	}
-	if counted && w.effectiveYet(r, k.node) > 0 {
+	if f.count > 0 && (f.last == 0 || w.now.Before(r.expiryOf(f.last))) {
 		return // a later failure keeps this one alive
 	}
 	if k.task == taskMonitor && (k.rc == rcNotRunning || k.rc == rcPromoted || k.rc == rcOK) && k.interval == 0 {
 		return
 	}
 	k.expired = true
-}
-
-// effectiveYet is the effective fail count while the history is still being read.
-func (w *world) effectiveYet(r *rsc, n *node) int {
-	f := rawFailures(r, n, "")
-	if f.count > 0 && f.last > 0 {
-		due := unixTime(f.last).Add(time.Duration(r.failTimeout) * time.Millisecond)
-		if !w.now.Before(due) {
-			return 0
-		}
-	}
-	return f.count
 }
 
 // applyThresholds bans instances from nodes where they have failed too often.
@@ -196,20 +187,14 @@ func (r *rsc) ignoresFailure(n *node) bool {
 }
 
 func (w *world) banFailed(r *rsc, n *node, why string) {
-	target := r
-	if c := r.inClone(); c != nil && !c.clone.unique {
-		target = c
-	}
-	if target.bannedFor == nil {
-		target.bannedFor = map[*node]bool{}
-	}
-	target.banWhy(n, why)
 	r.banWhy(n, why)
-	if target.bannedFor[n] {
-		return
+	if r.exchangeable() {
+		r = r.inClone()
 	}
-	target.bannedFor[n] = true
-	target.spread(n, banned)
+	if !r.bannedFor.has(n) {
+		r.bannedFor.add(n)
+		w.banInstance(r, n, why)
+	}
 }
 
 // clearFailures forgets the failures of an instance on a node where they mean nothing any more.
@@ -223,16 +208,12 @@ func (w *world) clearFailures(r *rsc, n *node) {
 	a.runnable = true
 	w.needOp(a, why)
 	if r.removed {
-		for _, stop := range r.acting(taskStop) {
-			w.order(a, stop, yields)
-		}
+		w.orderAfter(a, r.acting(taskStop), yields)
 	} else if r.failedOn[n] && !isRemoteAgent(r.agent) {
 		w.order(w.existing(r, taskStop, n), a, needsFirst) // until then, the failure is the only reason to recover it
 	}
 	if r.isRemote {
-		for _, start := range r.acting(taskStart) {
-			w.order(a, start, 0)
-		}
+		w.orderAfter(a, r.acting(taskStart), 0)
 	}
 }
 

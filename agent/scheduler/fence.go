@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"slices"
 	"sort"
 	"strings"
 
@@ -79,28 +80,19 @@ func (w *world) eachFence() func(yield func(*node, *action) bool) {
 // fenceDelay is how long to wait before fencing a node (priority-fencing-delay): where the cluster is split in halves, the
 // half with the more important resources shall win, so it is shot at later.
 func (w *world) fenceDelay(n *node) int64 {
-	if w.opts.priorityDelayMS <= 0 || n.remote() {
+	if w.opts.priorityDelayMS <= 0 || n.kind != kindMember {
 		return 0
 	}
-	members, up := 0, 0
-	top, low := 0, 0
+	var priorities []int
+	up := 0
 	for _, m := range w.nodes {
-		if m.kind != kindMember {
-			continue
-		}
-		members++
-		if m.online && !m.unclean {
-			up++
-		}
-		p := m.importance()
-		if members == 1 || p > top {
-			top = p
-		}
-		if members == 1 || p < low {
-			low = p
+		if m.kind == kindMember {
+			if priorities = append(priorities, m.importance()); !m.lost() {
+				up++
+			}
 		}
 	}
-	if up > members/2 || top == low || n.importance() < top {
+	if own := n.importance(); up > len(priorities)/2 || own < slices.Max(priorities) || own == slices.Min(priorities) {
 		return 0
 	}
 	return w.opts.priorityDelayMS
@@ -144,11 +136,7 @@ func (w *world) clearAfter(conn *rsc, fence *action) {
 
 // orderFences fences one node after the other by name where that is asked for, and the coordinator's own node last.
 func (w *world) orderFences(ordinary, own []*action) {
-	for _, a := range ordinary {
-		for _, b := range own {
-			w.order(a, b, 0)
-		}
-	}
+	w.orderEach(ordinary, own, 0)
 	if w.opts.concurrentFence {
 		return
 	}
@@ -197,9 +185,7 @@ func (w *world) settleFenced(n *node, fence *action) {
 		}
 		w.startsAfter(r, n, fence)
 		if r.agent.Class != "stonith" && r.isRunningOn(n) {
-			for _, stop := range r.acting(taskStop) {
-				w.order(fence, stop, 0) // a copy on a node that is well serves until the other one has ended
-			}
+			w.orderAfter(fence, r.acting(taskStop), 0) // a copy on a node that is well serves until the other one has ended
 		}
 	}
 	w.collectivesAfter(n, fence)
@@ -312,11 +298,9 @@ func (w *world) leaveLast(leaving []*action) {
 		if b.node.id != w.cib.Header.DCUUID {
 			continue
 		}
-		for _, a := range leaving {
-			w.order(a, b, 0)
-		}
-		for _, a := range w.eachFence() {
-			w.order(a, b, 0)
+		w.orderBefore(leaving, b, 0)
+		for _, fence := range w.eachFence() {
+			w.order(fence, b, 0)
 		}
 	}
 }

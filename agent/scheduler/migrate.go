@@ -298,7 +298,7 @@ func (w *world) actMigrations() {
 func (w *world) actMigration(r *rsc) {
 	to := r.assigned
 	from := r.current()
-	if r.partialTo != nil && r.partialTo == to {
+	if r.partialTo == to {
 		from = r.partialFrom
 	}
 	stop, start := w.existing(r, taskStop, from), w.existing(r, taskStart, to)
@@ -309,7 +309,7 @@ func (w *world) actMigration(r *rsc) {
 	mf := w.action(r, taskMigrateFrom, to, 0)
 	mf.require("it migrates live from " + from.name)
 	var first *action
-	if !(r.partialTo == to && r.partialTo != nil) {
+	if r.partialTo != to {
 		mt := w.action(r, taskMigrateTo, from, 0)
 		mt.require("it migrates live to " + to.name)
 		w.order(mt, mf, needsFirst|halves)
@@ -358,11 +358,7 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 			continue
 		}
 		if f.rsc != nil && f.rsc.migrating && f.task == taskStart {
-			if m := w.existing(f.rsc, taskMigrateFrom, f.rsc.assigned); m != nil {
-				w.order(m, first, 0)
-			} else {
-				w.pendingFollow(f.rsc, first)
-			}
+			w.pendingFollow(f.rsc, first)
 			continue
 		}
 		w.order(f, first, 0)
@@ -398,14 +394,6 @@ func (r *rsc) inheritedStartInputs() (out []*edge) {
 func (w *world) pendingFollow(f *rsc, first *action) {
 	m := w.action(f, taskMigrateFrom, f.assigned, 0)
 	w.order(m, first, 0)
-}
-
-// actPartial continues a migration of which the source's half is done, or gives it up.
-func (w *world) actPartial(r *rsc) {
-	if r.assigned == r.partialTo {
-		return
-	}
-	r.partialTo, r.partialFrom = nil, nil
 }
 
 // endPartial abandons a migration without a migrate_from if its source is lost, its target has failed, or its agent has changed. The state on

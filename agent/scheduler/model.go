@@ -256,7 +256,7 @@ type rsc struct {
 	noted                  []int  // scores when it was placed
 	prospects              []int  // instance of a promotable clone: see notePromotionProspects
 	noPromotion            string // clone: why nothing in it may be promoted
-	bannedFor              map[*node]bool
+	bannedFor              nodeSet
 	otherAgent             []*node                  // nodes with history of another agent
 	formerAgent            cib.Agent                // the agent that left it
 	reschedule             map[*node]map[int64]bool // recurring operations whose parameters have changed

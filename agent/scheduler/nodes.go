@@ -291,10 +291,8 @@ func (w *world) applyHealth() {
 }
 
 func (r *rsc) healthAt(n *node, score int) {
-	if _, ok := r.meta["allow-unhealthy-nodes"]; ok {
-		if yes, _ := cib.ParseBool(r.meta["allow-unhealthy-nodes"]); yes {
-			return
-		}
+	if yes, _ := cib.ParseBool(r.meta["allow-unhealthy-nodes"]); yes {
+		return
 	}
 	r.addAt(n, score)
 	for _, k := range r.kids {
@@ -302,44 +300,26 @@ func (r *rsc) healthAt(n *node, score int) {
 	}
 }
 
-func (w *world) healthScore(n *node) int {
+func (w *world) healthScore(n *node) (sum int) {
 	o := &w.opts
-	sum, worst, any := 0, 0, false
 	for name, v := range n.attrs {
 		if !strings.HasPrefix(name, "#health") {
 			continue
 		}
-		score, known := w.healthScoreOf(v)
+		if o.health == "migrate-on-red" && v == "red" || o.health == "only-green" && (v == "red" || v == "yellow") {
+			return banned
+		}
+		score, known := o.healthScores[v]
 		if !known {
 			score, _ = cib.ParseScore(v)
 		}
 		sum = add(sum, score)
-		if !any || score < worst {
-			worst, any = score, true
-		}
 	}
 	switch o.health {
-	case "migrate-on-red":
-		for name, v := range n.attrs {
-			if strings.HasPrefix(name, "#health") && v == "red" {
-				return banned
-			}
-		}
-	case "only-green":
-		for name, v := range n.attrs {
-			if strings.HasPrefix(name, "#health") && (v == "red" || v == "yellow") {
-				return banned
-			}
-		}
 	case "progressive":
 		return add(sum, o.healthBase)
 	case "custom":
 		return sum
 	}
 	return 0
-}
-
-func (w *world) healthScoreOf(v string) (int, bool) {
-	s, ok := w.opts.healthScores[v]
-	return s, ok
 }

@@ -182,8 +182,8 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	w.order(a, p.posOK, 0)
 	if p.task == taskStop {
 		p.told = append(p.told, a)
-		for _, x := range w.eachFence() {
-			w.order(x, a, 0)
+		for _, fence := range w.eachFence() {
+			w.order(fence, a, 0)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -69,13 +70,7 @@ func (w *world) unpackOrder(c *cib.Order) {
 		w.orderSets(c, s)
 		return
 	}
-	s.firstTask, s.thenTask = c.FirstAction, c.ThenAction
-	if s.firstTask == "" {
-		s.firstTask = taskStart
-	}
-	if s.thenTask == "" {
-		s.thenTask = s.firstTask
-	}
+	s.firstTask, s.thenTask = cmp.Or(c.FirstAction, taskStart), cmp.Or(c.ThenAction, c.FirstAction, taskStart)
 	firsts, thens := w.lookup(c.First, c.ID), w.lookup(c.Then, c.ID)
 	for _, f := range firsts {
 		for _, t := range thens {
@@ -179,12 +174,7 @@ func (w *world) orderSets(c *cib.Order, s orderSpec) {
 	}
 }
 
-func setTask(m *setMembers) string {
-	if m.action != "" {
-		return strings.ToLower(m.action)
-	}
-	return taskStart
-}
+func setTask(m *setMembers) string { return cmp.Or(strings.ToLower(m.action), taskStart) }
 
 func (w *world) orderWithin(s orderSpec, m *setMembers) {
 	s.firstTask, s.thenTask = setTask(m), setTask(m)

@@ -25,11 +25,7 @@ func (w *world) orderAll() {
 func (w *world) orderAcross(o *ordering, gap *rsc, gaps map[*rsc][]*ordering, seen map[*rsc]bool) {
 	seen[gap] = true
 	for _, next := range gaps[gap] {
-		for _, a := range w.endsOf(o.first, o.firstTask) {
-			for _, b := range w.beginsOf(next.then, next.thenTask) {
-				w.order(a, b, yields)
-			}
-		}
+		w.orderEach(w.endsOf(o.first, o.firstTask), w.beginsOf(next.then, next.thenTask), yields)
 		if !seen[next.then] {
 			w.orderAcross(o, next.then, gaps, seen)
 		}
@@ -47,21 +43,15 @@ func (w *world) expandOrdering(o *ordering) {
 	}
 	switch {
 	case o.gateThen != nil:
-		for _, a := range w.endsOf(o.first, o.firstTask) {
-			w.order(a, o.gateThen, anyOf)
-		}
+		w.orderBefore(w.endsOf(o.first, o.firstTask), o.gateThen, anyOf)
 		return
 	case o.gate != nil:
-		for _, b := range w.beginsOf(o.then, o.thenTask) {
-			w.order(o.gate, b, o.flags)
-		}
+		w.orderAfter(o.gate, w.beginsOf(o.then, o.thenTask), o.flags)
 		return
 	}
 	if o.firstTask == taskStart || o.firstTask == taskPromote {
 		if gate := w.minimumGate(o); gate != nil {
-			for _, b := range w.beginsOf(o.then, o.thenTask) {
-				w.order(gate, b, needsFirst)
-			}
+			w.orderAfter(gate, w.beginsOf(o.then, o.thenTask), needsFirst)
 			return
 		}
 	}
@@ -74,26 +64,12 @@ func (w *world) expandOrdering(o *ordering) {
 		firsts = w.placeholder(o)
 	}
 	for _, b := range thens {
-		for _, a := range firsts {
-			w.order(a, b, o.flags)
-		}
+		w.orderBefore(firsts, b, o.flags)
 		if o.firstTask == taskStop && o.first.primitive() {
 			w.orderStop(o.first, b, o.flags)
 		}
 		if o.firstTask == taskStop && o.thenTask == taskStop && o.first.kind == cib.KindGroup {
-			w.orderMemberProbes(o.first, b)
-		}
-	}
-}
-
-// orderMemberProbes puts the probes of a group's members before a stop that follows the group's. If no member is known to be active, the
-// group's own stop is not part of the transition, and orders nothing.
-func (w *world) orderMemberProbes(group *rsc, stop *action) {
-	for _, k := range group.kids {
-		for _, a := range w.beforeAll(k, taskStop) {
-			if a.task == taskMonitor {
-				w.order(a, stop, 0)
-			}
+			w.orderBefore(leafActions(o.first, taskMonitor), b, 0) // the group's own stop orders nothing if no member is known to be active
 		}
 	}
 }
@@ -101,25 +77,20 @@ func (w *world) orderMemberProbes(group *rsc, stop *action) {
 // endsOf are the actions whose completion means that the task of a resource is complete.
 func (w *world) endsOf(r *rsc, task string) []*action {
 	if collective(r) {
-		if end := ending(task); end != "" {
-			if a := w.existing(r, end, nil); a != nil {
-				return []*action{a}
-			}
-		}
-		return nil
+		task = ending(task)
 	}
-	return r.acting(task)
+	return w.beginsOf(r, task)
 }
 
 // beginsOf are the actions with which the task of a resource begins.
 func (w *world) beginsOf(r *rsc, task string) []*action {
-	if collective(r) {
-		if a := w.existing(r, task, nil); a != nil {
-			return []*action{a}
-		}
-		return nil
+	if !collective(r) {
+		return r.acting(task)
 	}
-	return r.acting(task)
+	if a := w.existing(r, task, nil); a != nil {
+		return []*action{a}
+	}
+	return nil
 }
 
 func ending(task string) string {
@@ -183,9 +154,7 @@ func (w *world) apart(first *rsc, firstRole role, then *rsc, thenRole role) {
 					w.orderStop(first, b, sameNode)
 					continue
 				}
-				for _, a := range w.endsOf(first, end) {
-					w.order(a, b, sameNode)
-				}
+				w.orderBefore(w.endsOf(first, end), b, sameNode)
 			}
 		}
 	}
@@ -220,9 +189,7 @@ func (w *world) followBlocked() {
 				if !l.managed || leftWith(c.pri, l) {
 					return
 				}
-				for _, b := range l.acting(depTask) {
-					w.order(a, b, needsFirst|hidden)
-				}
+				w.orderAfter(a, l.acting(depTask), needsFirst|hidden)
 			})
 		}
 	}

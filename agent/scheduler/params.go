@@ -207,9 +207,7 @@ func (w *world) forget(r *rsc, n *node, why string) {
 			w.order(stop, a, 0)
 		}
 	}
-	for _, start := range r.acting(taskStart) {
-		w.order(a, start, 0)
-	}
+	w.orderAfter(a, r.acting(taskStart), 0)
 	if c := r.inClone(); c != nil && r.filler {
 		w.order(w.action(c, taskStopped, nil, 0), a, 0)
 	}

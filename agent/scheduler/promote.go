@@ -80,12 +80,7 @@ func (w *world) promotionKnown(l *rsc, n *node) bool {
 
 // knownNowhere tells whether nothing at all is known of a clone yet: then what somebody set on purpose counts.
 func knownNowhere(l *rsc) bool {
-	for _, k := range l.inClone().kids {
-		if x := leafOf(k, l.base); x != nil && x.known != nil {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(l.likes(), func(x *rsc) bool { return x.known != nil })
 }
 
 // promoteInstances decides which instances of a clone are promoted. Unless scores is nil, it replaces the clone's node scores.
@@ -206,10 +201,7 @@ func setNext(k *rsc, ro role) {
 }
 
 func (w *world) leaveUnpromoted(k *rsc) {
-	if k.next > roleUnpromoted {
-		setNext(k, roleUnpromoted)
-	}
-	if k.next == roleStarted {
+	if k.next == rolePromoted || k.next == roleStarted {
 		setNext(k, roleUnpromoted)
 	}
 }

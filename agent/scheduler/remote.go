@@ -299,9 +299,7 @@ func (w *world) orderGuestProbes() {
 			if p.task != taskMonitor || p.interval != 0 || r.container.migrating {
 				continue
 			}
-			for _, s := range r.container.acting(taskStart) {
-				w.order(s, p, needsFirst)
-			}
+			w.orderBefore(r.container.acting(taskStart), p, needsFirst)
 		}
 		for _, stop := range r.acting(taskStop) {
 			for _, s := range r.container.acting(taskStart) {
@@ -345,12 +343,8 @@ func (w *world) orderInGuest(a *action) {
 	c := conn.container
 	switch a.task {
 	case taskStart, taskPromote:
-		for _, s := range c.acting(taskStart) {
-			w.order(s, a, needsFirst|forcesThen)
-		}
-		for _, s := range conn.acting(taskStart) {
-			w.order(s, a, needsFirst|forcesThen)
-		}
+		w.orderBefore(c.acting(taskStart), a, needsFirst|forcesThen)
+		w.orderBefore(conn.acting(taskStart), a, needsFirst|forcesThen)
 		w.leaveForRemote(a)
 	case taskStop, taskDemote:
 		if c.failedUnder(conn) {
@@ -377,9 +371,7 @@ func (w *world) leaveForRemote(start *action) {
 		moves := l == start.rsc || l.exchangeable() && !inBundle(l) && l.assigned == nil
 		for _, a := range slices.Concat(l.acting(taskStop), l.acting(taskDemote)) {
 			if a.node != start.node && (a.task == taskStop && moves || a.task == taskDemote && start.task == taskPromote && !inBundle(l)) {
-				for _, s := range start.node.conn.acting(taskStart) {
-					w.order(s, a, yields)
-				}
+				w.orderBefore(start.node.conn.acting(taskStart), a, yields)
 			}
 		}
 	}
@@ -422,9 +414,7 @@ func (w *world) orderBehindConnection(a *action) {
 	state := w.stateOf(a.node)
 	switch a.task {
 	case taskStart, taskPromote:
-		for _, s := range conn.acting(taskStart) {
-			w.order(s, a, needsFirst)
-		}
+		w.orderBefore(conn.acting(taskStart), a, needsFirst)
 		w.leaveForRemote(a)
 	case taskStop, taskDemote:
 		if host := conn.current(); conn.failed && !w.opts.fencing && host != nil && !host.lost() && !a.rsc.stale.has(a.node) {
@@ -444,9 +434,7 @@ func (w *world) orderBehindConnection(a *action) {
 				}
 			}
 		case connectionRecovered:
-			for _, s := range conn.acting(taskStart) {
-				w.order(s, a, needsFirst)
-			}
+			w.orderBefore(conn.acting(taskStart), a, needsFirst)
 		case connectionFailed:
 			if conn.next == roleStopped {
 				return // there is nothing to wait for: what runs there ends with the fencing
@@ -498,7 +486,7 @@ func (w *world) actGuestFences() {
 			continue
 		}
 		a := w.fence(n, "reboot", n.uncleanWhy)
-		for _, s := range w.beforeAll(n.conn.container, taskStop) {
+		for _, s := range w.beforeAll(n.conn.container) {
 			if s.task == taskStop && w.fences[s.node] == nil {
 				w.order(s, a, forcesFirst) // an unmanaged container does not stop, so its guest does not end
 			}

@@ -329,12 +329,11 @@ func (r *rsc) likes() []*rsc {
 
 // banInstance forbids a node to an instance; for an anonymous clone to all of them.
 func (w *world) banInstance(r *rsc, n *node, why string) {
-	target := r
-	if c := r.inClone(); c != nil && !c.clone.unique {
-		target = c
+	if r.exchangeable() {
+		r = r.inClone()
 	}
-	target.spread(n, banned)
-	target.banWhy(n, why)
+	r.spread(n, banned)
+	r.banWhy(n, why)
 }
 
 // banWhy keeps why a node is forbidden, for the reasons.

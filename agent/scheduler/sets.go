@@ -27,35 +27,22 @@ func (w *world) unpackColocation(c *cib.Colocation) {
 		return
 	}
 	deps, pris := w.lookup(c.Resource, c.ID), w.lookup(c.With, c.ID)
-	if len(deps) == 0 || len(pris) == 0 {
-		return
-	}
 	infl, explicit := w.influence(c)
 	if len(deps) > 1 && len(pris) > 1 {
 		w.problem("constraint " + c.ID + ": only one side of a colocation may be a tag or template; it is ignored")
 		return
 	}
-	if len(deps) > 1 || len(pris) > 1 {
-		// A tag stands for each of its resources.
-		for _, d := range deps {
-			for _, p := range pris {
-				w.colocate(c.ID, score, c.NodeAttribute, d, p, parseRole(c.Role), parseRole(c.WithRole), infl, explicit)
-			}
+	// A tag stands for each of its resources.
+	for _, d := range deps {
+		for _, p := range pris {
+			w.colocate(c.ID, score, c.NodeAttribute, d, p, parseRole(c.Role), parseRole(c.WithRole), infl, explicit)
 		}
-		return
 	}
-	w.colocate(c.ID, score, c.NodeAttribute, deps[0], pris[0], parseRole(c.Role), parseRole(c.WithRole), infl, explicit)
 }
 
 func (w *world) influence(c *cib.Colocation) (value, explicit bool) {
-	if c.Influence == "" {
-		return true, false
-	}
-	b, err := cib.ParseBool(c.Influence)
-	if err != nil {
-		return true, false
-	}
-	return b, true
+	value, err := cib.ParseBool(c.Influence)
+	return value, err == nil
 }
 
 // colocate adds one pair.
