@@ -51,10 +51,10 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 	})
 }
 
-// bootedAfter reports whether n is a guest whose container has started after k, which has erased the guest's history.
+// bootedAfter reports whether n has booted after k, which has erased its history.
 func (w *world) bootedAfter(n *node, k *record) bool {
 	if n.conn == nil || n.conn.container == nil {
-		return false
+		return n.online && n.stat != nil && n.stat.Since/1000 > k.changed() && !heardOf(k.rsc, n)
 	}
 	start, _ := w.latest(n.conn.container, n.conn.container.current(), taskStart)
 	return start != nil && start.follows(k)
