@@ -48,13 +48,13 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 }
 
 // origin returns the resource that started a service which a probe has discovered: a removed one that is active on the node with the same agent
-// and parameters, reloadable ones aside.
+// and parameters, reloadable ones aside. The agent may differ if there are parameters, and all are equal.
 func origin(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, probe *cib.OpRecord) transition.Ref {
 	base, configured := cib.BaseID(resource), map[string]*cib.Resource(nil)
 	for _, h := range st.Resources {
 		at := slices.IndexFunc(h.Ops, func(op *cib.OpRecord) bool {
 			same := op.OpDigest == probe.OpDigest || op.ForceRestart != "" && op.RestartDigest == probe.RestartDigest
-			return same && h.Agent == agent && op.ID == h.ID+"_last_0" && !isStopped(op)
+			return same && (h.Agent == agent || op.OpDigest == probe.OpDigest && op.OpDigest != cib.ParametersDigest(nil)) && op.ID == h.ID+"_last_0" && !isStopped(op)
 		})
 		if at < 0 {
 			continue
