@@ -126,9 +126,9 @@ func (b backend) Fence(ctx context.Context, r api.FenceRequest) (reply api.Fence
 		case w.term == nil:
 			err = api.Errorf(api.CodeNoCoordinator, "", "no coordinator")
 		case r.Confirmed:
-			w.term.notify(coordinator.FenceConfirmed{Target: r.Node, Origin: "an operator"})
+			w.term.notify(coordinator.FenceConfirmed{Target: r.Node, Origin: "user root"})
 		default:
-			w.term.notify(coordinator.FenceAsked{Target: r.Node, Action: settings.FencingAction(w.state()), Origin: "an operator"})
+			w.term.notify(coordinator.FenceAsked{Target: r.Node, Action: settings.FencingAction(w.state()), Origin: "user root"})
 		}
 	})
 	return reply, err

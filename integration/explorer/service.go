@@ -132,8 +132,8 @@ func (w *world) hurt(x *instance, crash bool) {
 	x.service.disturbed, x.sick, x.tainted, x.crashed = true, true, true, crash
 	w.faulted = true
 	w.expectReaction(monitorRound + max(x.service.delays[delayKey{resources.Monitor, ""}], x.service.delays[delayKey{resources.Monitor, x.on.name}]))
-	if w.layout(w.state()).notifies { // a stop that is announced and then called off suspends the monitors for a minute
-		w.expectReaction(65 * time.Second)
+	if w.layout(w.state()).notifies { // a stop that is announced and then called off suspends the monitors for twice the timeout
+		w.expectReaction(105 * time.Second)
 	}
 	if crash && x.guest != "" {
 		w.machine(x.guest).powerOff("its container has crashed")
