@@ -216,7 +216,9 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	unplanned := same == nil && (!watches || op.TargetRC == rcNotRunning) // a recurring monitor changes no role, but that of the Stopped role must be canceled
 	for _, r := range instances {
 		if unplanned || r.removed {
-			h.addFrom(o.onNode[n], func(a *action) bool { return endsRole(a) && a.rsc.removed && a.rsc.agent == r.agent }) // it may be another name of r
+			h.addFrom(o.onNode[n], func(a *action) bool { // it may be another name of r
+				return endsRole(a) && (a.rsc.removed && a.rsc.agent == r.agent || serviceOf(a.rsc, n) == serviceOf(r, n))
+			})
 		}
 		if unplanned {
 			o.holdTied(h, r)
