@@ -62,8 +62,8 @@ func TestADeviceThatHangsEverywhereIsRecordedAsFailed(t *testing.T) {
 		t.Fatalf("checks: %+v", k)
 	}
 	w.sleep(time.Hour)
-	if n := len(w.fences); n < 4 || n > 15 {
-		t.Errorf("%d checks in an hour, want a few with growing pauses", n)
+	if n := len(w.fences); n < 4 || n > 25 {
+		t.Errorf("%d checks and power queries in an hour, want a few with growing pauses", n)
 	}
 }
 

@@ -27,18 +27,19 @@ type world struct {
 	graph *transition.Graph // what the next plans are; nil is an empty one
 	plans int
 
-	hold    bool // commits are kept in held until released
-	held    []Commit
-	log     []string // what the Core asked for, in order
-	sent    []Send
-	fences  []SendFence
-	acks    []Ack
-	said    []string
-	wake    time.Time
-	changes []ChangeVoters
-	placed  []scheduler.Placement // what plans say is active
-	asked   []AskRun
-	batches []SendProbes
+	dropsQueries bool // power queries are neither recorded nor answered
+	hold         bool // commits are kept in held until released
+	held         []Commit
+	log          []string // what the Core asked for, in order
+	sent         []Send
+	fences       []SendFence
+	acks         []Ack
+	said         []string
+	wake         time.Time
+	changes      []ChangeVoters
+	placed       []scheduler.Placement // what plans say is active
+	asked        []AskRun
+	batches      []SendProbes
 }
 
 func newWorld(t testing.TB, nodes ...string) *world {
@@ -99,6 +100,9 @@ func (w *world) step(ev Event) {
 		case Answered:
 			e.To(e.Run, e.Err)
 		case SendFence:
+			if w.dropsQueries && e.Order.Action == fencing.Status {
+				continue
+			}
 			w.log = append(w.log, "fence "+e.Order.Action+" "+e.Order.Target+" by "+e.Node)
 			w.fences = append(w.fences, e)
 		case OpenSession:
@@ -332,10 +336,9 @@ func TestFenceThenStart(t *testing.T) {
 func TestASuccessIsVoidForANodeThatWasGivenWorkMeanwhile(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.snap.CIB = device(w.snap.CIB)
-	w.next()
+	w.next(op(1, "start", "db", "b"), op(2, "start", "web", "c", 1))
 	w.step(FenceAsked{Target: "c", Action: "reboot", Origin: "user root"})
-	w.next(op(1, "start", "web", "c"))
-	if len(w.sent) != 1 || len(w.fences) == 0 {
+	if w.answer("db", 1, 0, cib.OpDone); len(w.sent) != 2 || len(w.fences) == 0 {
 		t.Fatalf("sent %+v, fences %+v", w.sent, w.fences)
 	}
 	o := w.fences[len(w.fences)-1].Order

@@ -11,7 +11,7 @@ import (
 func TestAFencingThatIsNoLongerPlannedIsNotRepeated(t *testing.T) {
 	for failed := range 6 {
 		w := newWorld(t, "a", "b", "c")
-		w.snap.CIB = device(w.snap.CIB)
+		w.snap.CIB, w.dropsQueries = device(w.snap.CIB), true
 		w.status("c", membership.Failed)
 		w.fenceC()
 		var last uint64 // the attempt in which the plan changed

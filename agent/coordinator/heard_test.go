@@ -59,7 +59,7 @@ func TestFailureReportForARespondingNode(t *testing.T) {
 func TestALostNodeThatIsBackIsNotFenced(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		w := newWorld(t, "a", "b", "c")
-		w.snap.CIB = device(w.snap.CIB)
+		w.snap.CIB, w.dropsQueries = device(w.snap.CIB), true
 		w.status("c", membership.Failed)
 		w.view = membership.View{Seq: w.view.Seq + 1, Members: []membership.Member{w.view.Members[0], w.view.Members[1], member("c", "boot2", "inc2")}}
 		w.view.Members[2].Since = w.now

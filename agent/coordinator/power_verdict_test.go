@@ -250,7 +250,7 @@ func TestFailedQueriesDoNotKeepAVerdictOpen(t *testing.T) {
 	w.usableAfterHeartbeat()
 	w.sleep(2 * time.Minute) // no query is answered
 	queries := len(w.fences)
-	if w.sleep(time.Hour); len(w.fences) > queries {
+	if w.sleep(30 * time.Minute); len(w.fences) > queries {
 		t.Errorf("the device is still queried: %+v", w.fences[queries:])
 	}
 }
@@ -274,5 +274,30 @@ func TestAnOperatorCanSwitchOnWithAWrongDevice(t *testing.T) {
 	w.step(FenceAsked{Target: "c", Action: fencing.On, Origin: "user root"})
 	if w.orderEnds(w.ordered("power", fencing.On), ""); w.usableAfterHeartbeat() {
 		t.Error("the verdict has ended")
+	}
+}
+
+func TestASlowDeviceThatIsNotStartedIsVerifiedInMaintenance(t *testing.T) {
+	w := newWorld(t, "a", "c")
+	w.snap.CIB = device(w.snap.CIB)
+	w.setOption("maintenance-mode", "true")
+	for _, words := range []string{saysOn, saysOff} {
+		w.sleep(20 * time.Second)
+		w.orderEnds(w.ordered("power", fencing.Status), words)
+	}
+	if w.usableAfterHeartbeat() {
+		t.Error("the device is usable")
+	}
+}
+
+func TestATrustedDeviceIsVerifiedAgain(t *testing.T) {
+	w := surveyed(t, saysOn)
+	w.sleep(time.Hour)
+	for _, words := range []string{saysOn, saysOn, saysOff} {
+		w.sleep(2 * time.Second)
+		w.answerPower(words)
+	}
+	if w.usableAfterHeartbeat() {
+		t.Error("the device is usable")
 	}
 }

@@ -16,6 +16,7 @@ import (
 // switched is a world of three voters whose devices have off and on. Several devices form one level for node c.
 func switched(t *testing.T, devices ...string) *world {
 	w := newWorld(t, "a", "b", "c")
+	w.dropsQueries = true
 	c := *w.snap.CIB
 	for _, id := range devices {
 		c.Configuration.Resources = append(c.Configuration.Resources, &cib.Resource{

@@ -48,13 +48,9 @@ type checkTimes struct {
 	rounds int // failures since the last success
 }
 
-// usesDevices reports whether devices are queried unasked.
-func usesDevices(c *cib.CIB) bool {
-	return settings.FencingEnabled(c) && !settings.Of(&c.Configuration).Maintenance()
-}
-
 func (f *Fencer) checksEnabled() bool {
-	return f.Cluster().Describe != nil && f.state() != nil && usesDevices(f.state())
+	c := f.state()
+	return f.Cluster().Describe != nil && c != nil && settings.FencingEnabled(c) && !settings.Of(&c.Configuration).Maintenance()
 }
 
 // devicesBusy reports whether a fencing or a power-on may keep a device from responding: many accept one login at a time.

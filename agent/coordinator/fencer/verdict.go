@@ -28,7 +28,7 @@ const (
 	verdictMargin = 500 * time.Millisecond
 )
 
-// survey queries the devices that are not trusted yet, one at a time.
+// survey queries one device at a time: at once if it is not trusted yet, and otherwise rarely.
 type survey struct {
 	searched   *cib.CIB
 	searchedAt time.Time
@@ -60,7 +60,7 @@ type verdict struct {
 func (f *Fencer) stepSurvey(now time.Time) {
 	c, s := f.Cluster(), &f.survey
 	f.commitVerdicts(now)
-	if !c.Ready || c.Waiting || s.query.running() || s.committing || len(f.fences)+len(f.checks.running) > 0 || !usesDevices(c.CIB) {
+	if !c.Ready || c.Waiting || s.query.running() || s.committing || f.devicesBusy() || len(f.checks.running) > 0 || !settings.FencingEnabled(c.CIB) {
 		return
 	}
 	due := s.retryAt
@@ -69,11 +69,11 @@ func (f *Fencer) stepSurvey(now time.Time) {
 	}
 	if !due.IsZero() && !f.Before(now, due) {
 		s.searched, s.searchedAt, s.retryAt = c.CIB, now, time.Time{}
-		f.searchUntrusted(now, c.CIB)
+		f.queryNextDevice(now, c.CIB)
 	}
 }
 
-func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
+func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 	s, live := &f.survey, f.online()
 	targets := slices.Clone(live)
 	for _, r := range settings.RemoteNodes(c) {
@@ -82,16 +82,21 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 		}
 	}
 	for _, d := range settings.ToVerify(c, settings.Devices(c)) {
-		if len(d.ActiveOn) == 0 { // its start will show whether the login works
+		if k := f.Cluster(); len(d.ActiveOn) == 0 && (k.Transition || k.Replanning) { // its start may show that the login fails
+			s.retryAt = lifecycle.Earliest(s.retryAt, now.Add(checksBusy))
+			f.WakeAt(s.retryAt)
 			continue
 		}
 		digest := settings.Digest(d)
 		for _, name := range targets {
-			if !cutsPower(d, name) || slices.Contains(facts.Trusted.Of(f.node(name)), digest) {
+			if !cutsPower(d, name) {
 				continue
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
+			if s.retries[key].at.IsZero() && slices.Contains(facts.Trusted.Of(st), digest) { // cables and addresses change
+				s.retries[key] = retry{at: now.Add(checkRarely)}
+			}
 			last, address := s.retries[key], settings.AddressDigest(d, name)
 			if facts.WrongDevice.For(address).Has(st) && now.Unix() >= facts.RequeryUntil.For(address).Of(st) {
 				continue
@@ -99,7 +104,8 @@ func (f *Fencer) searchUntrusted(now time.Time, c *cib.CIB) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
 				s.searched, s.searchedAt = nil, time.Time{}
-				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, PowerTime), func(now time.Time, r fencing.Result) {
+				budget, _ := fencing.ActionTimeout(d, fencing.Status)
+				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
 					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
 						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
