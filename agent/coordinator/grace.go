@@ -30,6 +30,9 @@ func (c *Core) reconcileGraces() {
 		}
 		have := settings.GraceOf(st)
 		want := facts.GracePeriod{Granted: settings.GraceWithin(state, common, s.PresumedDead).Truncate(time.Millisecond)}
+		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !c.fencesByAccess() {
+			want.Granted += takeoverGrace
+		}
 		if want.Bound = want.Granted; have.Granted != want.Granted || s.told != c.policies.number {
 			want.Bound = max(want.Bound, have.Bound)
 		}
@@ -43,10 +46,17 @@ func (c *Core) reconcileGraces() {
 	}
 }
 
+// takeoverGrace lets the resources of a remote node outlast the takeover by the survivor of two: its delay, and a BMC's.
+const takeoverGrace = 20 * time.Second
+
+func (c *Core) fencesByAccess() bool {
+	return slices.ContainsFunc(settings.Devices(c.snap.CIB), fencer.ByAccess)
+}
+
 // wantedGrace returns the grace with which a stall of node-timeout leaves two fifths of the lease for a new session.
 func (c *Core) wantedGrace() time.Duration {
 	// The survivor of two cannot hold its lease with such devices (Takeover.HoldsLease), and needs as much time for the takeover as without the wait.
-	if wait := c.cluster.Silence(); wait == 0 || c.cluster.CanFence && len(c.voters) == 2 && slices.ContainsFunc(settings.Devices(c.snap.CIB), fencer.ByAccess) {
+	if wait := c.cluster.Silence(); wait == 0 || c.cluster.CanFence && len(c.voters) == 2 && c.fencesByAccess() {
 		return wait
 	}
 	return max(c.cluster.NodeTimeout-c.cfg.Timing.NodeLease*3/5, 0)
