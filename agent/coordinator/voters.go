@@ -77,11 +77,11 @@ func (c *Core) outvoices(now time.Time, m membership.Member) bool {
 	return c.answered[m.ID] && m.Status != membership.Alive && !m.Since.After(c.cluster.Elected) && c.before(now, c.cluster.Elected.Add(c.cfg.Timing.NodeLease))
 }
 
-// quorateWithout reports whether a commit does not need a node's vote.
+// quorateWithout reports whether a commit does not need a node's vote. Nodes that are being fenced, or just were, have none.
 func (c *Core) quorateWithout(st *cib.NodeState) bool {
 	others := 0
 	for _, m := range c.view.Members {
-		if c.voters[m.ID] && m.ID != st.ID && heard(c.view, c.snap.CIB, m.Name) {
+		if c.voters[m.ID] && m.ID != st.ID && heard(c.view, c.snap.CIB, m.Name) && !c.fencer.Runs(m.Name) && c.fencer.ConfirmedAt(m.Name).IsZero() {
 			others++
 		}
 	}

@@ -130,7 +130,7 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 	for {
 		e.mu.Lock()
 		before := e.fenceRuns[o.Target]
-		if before == nil || before.boot != own.boot || before.device != own.device || before.action != own.action {
+		if before == nil || before.boot != own.boot || before.device != own.device {
 			e.fenceRuns[o.Target] = own
 			e.mu.Unlock()
 			return own
@@ -141,12 +141,12 @@ func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
 		case <-limit:
 			return own
 		}
-		if before.err == nil && time.Since(before.ended) < fenceReuse {
+		if before.err == nil && before.action == own.action && time.Since(before.ended) < fenceReuse {
 			return nil
 		}
 		e.mu.Lock()
 		if e.fenceRuns[o.Target] == before {
-			delete(e.fenceRuns, o.Target) // it failed or expired, so the device runs again
+			delete(e.fenceRuns, o.Target) // it failed, expired or did something else, so the device runs again
 		}
 		e.mu.Unlock()
 	}

@@ -172,6 +172,10 @@ func (f *Fencer) Runs(node string) bool {
 	return f.Due(node) && f.fences[node].attempt.running() || f.superseded[node].running()
 }
 
+func (f *Fencer) anyRuns() bool {
+	return slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) })
+}
+
 // ConfirmedAt returns when a node was fenced in this term; the zero time if it was not, or has joined since.
 func (f *Fencer) ConfirmedAt(node string) time.Time { return f.confirmed[node].at }
 
@@ -197,6 +201,8 @@ func (f *Fencer) stepFences(now time.Time) {
 		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
+		case f.Due(x.Target) && f.Link(x.Target).Up && f.node(x.Target) != nil && !f.QuorateWithout(f.node(x.Target)) && f.anyRuns():
+			x.Detail = "waiting for another fencing, whose result cannot be committed without this node"
 		default:
 			f.startFence(now, x)
 		}

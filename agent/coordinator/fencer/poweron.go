@@ -132,7 +132,7 @@ func (f *Fencer) stepPowerOns(now time.Time) {
 		case p.task.running():
 		case !now.Before(p.Since.Add(settings.PowerOnWindow)):
 			p.Failure = cmp.Or(p.Failure, "no coordinator could attempt it in time")
-		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) }):
+		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns():
 			f.startPowerOn(now, target, p)
 		}
 		if update := facts.PowerOn.Update(st, p.PendingOn); update != nil && !p.writing {

@@ -1,0 +1,23 @@
+package coordinator
+
+import (
+	"testing"
+
+	"paceline/fencing"
+)
+
+func TestFencingsDoNotPowerOffAMajority(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"})
+	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
+	w.orderEnds(w.ordered("bmc", fencing.Off), "")
+	w.ordered("bmc", fencing.Reboot) // no coordinator would be left to send an "on"
+}
+
+func TestANodeThatIsBeingFencedGetsNoWork(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	if w.next(op(1, "start", "db", "c")); len(w.sent) > 0 {
+		t.Errorf("sent %+v", w.sent[0].Order.Action)
+	}
+}
