@@ -197,6 +197,7 @@ func (f *Fencer) stepFences(now time.Time) {
 			f.Say("info", "fencing canceled", "node", x.Target, "cause", x.canceled)
 			delete(f.fences, x.Target)
 			f.Replan("fencing of " + x.Target + " was canceled")
+		case x.manual && !f.Cluster().Ready && f.Before(now, x.Since.Add(RetryMin)): // a new coordinator has no sessions yet
 		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
 		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
