@@ -168,7 +168,7 @@ func (a *action) arrivalFor(other *action) *action {
 	}
 	for _, k := range a.rsc.instances() {
 		for _, b := range leafActions(k, task) {
-			if b.done() && !b.again && !b.futile && (n == nil || b.place() == n) {
+			if b.done() && !b.again && !b.futile && !k.anyLeaf(func(l *rsc) bool { return l.assigned == nil }) && (n == nil || b.place() == n) {
 				return b
 			}
 		}
