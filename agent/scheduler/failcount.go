@@ -91,10 +91,10 @@ func (w *world) blockingFailure(r *rsc, n *node) bool {
 
 // lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
 // what it was before that stop, although nobody knows what is left of it.
-// The loss of an unmanaged connection lasts too: only its restart repairs it, and the next monitor would get a healthy node fenced.
+// The loss of a connection lasts too: only its restart repairs it, and the next monitor would get a healthy node fenced.
 func (w *world) lasts(k *record) bool {
 	r := k.rsc
-	return w.hopeless(k) && r.target != roleStopped || r.isRemote && k.interval > 0 && (!r.managed || k.node.maintenance) && !stoppedOn(r, k.node)
+	return w.hopeless(k) && r.target != roleStopped || r.isRemote && k.interval > 0 && k.node.hasJoined() && !stoppedOn(r, k.node)
 }
 
 // expire decides whether a failure in the history is too old to count. On a node that is gone none is, but for failed

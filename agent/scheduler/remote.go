@@ -85,10 +85,10 @@ func (w *world) unpackReconnect(r *rsc) {
 }
 
 // mustFenceFirst tells whether a lost connection is not made again, however much time has passed, because its node has
-// not been fenced yet. Without fencing, the connection has to be stopped first.
+// not been fenced yet.
 func (w *world) mustFenceFirst(k *record) bool {
 	n := w.byName[k.rsc.id]
-	return k.task == taskMonitor && k.rsc.reconnect > 0 && n != nil && !n.fencedOnce && (w.opts.fencing || !stoppedOn(k.rsc, k.node))
+	return k.task == taskMonitor && k.rsc.reconnect > 0 && n != nil && !n.fencedOnce && w.opts.fencing
 }
 
 // reconnectedSince reports whether a remote node has joined through another member, while the one that had lost it was away.
