@@ -21,3 +21,14 @@ func TestANodeThatIsBeingFencedGetsNoWork(t *testing.T) {
 		t.Errorf("sent %+v", w.sent[0].Order.Action)
 	}
 }
+
+func TestAWaitingRequestOutlastsARejoin(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"})
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	first := w.ordered("bmc", fencing.Off)
+	w.up("c", "boot1", "inc2")
+	if w.orderEnds(first, ""); w.ordered("bmc", fencing.Off).Order.Target != "c" {
+		t.Error("c was not switched off")
+	}
+}

@@ -140,9 +140,9 @@ func (f *Fencer) Confirm(now time.Time, target, origin string) {
 	f.succeeded(now, x, ev)
 }
 
-// Admit takes in that a node joins again. With a reason, it also cancels its fencing.
+// Admit takes in that a node joins again. With a reason, it also cancels its fencing, unless an operator waits for that to begin.
 func (f *Fencer) Admit(node, why string) {
-	if x := f.fences[node]; x != nil && why != "" {
+	if x := f.fences[node]; x != nil && why != "" && (!x.manual || x.attempt.running()) {
 		x.canceled = why
 	}
 	delete(f.confirmed, node)
