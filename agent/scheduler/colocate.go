@@ -430,7 +430,7 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		if g := src.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0].at(n) <= banned {
 			return banned // members stay together: where the first cannot go, none can
 		}
-		if !n.usable() || c.score >= infinity && n.health < 0 && src.at(n) < 0 && !src.active(false) { // it cannot start there, whatever holds its primary
+		if !n.usable() || c.score >= infinity && n.health < 0 && src.at(n) < 0 { // it cannot run there, whatever holds its primary
 			return banned
 		}
 		if c.score >= infinity && c.depRole == rolePromoted && slices.ContainsFunc(w.promotedAt[src], func(i int) bool { return w.locations[i].scores[n] <= banned }) {

@@ -87,7 +87,10 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 			continue
 		}
 		for _, n := range r.running {
-			losesPrimary := func(c *colocation) bool { return c.score >= infinity && needsAny(c.pri, taskStop, n) }
+			stays := func(k *rsc) bool { return currentOf(k) == n && !needsAny(k, taskStop, n) }
+			losesPrimary := func(c *colocation) bool {
+				return c.score >= infinity && needsAny(c.pri, taskStop, n) && !slices.ContainsFunc(c.pri.turns, stays)
+			}
 			runs := func(c *colocation) bool { return c.dep.active(false) }
 			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || o == begun && w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
