@@ -46,7 +46,11 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		}
 		if n.leadership.Verdict().MayFence == req.Node && (action == fencing.Off || action == fencing.Reboot) {
 			n.leadership.Tell(coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
-			return n.waitFence(ctx, req, action, began)
+			reply, err := n.waitFence(ctx, req, action, began)
+			if action == fencing.Off && reply.Event.Action == fencing.Reboot && reply.Event.OK { // the takeover's own fencing came first
+				return n.Fence(ctx, req)
+			}
+			return reply, err
 		}
 		return api.FenceReply{}, api.Errorf(api.CodeNoCoordinator, "fence "+req.Node, "%s", n.verdictText())
 	}
@@ -94,12 +98,11 @@ func (n *node) whyConfirmationFails(target string) string {
 	return ""
 }
 
-// waitFence waits for the result of a fencing that completes after since. A confirmation waits for its own record. A request that has
-// joined a running fencing is repeated if that leaves the power in another state.
-func (n member) waitFence(request context.Context, req api.FenceRequest, action string, since time.Time) (api.FenceReply, error) {
+// waitFence waits for the result of a fencing that completes after since. A confirmation waits for its own record.
+func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action string, since time.Time) (api.FenceReply, error) {
 	target := req.Node
 	limit := fenceWait + settings.FencingTimeout(n.State())
-	ctx, cancel := context.WithTimeout(request, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	kick := n.d.notify.Subscribe(ctx)
 	for {
@@ -110,14 +113,8 @@ func (n member) waitFence(request context.Context, req api.FenceRequest, action 
 		}
 		for _, e := range slices.Backward(append(ended, c.Status.Fencing...)) {
 			if e.Target != target || e.State == fencing.StatePending || e.Completed < since.UnixMilli() || (e.Action == fencing.Test) != (action == fencing.Test) ||
-				e.Action != action && (e.Action == fencing.On || e.Completed > time.Now().UnixMilli()) || req.Confirmed && e.Device != manual.Device {
+				(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device {
 				continue
-			}
-			if e.State == fencing.StateOK && e.Action != action && action != fencing.Reboot {
-				if _, here := n.leadership.Coordinator(); !here && n.leadership.Verdict().Total == 1 {
-					break // the survivor of two is about to coordinate
-				}
-				return n.Fence(request, req)
 			}
 			return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
 		}

@@ -332,6 +332,7 @@ func (n *node) startExecutor() error {
 	}
 	n.guard, guard.DataDir = guard, opt.DataDir
 	guard.Start(n.exec)
+	n.exec.ResumeWatchdog()
 	n.parts.onStop("executor", func() {
 		closeExecutor(n.exec, n.log)
 		guard.Stop()

@@ -24,7 +24,7 @@ type Watchdog interface {
 }
 
 // guard arms the watchdog for a session that is about to begin. It comes with the first session of an incarnation and not
-// before: a daemon that was restarted while the node was cut off must not feed what its predecessor left counting.
+// before: a daemon that was restarted while the node was cut off must not feed what its predecessor left counting. But see ResumeWatchdog.
 func (e *Executor) guard(p Policy) string {
 	if e.cfg.Watchdog == nil {
 		return ""
@@ -39,6 +39,19 @@ func (e *Executor) guard(p Policy) string {
 	e.guarded = true
 	e.lease.binding = e.lease.binding || p.WatchdogFencing
 	return "armed"
+}
+
+func (e *Executor) isUnbound() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.guarded && !e.lease.binding && e.cfg.PillWait == nil
+}
+
+// ResumeWatchdog feeds the watchdog that a predecessor has left counting without waiting for a session, if no node or site relies on it.
+func (e *Executor) ResumeWatchdog() {
+	if s := e.j.snapshot(); s.Unbound && len(s.Active) > 0 && !e.UsesEnforcedTicket() {
+		e.guard(Policy{})
+	}
 }
 
 // armLater keeps trying to arm a watchdog whose device is missing or busy, but only during a session. It then ends that session, because only

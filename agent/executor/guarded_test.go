@@ -178,3 +178,21 @@ func TestNoSessionForANodeThatEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestASuccessorFeedsOnlyAWatchdogThatNobodyReliesOn(t *testing.T) {
+	for _, bound := range []bool{false, true} {
+		bubble(t, func(t *testing.T, dir string, a *agents) {
+			e, h := start(t, guarded(dir, a, &guard{})), hello(1)
+			h.Policy.WatchdogFencing = bound
+			dial(t, e, h)
+			dial(t, e, hello(2)).do(action("db", "start")) // a Hello releases nothing
+			if err := e.Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			g := &guard{}
+			if start(t, guarded(dir, a, g)).ResumeWatchdog(); (g.arms == 0) != bound {
+				t.Errorf("bound %v: armed %d times", bound, g.arms)
+			}
+		})
+	}
+}

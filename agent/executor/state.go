@@ -75,6 +75,8 @@ type SessionLine struct {
 	Coordinator string        `json:"coordinator"`
 	Cluster     string        `json:"cluster"`
 	NodeLease   time.Duration `json:"node_lease"`
+	// Unbound says that the watchdog is armed, but that no other node relies on it. Only a later session can change that.
+	Unbound bool `json:"unbound,omitempty"`
 }
 
 // FenceLine tells of a fence order in the journal, without the device's parameters.
@@ -144,6 +146,7 @@ type State struct {
 	Coordinator string              `json:"coordinator"`
 	Cluster     string              `json:"cluster"`
 	NodeLease   time.Duration       `json:"node_lease"`
+	Unbound bool `json:"unbound,omitempty"`
 	Policy      Policy              `json:"policy"`
 	Active      []Active            `json:"active"` // in the order of the starts
 	Recurring   []Recurring         `json:"recurring"`
@@ -206,7 +209,7 @@ func (s *State) Apply(e Entry) {
 		s.Unacked = slices.DeleteFunc(s.Unacked, func(r transition.Result) bool { return r.CallID == e.CallID })
 	case KindSession:
 		if n := e.Session; n != nil {
-			s.Term, s.Coordinator, s.Cluster, s.NodeLease = n.Term, n.Coordinator, n.Cluster, n.NodeLease
+			s.Term, s.Coordinator, s.Cluster, s.NodeLease, s.Unbound = n.Term, n.Coordinator, n.Cluster, n.NodeLease, n.Unbound
 		}
 		s.setPolicy(e.Policy)
 	case KindPolicy:
