@@ -60,6 +60,9 @@ func (c *Core) reconcileRemotes(now time.Time) {
 			c.disconnectRemote(now, r, st)
 			continue
 		}
+		if s := c.sessions[r.Name]; c.isUp(r.Name) && s.address != r.Address && (s.address == "" || len(c.remotes.waiting[r.Name]) > 0) {
+			c.dropSession(now, r.Name, "its address has changed")
+		}
 		s := c.session(r.Name)
 		if _, reconnected := c.remotes.idle[r.Name]; reconnected && !s.up {
 			s.downSince = now // each connection gets the whole time to open a session
@@ -88,7 +91,7 @@ func (c *Core) reconcileRemotes(now time.Time) {
 func (c *Core) remoteJoined(r settings.RemoteNode, s *session) bool {
 	st := c.snap.CIB.NodeState(r.ID)
 	return settings.InMembership(st) && st.Boot == s.Boot && st.Incarnation == s.Incarnation &&
-		c.snap.CIB.NodeByName(r.Name) != nil
+		c.snap.CIB.NodeByName(r.Name) != nil && facts.Address.Of(st) == s.address
 }
 
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
@@ -154,7 +157,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 			Since: now.UnixMilli(), Cause: cause, Fenced: "-",
 		}},
 		facts.Shutdown.Clear(r.ID),
-		facts.Address.Set(r.ID, r.Address),
+		facts.Address.Set(r.ID, s.address),
 		containerChange(r),
 	)
 	c.fencer.Admit(r.Name, "")
@@ -167,15 +170,23 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 }
 
 // dropStaleConnection treats the reboot of a remote node like its fencing, if the managed connection to its previous boot is still on record.
-// That connection is restarted before the node joins, because a late report of its loss would get the new boot fenced.
+// That connection is restarted before the node joins, because a late report of its loss would get the new boot fenced. A new boot at
+// another address may be another machine, so the connection only fails then.
 func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *session, st *cib.NodeState) bool {
-	if r.Guest != nil || !settings.InMembership(st) || st.Boot == s.Boot || len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(r.Via[0]), r.Name) {
-		return false
-	}
 	host, why := c.stateByName(r.Via[0]), r.Name+" has rebooted"
+	var batch []cib.Change
+	switch {
+	case r.Guest != nil || !settings.InMembership(st) || st.Boot == s.Boot:
+		return false
+	case facts.Address.Of(st) != s.address && c.mayRunResources(r.Name):
+		why = r.Name + " may still run resources at its previous address"
+	case len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(host.Uname), r.Name):
+		return false
+	default:
+		batch = append(outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), departure(now, r.ID, "", why))
+	}
 	if len(c.commits) == 0 { // one may be about the connection
-		c.nodeCommit(r.ID, why, slices.Concat(outcome.Changes(c.snap.CIB, host, lostConnection(now, host, r.Name, why), now),
-			outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), []cib.Change{departure(now, r.ID, "", why)}))
+		c.nodeCommit(r.ID, why, append(outcome.Changes(c.snap.CIB, host, lostConnection(now, host, r.Name, why), now), batch...))
 	}
 	return true
 }

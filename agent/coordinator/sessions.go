@@ -14,8 +14,9 @@ import (
 
 // session is the connection to a node's executor.
 type session struct {
-	SessionUp      // what the node said when it last opened; its Attributes and Inventory until they are committed
-	remote    bool // it is no member
+	SessionUp        // what the node said when it last opened; its Attributes and Inventory until they are committed
+	remote    bool   // it is no member
+	address   string // that was dialed
 	up        bool
 	withdrawn bool   // see withdraw
 	told      uint64 // number of the newest Inform that the node has acknowledged
@@ -64,7 +65,7 @@ func (c *Core) live() []string {
 func (c *Core) open(now time.Time, node, address string) {
 	s := c.session(node)
 	if s.downSince = cmp.Or(s.downSince, now); !s.opening && !c.before(now, s.retryAt) {
-		s.opening = true
+		s.opening, s.address = true, address
 		c.emit(OpenSession{Node: node, Addr: address})
 	}
 }
@@ -84,7 +85,7 @@ func (c *Core) connect(now time.Time, m membership.Member) {
 
 func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	s := c.session(e.Node)
-	*s = session{SessionUp: e, up: true, remote: s.remote, stranger: s.stranger}
+	*s = session{SessionUp: e, up: true, remote: s.remote, address: s.address, stranger: s.stranger}
 	if c.policies.number > 0 { // the policy in its Hello may be older
 		c.emit(Inform{Node: e.Node, Number: c.policies.number, CIB: c.snap.CIB})
 	}

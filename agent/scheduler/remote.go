@@ -406,6 +406,15 @@ func (w *world) stateOf(n *node) connectionState {
 	return connectionAlive
 }
 
+// changesAddress reports whether the connection to a remote node restarts with another address, which may be that of another machine.
+func (w *world) changesAddress(n *node) bool {
+	if !n.conn.restart || !facts.Address.Has(n.stat) {
+		return false
+	}
+	configured, _ := settings.RemoteNodeByName(w.cib, n.name)
+	return configured.Address != facts.Address.Of(n.stat)
+}
+
 // isLeftOn reports whether r runs unmanaged on n, and not because a failure has blocked it.
 func (r *rsc) isLeftOn(n *node) bool { return !r.managed && !r.blocked && r.isRunningOn(n) }
 
@@ -425,6 +434,9 @@ func (w *world) orderBehindConnection(a *action) {
 			for _, s := range conn.acting(taskStop) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
+				if w.changesAddress(a.node) {
+					w.order(a, s, forcesFirst)
+				}
 				// Without the connection, it would count as stopped, or its node would be fenced.
 				if conn.assigned == nil && (a.rsc.blocked && !w.opts.fencing || (s.node.standby || w.opts.stopAll || conn.target == roleStopped && a.rsc.managed) && !s.node.shutdown) {
 					w.order(a, s, needsFirst)

@@ -13,3 +13,11 @@ func TestAReturningMemberInterruptsNoRemoteNode(t *testing.T) {
 		t.Errorf("want a join, and no stop after it:\n%s", trace)
 	}
 }
+
+// The explorer has one remote machine, so no oracle would see a service that is left at the previous address.
+func TestARemoteNodeIsVacatedBeforeItsAddressChanges(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/remote-node-gets-another-address.txt"), options(Trace)).Trace, "\n")
+	if before, _, found := strings.Cut(trace, "disconnects from far"); !found || !strings.Contains(before, "stop a on far \n") {
+		t.Errorf("want a stop before the connection ends:\n%s", trace)
+	}
+}
