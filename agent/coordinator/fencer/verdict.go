@@ -22,18 +22,21 @@ import (
 const (
 	// surveyEvery is how often a changing state is searched for devices that are not trusted yet.
 	surveyEvery = 100 * time.Millisecond
+	// queryTurn is how long a query delays the next one, so that a device that hangs does not leave the others unverified.
+	queryTurn = 3 * time.Second
 	// staleFor is how long the survey repeats a query after an "off": a BMC may report an outdated state after a boot.
 	staleFor = time.Minute
 	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
 	verdictMargin = 500 * time.Millisecond
 )
 
-// survey queries one device at a time: at once if it is not trusted yet, and otherwise rarely.
+// survey queries each device in turn: at once if it is not trusted yet, and otherwise rarely.
 type survey struct {
 	searched   *cib.CIB
 	searchedAt time.Time
 	retryAt    time.Time // when the same state is searched again; zero: never
-	query      *task
+	query      *task     // the latest
+	queriedAt  time.Time
 	retries    map[subject]retry
 	off        map[subject]bool // the last query did not show power
 	verdicts   []verdict        // not committed yet
@@ -60,7 +63,7 @@ type verdict struct {
 func (f *Fencer) stepSurvey(now time.Time) {
 	c, s := f.Cluster(), &f.survey
 	f.commitVerdicts(now)
-	if !c.Ready || c.Waiting || s.query.running() || s.committing || f.devicesBusy() || len(f.checks.running) > 0 || !settings.FencingEnabled(c.CIB) {
+	if !c.Ready || c.Waiting || s.query.running() && f.Before(now, s.queriedAt.Add(queryTurn)) || s.committing || !settings.FencingEnabled(c.CIB) {
 		return
 	}
 	due := s.retryAt
@@ -82,7 +85,7 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 		}
 	}
 	for _, d := range settings.ToVerify(c, settings.Devices(c)) {
-		if k := f.Cluster(); len(d.ActiveOn) == 0 && (k.Transition || k.Replanning) { // its start may show that the login fails
+		if f.isInUse(d) {
 			s.retryAt = lifecycle.Earliest(s.retryAt, now.Add(checksBusy))
 			f.WakeAt(s.retryAt)
 			continue
@@ -103,9 +106,12 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 			} else if f.Before(now, last.at) {
 				s.retryAt = lifecycle.Earliest(s.retryAt, last.at)
 			} else if nodes := checkers(settings.Check{Device: d, Target: name}, live); nodes != nil {
-				s.searched, s.searchedAt = nil, time.Time{}
+				s.searched, s.searchedAt, s.queriedAt = nil, time.Time{}, now
+				s.retries[key] = retry{at: now.Add(checkRarely)} // until its result
+				f.WakeAt(now.Add(queryTurn))
 				budget, _ := fencing.ActionTimeout(d, fencing.Status)
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
+					s.searched = nil
 					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
 						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
@@ -114,6 +120,14 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 			}
 		}
 	}
+}
+
+// isInUse reports whether a device is busy, or about to be started. Many accept one login at a time.
+func (f *Fencer) isInUse(d fencing.Device) bool {
+	c := f.Cluster()
+	return len(d.ActiveOn) == 0 && (c.Transition || c.Replanning) || f.checks.running[d.ID] ||
+		f.anyRuns(func(target string) bool { return settings.MayReach(d, target) }) ||
+		slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return o.Device == d.ID })
 }
 
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
