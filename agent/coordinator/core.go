@@ -248,7 +248,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 			batch = append(batch, fencer.Record(f))
 			continue
 		}
-		changes, committed := c.fencer.Conclude(now, f, false)
+		changes, committed := c.fencer.Conclude(now, f)
 		batch, afterwards = append(batch, changes...), append(afterwards, committed)
 		if st := c.stateByName(f.Target); st != nil { // nothing else may be committed about it meanwhile
 			c.busy["node:"+st.ID] = true

@@ -32,3 +32,12 @@ func TestAWaitingRequestOutlastsARejoin(t *testing.T) {
 		t.Error("c was not switched off")
 	}
 }
+
+func TestAPowerOnIsRefusedDuringAFencing(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+	w.step(FenceAsked{Target: "c", Action: fencing.On, Origin: "user root"})
+	if history := w.snap.CIB.Status.Fencing; history[len(history)-1].State != fencing.StateFailed {
+		t.Errorf("the last record is %+v", history[len(history)-1])
+	}
+}

@@ -112,7 +112,7 @@ func (c *Core) sessionDue(node string) time.Time {
 
 // isUnreachable reports whether a member has no session or may lose power, and will either return or be fenced. What depends on its resources keeps running.
 func (c *Core) isUnreachable(st *cib.NodeState) bool {
-	return c.lacksSession(st) || settings.Online(st) && c.fencer.Runs(st.Uname) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
+	return c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
 		settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0
 }
 

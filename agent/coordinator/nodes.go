@@ -64,7 +64,7 @@ func isMemberType(n *cib.Node) bool { return n.Type == "" || n.Type == cib.NodeM
 func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeState) lifecycle.Evidence {
 	name := nameIn(st)
 	e := lifecycle.Evidence{
-		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Runs(m.Name) || c.fencer.Runs(name),
+		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Claims(m.Name) || c.fencer.Claims(name),
 	}
 	e.FenceRuns = e.FenceRuns || !e.FencedAt.IsZero() && c.cfg.Switching != nil && c.cfg.Switching(name)
 	e.FenceDue = c.fencer.Due(name) || !e.FencedAt.IsZero()

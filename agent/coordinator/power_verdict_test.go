@@ -259,7 +259,8 @@ func TestAnOperatorsRebootOverridesAnEarlierOff(t *testing.T) {
 	for origin, want := range map[string]string{"user root": fencing.Reboot, "takeover": fencing.Off} {
 		w := surveyed(t, saysOn)
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-		changes, _ := w.core.fencer.Conclude(w.now, cib.FenceEvent{Target: "c", Action: fencing.Reboot, Origin: origin, Device: "power"}, false)
+		w.reelect()
+		changes, _ := w.core.fencer.Conclude(w.now, cib.FenceEvent{Target: "c", Action: fencing.Reboot, Origin: origin, Device: "power", Started: w.now.UnixMilli() + 1})
 		if !slices.ContainsFunc(changes, func(c cib.Change) bool { return c.NodeStatus != nil && c.NodeStatus.Cause == "fenced ("+want+")" }) {
 			t.Errorf("a reboot by %s does not count as %s", origin, want)
 		}
@@ -281,10 +282,8 @@ func TestASlowDeviceThatIsNotStartedIsVerifiedInMaintenance(t *testing.T) {
 	w := newWorld(t, "a", "c")
 	w.snap.CIB = device(w.snap.CIB)
 	w.setOption("maintenance-mode", "true")
-	for _, words := range []string{saysOn, saysOff} {
-		w.sleep(20 * time.Second)
-		w.orderEnds(w.ordered("power", fencing.Status), words)
-	}
+	w.sleep(20 * time.Second) // the query for a hangs
+	w.answerPower(saysOff)
 	if w.usableAfterHeartbeat() {
 		t.Error("the device is usable")
 	}
@@ -292,11 +291,8 @@ func TestASlowDeviceThatIsNotStartedIsVerifiedInMaintenance(t *testing.T) {
 
 func TestATrustedDeviceIsVerifiedAgain(t *testing.T) {
 	w := surveyed(t, saysOn)
-	w.sleep(time.Hour)
-	for _, words := range []string{saysOn, saysOn, saysOff} {
-		w.sleep(2 * time.Second)
-		w.answerPower(words)
-	}
+	w.sleep(time.Hour + 10*time.Second)
+	w.answerPower(saysOff)
 	if w.usableAfterHeartbeat() {
 		t.Error("the device is usable")
 	}

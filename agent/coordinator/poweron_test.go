@@ -160,6 +160,13 @@ func TestPowerOnFollowsATakeover(t *testing.T) {
 }
 
 func TestNoPowerOnAfter(t *testing.T) {
+	rebootThenOff := func(w *world) {
+		w.status("c", membership.Failed)
+		w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
+		for range 2 {
+			w.orderEnds(w.ordered("bmc", fencing.Off), "")
+		}
+	}
 	off := FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"}
 	failing := func(w *world) {
 		w.loseC("bmc")
@@ -190,8 +197,7 @@ func TestNoPowerOnAfter(t *testing.T) {
 		"an operator's off during the reboot": func(w *world) {
 			w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
 			w.step(off)
-			w.status("c", membership.Failed)
-			w.orderEnds(w.ordered("bmc", fencing.Off), "")
+			rebootThenOff(w)
 		},
 		"an operator's off during a reboot that the next coordinator repeats": func(w *world) {
 			w.status("c", membership.Failed)
@@ -201,7 +207,7 @@ func TestNoPowerOnAfter(t *testing.T) {
 			w.step(off)
 			w.reelect()
 			w.sleep(time.Hour)
-			w.loseC("bmc")
+			rebootThenOff(w)
 		},
 		"an operator's off whose coordinator died": func(w *world) {
 			w.step(off)
@@ -209,7 +215,7 @@ func TestNoPowerOnAfter(t *testing.T) {
 			w.reelect()
 			w.status("c", membership.Failed)
 			w.sleep(3 * time.Second)
-			w.loseC("bmc")
+			rebootThenOff(w)
 		},
 		"a manual confirmation": func(w *world) {
 			failing(w)

@@ -21,6 +21,7 @@ import (
 	"paceline/fencing"
 	"paceline/fencing/bmc"
 	"paceline/fencing/manual"
+	"paceline/resources/host/clock"
 )
 
 // Fence runs an operator's fencing request and waits for its result.
@@ -46,8 +47,9 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 		}
 		if n.leadership.Verdict().MayFence == req.Node && (action == fencing.Off || action == fencing.Reboot) {
 			n.leadership.Tell(coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
-			reply, err := n.waitFence(ctx, req, action, began)
+			reply, err := n.waitFence(ctx, req, fencing.Reboot, began)
 			if action == fencing.Off && reply.Event.Action == fencing.Reboot && reply.Event.OK { // the takeover's own fencing came first
+				clock.Sleep(ctx, n.profile.timing.JoinWait) // this node is about to coordinate
 				return n.Fence(ctx, req)
 			}
 			return reply, err
@@ -113,7 +115,8 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 		}
 		for _, e := range slices.Backward(append(ended, c.Status.Fencing...)) {
 			if e.Target != target || e.State == fencing.StatePending || e.Completed < since.UnixMilli() || (e.Action == fencing.Test) != (action == fencing.Test) ||
-				(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device {
+				(e.Action == fencing.On) != (action == fencing.On) || req.Confirmed && e.Device != manual.Device ||
+				action == fencing.Off && e.Action == fencing.Reboot && e.State == fencing.StateOK { // the coordinator's "off" follows
 				continue
 			}
 			return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil

@@ -1,6 +1,7 @@
 package fencer
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -64,9 +66,10 @@ type fence struct {
 	cause        string        // why the plan wants it
 	delay        time.Duration // priority-fencing-delay, as planned
 	notBefore    time.Time
-	waited       bool // for an order that unfences the target
-	staysOff     bool
-	obsolete     bool // the target was given work during the attempt, possibly after it had rebooted
+	waited       bool  // for an order that unfences the target
+	staysOff     bool  // see keepOff
+	offAsked     int64 // facts.OffAsked, which may not be committed yet
+	obsolete     bool  // the target was given work during the attempt, possibly after it had rebooted
 	canceled     string
 	disconnected bool      // its session was ended, so that its watchdog runs out
 	timedFrom    time.Time // a session since then restarts the target's watchdog
@@ -112,14 +115,18 @@ func (f *Fencer) Order(now time.Time, a *transition.Action) {
 
 // Ask takes on an operator's request.
 func (f *Fencer) Ask(now time.Time, target, action, origin string) {
+	if action == fencing.On && f.Due(target) {
+		refusal := fencing.Done{Detail: "the node is being fenced; repeat the request when that has ended", Started: now}
+		f.Commit(nil, Record(Status{Target: target, Action: action, Origin: origin}.Event(now, refusal)))
+		return
+	}
 	x, _ := f.join(now, target, action, origin)
-	var offAt int64
 	if x.notBefore = now; action == fencing.Off {
-		x.staysOff, offAt = true, now.UnixMilli()
+		x.offAsked = now.UnixMilli()
 		f.CancelPowerOn(target)
 	}
-	if st := f.node(target); st != nil && facts.OffAsked.Of(st) != offAt {
-		f.Commit(nil, facts.OffAsked.Set(st.ID, offAt))
+	if st := f.node(target); st != nil && facts.OffAsked.Of(st) != x.offAsked {
+		f.Commit(nil, facts.OffAsked.Set(st.ID, x.offAsked))
 	}
 }
 
@@ -140,9 +147,9 @@ func (f *Fencer) Confirm(now time.Time, target, origin string) {
 	f.succeeded(now, x, ev)
 }
 
-// Admit takes in that a node joins again. With a reason, it also cancels its fencing, unless an operator waits for that to begin.
+// Admit takes in that a node joins again. With a reason, it also cancels its fencing.
 func (f *Fencer) Admit(node, why string) {
-	if x := f.fences[node]; x != nil && why != "" && (!x.manual || x.attempt.running()) {
+	if x := f.fences[node]; x != nil && why != "" {
 		x.canceled = why
 	}
 	delete(f.confirmed, node)
@@ -172,8 +179,11 @@ func (f *Fencer) Runs(node string) bool {
 	return f.Due(node) && f.fences[node].attempt.running() || f.superseded[node].running()
 }
 
-func (f *Fencer) anyRuns() bool {
-	return slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) })
+// Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
+func (f *Fencer) Claims(node string) bool { return f.Runs(node) || f.Due(node) && f.fences[node].manual }
+
+func (f *Fencer) anyRuns(matches func(target string) bool) bool {
+	return slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) && matches(s.Target) })
 }
 
 // ConfirmedAt returns when a node was fenced in this term; the zero time if it was not, or has joined since.
@@ -193,16 +203,18 @@ func (f *Fencer) stepFences(now time.Time) {
 	for _, s := range f.Pending() {
 		switch x := f.fences[s.Target]; {
 		case s.Running:
-		case x.canceled != "":
+		case x.canceled != "" && !x.manual:
 			f.Say("info", "fencing canceled", "node", x.Target, "cause", x.canceled)
 			delete(f.fences, x.Target)
 			f.Replan("fencing of " + x.Target + " was canceled")
 		case x.manual && !f.Cluster().Ready && f.Before(now, x.Since.Add(RetryMin)): // a new coordinator has no sessions yet
+		case x.manual && f.Link(x.Target).Committing: // the order must name the boot that is joining
 		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
 		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
-		case f.Due(x.Target) && f.Link(x.Target).Up && f.node(x.Target) != nil && !f.QuorateWithout(f.node(x.Target)) && f.anyRuns():
+		case f.Due(x.Target) && f.Link(x.Target).Up && f.node(x.Target) != nil && !f.QuorateWithout(f.node(x.Target)) &&
+			f.anyRuns(func(other string) bool { return f.Link(other).Reachable }):
 			x.Detail = "waiting for another fencing, whose result cannot be committed without this node"
 		default:
 			f.startFence(now, x)
@@ -234,7 +246,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 
 func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
 	switch {
-	case x.unfences() && x.canceled != "": // the node has rebooted meanwhile
+	case x.unfences() && x.canceled != "" && (!x.manual || slices.ContainsFunc(settings.Devices(f.state()), ByAccess)): // the node has rebooted meanwhile
 		d.OK, d.Detail = false, x.canceled
 	case d.OK && x.obsolete:
 		d.OK, d.Detail = false, "confirmed, but operations were sent to the node in the meantime: its resources may have started after the fencing"
@@ -259,8 +271,8 @@ func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
 }
 
 func (f *Fencer) succeeded(now time.Time, x *fence, ev cib.FenceEvent) {
+	changes, committed := f.Conclude(now, ev)
 	delete(f.fences, x.Target)
-	changes, committed := f.Conclude(now, ev, x.staysOff)
 	if x.unfences() && x.manual {
 		f.CancelPowerOn(x.Target)
 	}
@@ -272,10 +284,13 @@ func (f *Fencer) succeeded(now time.Time, x *fence, ev cib.FenceEvent) {
 	}, changes...)
 }
 
-// Conclude returns the changes for a confirmed fencing or unfencing. committed must be called when their commit has ended.
-func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (changes []cib.Change, committed func()) {
+// Conclude returns the changes for a confirmed fencing or unfencing. committed must be called when their commit has ended. An
+// operator's "off" that a reboot has overtaken then follows it, because the device may have restored the power.
+func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent) (changes []cib.Change, committed func()) {
 	c, st, action := f.state(), f.node(ev.Target), ev.Action
-	if action == fencing.Reboot && (staysOff || !strings.HasPrefix(ev.Origin, "user ") && offRequested(now, c, st)) {
+	x := cmp.Or(f.fences[ev.Target], &fence{})
+	offFollows := action == fencing.Reboot && (x.offAsked != 0 || offRequested(now, c, st, ev))
+	if offFollows || x.staysOff {
 		action = fencing.Off
 	}
 	changes = append([]cib.Change{Record(ev)}, outcome.Fenced(c, st, action, now)...)
@@ -295,7 +310,11 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent, staysOff bool) (chan
 			f.PoweredOff(now, st)
 		}
 	}
-	committed = f.freezePowerOn(ev.Target)
+	thaw := f.freezePowerOn(ev.Target)
 	f.Disconnect(now, ev.Target, "the node was fenced")
-	return changes, committed
+	return changes, func() {
+		if thaw(); offFollows {
+			f.Ask(now, ev.Target, fencing.Off, ev.Origin)
+		}
+	}
 }

@@ -53,9 +53,10 @@ type powerOn struct {
 
 // offRequested reports whether an operator has tried to power off a node just now, or since it was lost. If that killed the coordinator, or
 // was not confirmed, the node is fenced with a reboot, and must not be powered on afterwards.
-func offRequested(now time.Time, c *cib.CIB, st *cib.NodeState) bool {
+func offRequested(now time.Time, c *cib.CIB, st *cib.NodeState, reboot cib.FenceEvent) bool {
 	at := facts.OffAsked.Of(st)
-	return at != 0 && (now.Sub(time.UnixMilli(at)) < 2*settings.FencingTimeout(c) || !settings.InMembership(st) && at > st.Since)
+	overridden := strings.HasPrefix(reboot.Origin, "user ") && reboot.Started > at
+	return at != 0 && !overridden && (now.Sub(time.UnixMilli(at)) < 2*settings.FencingTimeout(c) || !settings.InMembership(st) && at > st.Since)
 }
 
 // keepOff returns Request.StayOff. The action stays a reboot, so that its timeouts and retries apply, and because a poison pill "off" would
@@ -132,7 +133,7 @@ func (f *Fencer) stepPowerOns(now time.Time) {
 		case p.task.running():
 		case !now.Before(p.Since.Add(settings.PowerOnWindow)):
 			p.Failure = cmp.Or(p.Failure, "no coordinator could attempt it in time")
-		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns():
+		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns(f.Due):
 			f.startPowerOn(now, target, p)
 		}
 		if update := facts.PowerOn.Update(st, p.PendingOn); update != nil && !p.writing {
