@@ -120,7 +120,7 @@ func (w *world) orderRenamed() {
 					w.forget(old, n, "it was renamed to "+r.id)
 				}
 				for _, a := range slices.Concat(r.acting(taskStop), r.acting(taskDemote)) {
-					if old.blocked || held { // the old name's stop is still due, and would end the service under the new one
+					if old.blocked || held || old.leftOn != nil { // the old name's stop is still due, and would end the service under the new one
 						a.block(w.formerCopyText(old, n))
 					}
 				}

@@ -35,9 +35,10 @@ func (w *world) placeAllButWaiting() {
 	w.placeAll()
 }
 
-// staysToMigrate reports whether a primitive is assigned to a node in standby or in bad health, because it or its company has yet to migrate.
+// staysToMigrate reports whether a primitive is assigned to a node in standby or in bad health, because it or its company has yet to migrate,
+// or it is frozen.
 func (r *rsc) staysToMigrate() bool {
-	return (r.kept != "" || r.keptForHandover) && r.assigned != nil && (r.assigned.standby || r.assigned.health < 0)
+	return (r.kept != "" || r.keptForHandover || r.frozen) && r.assigned != nil && (r.assigned.standby || r.assigned.health < 0)
 }
 
 // learnFromRestarts finds the resources that this plan stops although they could migrate later, and those that wait in vain.

@@ -58,7 +58,9 @@ func (w *world) keepMonitors() {
 			continue
 		}
 		for _, n := range r.running {
-			w.keepMonitorsOn(r, n)
+			if len(r.running) == 1 || r.defining(n) != nil { // an abandoned migration may not have arrived
+				w.keepMonitorsOn(r, n)
+			}
 		}
 	}
 }

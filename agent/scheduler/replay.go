@@ -191,7 +191,7 @@ func (s *replayed) succeeded(k *record) {
 
 // clear forgets a past failure that the present success makes good.
 func (s *replayed) clear() {
-	if s.failure != nil && s.w.hopeless(s.failure) {
+	if s.failure != nil && (s.w.hopeless(s.failure) || s.awaitsContainer()) {
 		return
 	}
 	switch s.fail {
@@ -206,6 +206,15 @@ func (s *replayed) clear() {
 	case failBlock, failIgnore, failRestart, failDemote, failRestartContainer:
 		s.fail, s.failure, s.next = failNothing, nil, roleUnknown
 	}
+}
+
+// awaitsContainer reports whether the failed connection to a guest has stopped, but its container has yet to restart.
+func (s *replayed) awaitsContainer() bool {
+	if s.fail != failRestartContainer || s.r.guest == nil || s.role != roleStopped || !s.n.hasJoined() {
+		return false
+	}
+	f := instance.On(s.n.stat, s.r.container.id)
+	return f.Last != nil && f.MayBeActive() && !f.MigratedAway() && instance.Call(f.Last) < int64(s.failure.call)
 }
 
 func (s *replayed) failedStep(k *record) {
