@@ -330,11 +330,7 @@ func (w *world) actBundle(r *rsc) {
 		w.order(w.action(r, taskDemoted, nil, 0), stop, 0)
 	}
 	for _, p := range r.bundle.replicas {
-		for _, a := range p.container.acts {
-			if a.task == taskMonitor && a.interval == 0 {
-				w.order(a, w.action(inner, taskStart, nil, 0), 0)
-			}
-		}
+		w.orderBefore(p.container.acting(taskMonitor), w.action(inner, taskStart, nil, 0), 0)
 	}
 }
 
@@ -345,15 +341,11 @@ func (w *world) actReplica(r *rsc, p *replica) {
 		w.order(start, a, forcesFirst|upward|needsFirst)
 		w.order(a, running, forcesThen|upward|anyOf)
 		if p.conn != nil {
-			for _, probe := range p.conn.acts {
-				if probe.task == taskMonitor && probe.interval == 0 {
-					w.order(a, probe, needsFirst)
-				}
-			}
+			w.orderAfter(a, p.conn.acting(taskMonitor), needsFirst)
 		}
 	}
 	if p.ip != nil {
-		w.orderEach([]*action{start}, p.ip.acting(taskStart), 0)
+		w.orderAfter(start, p.ip.acting(taskStart), 0)
 	}
 	for _, a := range p.container.acting(taskStop) {
 		w.order(stop, a, forcesFirst|upward)
@@ -384,24 +376,17 @@ func (w *world) orderReplicasAfterProbes(b *bundleSpec) {
 }
 
 // probeBundle probes the parts of a bundle.
-func (w *world) probeBundle(r *rsc, n *node) bool {
-	any := false
+func (w *world) probeBundle(r *rsc, n *node) {
 	for _, p := range r.bundle.replicas {
-		if n.remote() {
-			if p.node == n && p.inst != nil && w.probe(p.inst, n) {
-				any = true
-			}
-		}
-		if n.bundle {
-			continue
+		if p.node == n && p.inst != nil {
+			w.probe(p.inst, n)
 		}
 		for _, k := range []*rsc{p.ip, p.container, p.conn} {
-			if k != nil && w.probePrimitive(k, n) {
-				any = true
+			if k != nil && !n.bundle {
+				w.probePrimitive(k, n)
 			}
 		}
 	}
-	return any
 }
 
 // bundleParams fills in what is known only when a container has its place.

@@ -403,14 +403,10 @@ func (w *world) actClone(r *rsc) {
 	if !r.active(false) { // as with a single resource: it may be active where one cannot look yet
 		searched = needsFirst
 	}
-	r.leaves(func(l *rsc) {
-		for _, a := range l.acts {
-			if a.task == taskMonitor && a.interval == 0 {
-				w.order(a, start, searched)
-				w.order(a, stopped, 0)
-			}
-		}
-	})
+	for _, probe := range leafActions(r, taskMonitor) {
+		w.order(probe, start, searched)
+		w.order(probe, stopped, 0)
+	}
 	for _, k := range r.kids {
 		w.wrap(r, k, taskStart, taskRunning, anyOf)
 		w.wrap(r, k, taskStop, taskStopped, 0)

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"paceline/agent/cib"
@@ -46,15 +47,7 @@ func (w *world) unpackConstraints() {
 
 // lifetime tells whether a constraint is in force now.
 func (w *world) lifetime(rules []*cib.Rule) bool {
-	if len(rules) == 0 {
-		return true
-	}
-	for _, r := range rules {
-		if w.satisfied(r, scope{}) {
-			return true
-		}
-	}
-	return false
+	return len(rules) == 0 || slices.ContainsFunc(rules, func(r *cib.Rule) bool { return w.satisfied(r, scope{}) })
 }
 
 // lookup finds the resources that a constraint names: one, or those that a tag or template stands for.
@@ -255,13 +248,9 @@ func (w *world) applyLocations() {
 		if l.role == rolePromoted {
 			w.promotedAt[l.rsc] = append(w.promotedAt[l.rsc], i)
 		}
-		if l.role == rolePromoted {
-			continue
+		if l.role != rolePromoted && l.role != roleStopped {
+			w.applyLocation(l.rsc, l)
 		}
-		if l.role == roleStopped {
-			continue
-		}
-		w.applyLocation(l.rsc, l)
 	}
 	for _, r := range w.all {
 		for _, n := range w.nodes {

@@ -145,12 +145,7 @@ func multipleWord(r *rsc) string {
 	return "stopped everywhere, then started on one node (multiple-active=stop_start)"
 }
 
-func (r *rsc) whyStopped() string {
-	if r.stopWhy != "" {
-		return r.stopWhy
-	}
-	return "no node can run it"
-}
+func (r *rsc) whyStopped() string { return cmp.Or(r.stopWhy, "no node can run it") }
 
 func (w *world) explainStart(r *rsc, n *node) {
 	start := w.existing(r, taskStart, n)

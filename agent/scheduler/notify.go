@@ -15,8 +15,6 @@ type phase struct {
 	end         *action
 	pre, preOK  *action // "is about to", and everybody has been told
 	post, posOK *action // "has", and everybody has been told
-	fences      []*action
-	told        []*action
 }
 
 // actNotifications tells the instances of clones that asked for it what happens to the others. It runs when it is
@@ -106,24 +104,18 @@ func inside(r, outer *rsc) bool {
 
 // notifyInstance tells one instance of one phase, where it is active at that time.
 func (w *world) notifyInstance(l *rsc, p *phase, lists map[string]any) {
-	started := false
-	for _, a := range l.acting(taskStart) {
-		started = started || a.done() && !a.again // one whose start is only sent again may be up
-	}
+	started := w.anyReal(l, taskStart) // one whose start is only sent again may be up
 	switch p.task {
 	case taskStop, taskDemote:
 		for _, n := range l.running {
-			stop := w.existing(l, taskStop, n)
 			w.tell(l, n, p, "pre", lists)
-			if p.task == taskDemote || stop == nil || !stop.done() {
+			if p.task == taskDemote || !w.will(l, taskStop, n) {
 				w.tell(l, n, p, "post", lists)
-			} else if f := w.fences[n]; f != nil {
-				p.fences = append(p.fences, f)
 			}
 		}
 	case taskStart:
 		for _, n := range l.running {
-			if !started && w.stays(l, n) {
+			if !started && !w.will(l, taskStop, n) {
 				w.tell(l, n, p, "pre", lists)
 			}
 		}
@@ -133,21 +125,14 @@ func (w *world) notifyInstance(l *rsc, p *phase, lists map[string]any) {
 	}
 }
 
-func (w *world) stays(l *rsc, n *node) bool {
-	stop := w.existing(l, taskStop, n)
-	return stop == nil || !stop.done()
-}
-
 // tellAfter tells an instance where it will be active.
 func (w *world) tellAfter(l *rsc, p *phase, lists map[string]any, pre bool) {
 	n := l.assigned
 	if n == nil || l.next < roleStarted {
 		return
 	}
-	if !l.isRunningOn(n) || !w.stays(l, n) {
-		if s := w.existing(l, taskStart, n); s == nil || !s.done() {
-			return
-		}
+	if (!l.isRunningOn(n) || w.will(l, taskStop, n)) && !w.will(l, taskStart, n) {
+		return
 	}
 	if pre {
 		w.tell(l, n, p, "pre", lists)
@@ -181,7 +166,6 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	w.order(p.post, a, 0)
 	w.order(a, p.posOK, 0)
 	if p.task == taskStop {
-		p.told = append(p.told, a)
 		for _, fence := range w.eachFence() {
 			w.order(fence, a, 0)
 		}

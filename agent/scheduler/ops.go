@@ -43,21 +43,12 @@ func (r *rsc) op(name string, interval int64) *cib.Op {
 	return nil
 }
 
-func opEnabled(op *cib.Op) bool {
-	if op.Enabled == "" {
-		return true
-	}
-	b, err := cib.ParseBool(op.Enabled)
-	return err != nil || b
-}
+func opEnabled(op *cib.Op) bool { return op.Enabled == "" || settings.True(op.Enabled, true) }
 
 // opMeta returns the meta values of an operation: what its element says, its meta attributes, and the defaults.
 func (w *world) opMeta(r *rsc, task string, interval int64) map[string]string {
 	op := r.anyOp(task, interval)
 	out := map[string]string{}
-	if op == nil && task == taskReload {
-		op = r.op("reload-agent", interval)
-	}
 	probe := task == taskMonitor && interval == 0
 	if op != nil {
 		for _, f := range []struct{ name, value string }{

@@ -53,30 +53,7 @@ func (w *world) unpackOptions() {
 		}
 		return "", false
 	}
-	flag := func(name string, def bool) bool {
-		v, ok := get(name)
-		if !ok {
-			return def
-		}
-		b, err := cib.ParseBool(v)
-		if err != nil {
-			w.problem(fmt.Sprintf("cluster option %s: %v; using %v", name, err, def))
-			return def
-		}
-		return b
-	}
-	amount := func(name string, def int64) int64 {
-		v, ok := get(name)
-		if !ok {
-			return def
-		}
-		ms, err := cib.ParseMilliseconds(v)
-		if err != nil {
-			w.problem(fmt.Sprintf("cluster option %s: %v; using %d ms", name, err, def))
-			return def
-		}
-		return ms
-	}
+	flag, amount, score := optionReader(w, get, cib.ParseBool, ""), optionReader(w, get, cib.ParseMilliseconds, " ms"), optionReader(w, get, cib.ParseScore, "")
 	o := &w.opts
 	o.symmetric = flag("symmetric-cluster", true)
 	o.fencing = flag("fencing-enabled", true)
@@ -99,12 +76,38 @@ func (w *world) unpackOptions() {
 	o.placement = w.choice(get, "placement-strategy", "default", "default", "utilization", "minimal", "balanced")
 	o.health = w.choice(get, "node-health-strategy", "none", "none", "migrate-on-red", "only-green", "progressive", "custom")
 	o.healthScores = map[string]int{
-		"red": w.scoreOption(get, "node-health-red", -cib.Infinity), "yellow": w.scoreOption(get, "node-health-yellow", 0),
-		"green": w.scoreOption(get, "node-health-green", 0),
+		"red": score("node-health-red", -cib.Infinity), "yellow": score("node-health-yellow", 0),
+		"green": score("node-health-green", 0),
 	}
-	o.healthBase = w.scoreOption(get, "node-health-base", 0)
+	o.healthBase = score("node-health-base", 0)
 	w.quorum, _ = cib.ParseBool(w.cib.Header.HaveQuorum)
 	o.noQuorum = w.quorumPolicy(get)
+}
+
+// optionReader returns a reader for the cluster options of one type. It reports an invalid value, and uses the default.
+func optionReader[T bool | int | int64](w *world, get func(string) (string, bool), parse func(string) (T, error), unit string) func(string, T) T {
+	return func(name string, def T) T {
+		if text, ok := get(name); ok {
+			value, err := parse(text)
+			if err == nil {
+				return value
+			}
+			w.problem(fmt.Sprintf("cluster option %s: %v; using %v%s", name, err, def, unit))
+		}
+		return def
+	}
+}
+
+// metaValue does the same for a meta attribute.
+func metaValue[T bool | int](w *world, r *rsc, name string, def T, parse func(string) (T, error)) T {
+	if text, ok := r.meta[name]; ok {
+		value, err := parse(text)
+		if err == nil {
+			return value
+		}
+		w.problem(fmt.Sprintf("resource %s: %s: %v; using %v", r.id, name, err, def))
+	}
+	return def
 }
 
 func (w *world) choice(get func(string) (string, bool), name, def string, allowed ...string) string {
@@ -119,19 +122,6 @@ func (w *world) choice(get func(string) (string, bool), name, def string, allowe
 	}
 	w.problem(fmt.Sprintf("cluster option %s: invalid value %q, expected one of %v; using %s", name, v, allowed, def))
 	return def
-}
-
-func (w *world) scoreOption(get func(string) (string, bool), name string, def int) int {
-	v, ok := get(name)
-	if !ok {
-		return def
-	}
-	n, err := cib.ParseScore(v)
-	if err != nil {
-		w.problem(fmt.Sprintf("cluster option %s: %v; using %d", name, err, def))
-		return def
-	}
-	return n
 }
 
 func (w *world) quorumPolicy(get func(string) (string, bool)) quorumPolicy {
@@ -188,14 +178,5 @@ func (w *world) number(r *rsc, name string, def int) int {
 
 // flag reads a boolean meta attribute; what cannot be read is reported and the default used.
 func (w *world) flag(r *rsc, name string, def bool) bool {
-	v, ok := r.meta[name]
-	if !ok {
-		return def
-	}
-	b, err := cib.ParseBool(v)
-	if err != nil {
-		w.problem(fmt.Sprintf("resource %s: %s: %v; using %v", r.id, name, err, def))
-		return def
-	}
-	return b
+	return metaValue(w, r, name, def, cib.ParseBool)
 }

@@ -75,30 +75,22 @@ func (w *world) settle(k *record) {
 	case cib.OpNotSupported:
 		k.failed = true
 	}
-	if k.status == cib.OpDone && k.target >= 0 && k.target != k.rc || k.status == cib.OpError {
+	if k.status == cib.OpDone && k.target >= 0 && k.target != k.rc {
 		k.status = cib.OpError
 	}
 	switch k.rc {
 	case rcOK:
-		if k.probe() && k.target == rcNotRunning {
-			k.status = cib.OpDone
-		} else if k.status == cib.OpError && k.target == rcOK {
+		if k.probe() && k.target == rcNotRunning || k.status == cib.OpError && k.target == rcOK {
 			k.status = cib.OpDone
 		}
 	case rcNotRunning:
-		if k.probe() || k.target == k.rc || !r.managed && k.task == taskMonitor {
-			k.status = cib.OpDone
-		} else if k.task == taskStop {
+		if k.probe() || k.target == k.rc || !r.managed && k.task == taskMonitor || k.task == taskStop {
 			k.status = cib.OpDone
 		} else if k.status == cib.OpDone {
 			k.status = cib.OpError
 		}
 	case rcPromoted:
-		if k.target == k.rc {
-			k.status = cib.OpDone
-		} else if k.probe() && k.rc != k.target {
-			k.status = cib.OpDone
-		} else if k.target < 0 && k.task == taskMonitor {
+		if k.target == k.rc || k.probe() || k.target < 0 && k.task == taskMonitor {
 			k.status = cib.OpDone
 		}
 	case rcFailedPromoted:

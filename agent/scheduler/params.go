@@ -147,30 +147,14 @@ func (r *rsc) redefined(n *node) {
 
 // sameButSecrets tells whether parameters differ in nothing but secrets that were blanked out of a saved state.
 func sameButSecrets(params map[string]string, op *cib.OpRecord) bool {
-	if op.SecureDigest == "" {
+	isBlanked := func(v string) bool { return v != "" && strings.Trim(v, "*") == "" }
+	if op.SecureDigest == "" || !slices.ContainsFunc(slices.Collect(maps.Values(params)), isBlanked) {
 		return false
 	}
-	blanked := false
-	for _, v := range params {
-		if v != "" && strings.Trim(v, "*") == "" {
-			blanked = true
-		}
-	}
-	if !blanked {
-		return false
-	}
-	rest := map[string]string{}
-	for k, v := range params {
-		rest[k] = v
-	}
-	for _, name := range strings.Fields(op.SecureParams) {
-		delete(rest, name)
-	}
-	for k := range rest {
-		if k == "CRM_meta_timeout" || strings.HasPrefix(k, "pcmk_") {
-			delete(rest, k)
-		}
-	}
+	rest := maps.Clone(params)
+	maps.DeleteFunc(rest, func(name, _ string) bool {
+		return name == "CRM_meta_timeout" || strings.HasPrefix(name, "pcmk_") || slices.Contains(strings.Fields(op.SecureParams), name)
+	})
 	return cib.ParametersDigest(rest) == op.SecureDigest
 }
 

@@ -63,40 +63,27 @@ func (w *world) activeReplicas(r *rsc, after bool) []Placement {
 	return out
 }
 
-func (w *world) activeAfter(r *rsc) []Placement {
-	var out []Placement
-	add := func(n *node, ro role) {
-		for i := range out {
-			if out[i].Node == n.name {
-				return
-			}
+func (w *world) activeAfter(r *rsc) (out []Placement) {
+	for _, n := range r.running {
+		ro := r.role
+		switch {
+		case w.will(r, taskStop, n):
+			continue
+		case w.will(r, taskPromote, n):
+			ro = rolePromoted
+		case w.will(r, taskDemote, n):
+			ro = roleUnpromoted
 		}
 		out = append(out, Placement{r.id, n.name, ro.String()})
 	}
-	for _, n := range r.running {
-		if s := w.existing(r, taskStop, n); s != nil && s.done() {
-			continue
-		}
-		ro := r.role
-		if d := w.existing(r, taskDemote, n); d != nil && d.done() {
+	if n := r.assigned; n != nil && w.will(r, taskStart, n) && (!r.isRunningOn(n) || w.will(r, taskStop, n)) {
+		ro := roleStarted
+		if r.promotable() && w.will(r, taskPromote, n) {
+			ro = rolePromoted
+		} else if r.promotable() {
 			ro = roleUnpromoted
 		}
-		if p := w.existing(r, taskPromote, n); p != nil && p.done() {
-			ro = rolePromoted
-		}
-		add(n, ro)
-	}
-	if n := r.assigned; n != nil {
-		if s := w.existing(r, taskStart, n); s != nil && s.done() {
-			ro := roleStarted
-			if r.promotable() {
-				ro = roleUnpromoted
-				if p := w.existing(r, taskPromote, n); p != nil && p.done() {
-					ro = rolePromoted
-				}
-			}
-			add(n, ro)
-		}
+		out = append(out, Placement{r.id, n.name, ro.String()})
 	}
 	return out
 }

@@ -33,62 +33,43 @@ func guestIsNew(n *node) bool {
 	return n.needsReset && len(c.failedOn)+len(n.running) > 0 || len(c.running) == 0 || c.assigned != c.current()
 }
 
-// probe makes the probes of r on n; it returns whether there are any.
-func (w *world) probe(r *rsc, n *node) bool {
-	switch r.kind {
-	case cib.KindPrimitive:
-		return w.probePrimitive(r, n)
-	case cib.KindBundle:
-		return w.probeBundle(r, n)
-	case cib.KindClone:
-		if !r.clone.unique {
-			return w.probeAnonymous(r, n)
+// probe makes the probes of r on n.
+func (w *world) probe(r *rsc, n *node) {
+	switch {
+	case r.primitive():
+		w.probePrimitive(r, n)
+	case r.kind == cib.KindBundle:
+		w.probeBundle(r, n)
+	case r.kind == cib.KindClone && !r.clone.unique:
+		w.probeAnonymous(r, n)
+	default:
+		for _, k := range r.kids {
+			w.probe(k, n)
 		}
 	}
-	any := false
-	for _, k := range r.kids {
-		if w.probe(k, n) {
-			any = true
-		}
-	}
-	return any
 }
 
 // probeAnonymous probes once per node: by the instance that is there or shall be, else by the first.
-func (w *world) probeAnonymous(r *rsc, n *node) bool {
-	if r.exclusive && r.discover[n] != "exclusive" && !slices.ContainsFunc(r.kids, func(k *rsc) bool { return k.claimed == n }) {
-		return false
+func (w *world) probeAnonymous(r *rsc, n *node) {
+	at := slices.IndexFunc(r.kids, func(k *rsc) bool { return k.claimed == n })
+	if at < 0 && len(r.kids) > 0 && (!r.exclusive || r.discover[n] == "exclusive") {
+		at = max(0, slices.IndexFunc(r.kids, func(k *rsc) bool { return places(k, n, "") }))
 	}
-	if len(r.kids) == 0 {
-		return false
+	if at >= 0 {
+		w.probe(r.kids[at], n)
 	}
-	chosen := r.kids[0]
-	for _, k := range r.kids {
-		if places(k, n, "") {
-			chosen = k
-			break
-		}
-	}
-	for _, k := range r.kids {
-		if k.claimed == n {
-			chosen = k
-			break
-		}
-	}
-	return w.probe(chosen, n)
 }
 
-func (w *world) probePrimitive(r *rsc, n *node) bool {
+func (w *world) probePrimitive(r *rsc, n *node) {
 	switch {
 	case r.stale.has(n) && r.isRunningOn(n) && !r.removed: // where it was active, it can be probed whatever the configuration says
 	case !w.opts.probes, !n.discovery, n.conn != nil && n.conn.removed, !w.unsearched(r, n), guestIsNew(n) && !w.mayBeOn(r, n): // a guest may migrate with its services, or fail to stop
-		return false
+		return
 	}
 	a := w.action(r, taskMonitor, n, 0)
 	a.targetRC = r.expectedCode(n)
 	a.require("its state there is unknown")
 	r.probed.add(n)
-	return true
 }
 
 // afterMemberProbes lets an action wait until the members have told whether r is there. Remote nodes are left out: the way to them may

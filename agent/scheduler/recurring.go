@@ -11,11 +11,7 @@ import (
 // actRecurring makes the recurring monitors of an instance where it shall run, and cancels those that are over.
 func (w *world) actRecurring(r *rsc) {
 	n := r.assigned
-	if r.maintenance || w.opts.maintenance {
-		w.cancelAll(r)
-		return
-	}
-	if n != nil && n.maintenance {
+	if r.maintenance || w.opts.maintenance || n != nil && n.maintenance {
 		w.cancelAll(r)
 		return
 	}
@@ -196,13 +192,9 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 		a.need = false
 	}
 	w.order(start, a, needsFirst|forcesThen)
-	if p := w.existing(r, taskPromote, n); p != nil {
-		w.order(p, a, needsFirst)
-	}
+	w.order(w.existing(r, taskPromote, n), a, needsFirst)
 	if r.next == roleUnpromoted || r.next == roleStarted {
-		if d := w.existing(r, taskDemote, n); d != nil {
-			w.order(d, a, needsFirst)
-		}
+		w.order(w.existing(r, taskDemote, n), a, needsFirst)
 	}
 	for _, stop := range r.acting(taskStop) {
 		w.order(stop, a, 0)
@@ -218,7 +210,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 	if !opEnabled(op) {
 		return
 	}
-	if c := r.inClone(); c != nil && !c.clone.unique {
+	if r.exchangeable() {
 		w.problem(fmt.Sprintf("resource %s: anonymous clones do not support monitors for the Stopped role", r.base))
 		return
 	}
@@ -247,9 +239,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 		if old == nil {
 			a.require("it is not monitored there yet")
 		}
-		if p := w.existing(r, taskMonitor, n); p != nil {
-			w.order(p, a, needsFirst|forcesThen)
-		}
+		w.order(w.existing(r, taskMonitor, n), a, needsFirst|forcesThen)
 		for _, stop := range r.acting(taskStop) {
 			if stop.node == n {
 				w.order(stop, a, needsFirst|forcesThen)

@@ -52,9 +52,7 @@ func (w *world) remoteNode(name string, kind nodeKind) *node {
 	return w.addNode(name, name, kind)
 }
 
-func isRemoteAgent(a cib.Agent) bool {
-	return a.Class == "ocf" && a.Provider == "pacemaker" && a.Type == "remote"
-}
+func isRemoteAgent(a cib.Agent) bool { return a == settings.RemoteAgent }
 
 // template returns the template of a primitive, or nil.
 func (w *world) template(c *cib.Resource) *cib.Resource {
@@ -175,18 +173,7 @@ func (w *world) unpackMeta(r *rsc) {
 
 // unpackSettings interprets the meta attributes that every kind of resource has.
 func (w *world) unpackSettings(r *rsc) {
-	score := func(name string, def int) int {
-		v, ok := r.meta[name]
-		if !ok {
-			return def
-		}
-		n, err := cib.ParseScore(v)
-		if err != nil {
-			w.problem(fmt.Sprintf("resource %s: %s: %v; using %d", r.id, name, err, def))
-			return def
-		}
-		return n
-	}
+	score := func(name string, def int) int { return metaValue(w, r, name, def, cib.ParseScore) }
 	r.priority = score("priority", 0)
 	sticky := 0
 	if r.inClone() != nil {
