@@ -41,7 +41,8 @@ func (e *Executor) guard(p Policy) string {
 	return "armed"
 }
 
-func (e *Executor) isUnbound() bool {
+// Unbound reports whether the watchdog is armed, but no other node relies on it.
+func (e *Executor) Unbound() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.guarded && !e.lease.binding && e.cfg.PillWait == nil
@@ -49,7 +50,7 @@ func (e *Executor) isUnbound() bool {
 
 // ResumeWatchdog feeds the watchdog that a predecessor has left counting without waiting for a session, if no node or site relies on it.
 func (e *Executor) ResumeWatchdog() {
-	if s := e.j.snapshot(); s.Unbound && len(s.Active) > 0 && !e.UsesEnforcedTicket() {
+	if e.j.snapshot().Unbound && !e.UsesEnforcedTicket() {
 		e.guard(Policy{})
 	}
 }

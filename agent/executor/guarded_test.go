@@ -185,7 +185,7 @@ func TestASuccessorFeedsOnlyAWatchdogThatNobodyReliesOn(t *testing.T) {
 			e, h := start(t, guarded(dir, a, &guard{})), hello(1)
 			h.Policy.WatchdogFencing = bound
 			dial(t, e, h)
-			dial(t, e, hello(2)).do(action("db", "start")) // a Hello releases nothing
+			dial(t, e, hello(2)) // a Hello releases nothing
 			if err := e.Close(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -121,7 +121,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		before.Attributes = e.cfg.Attributes()
 	}
 	line := Entry{Kind: KindSession, Session: sessionLine(h), Policy: &h.Policy}
-	line.Session.Unbound = e.isUnbound()
+	line.Session.Unbound = e.Unbound()
 	if err := e.j.append(line, h.Term != before.HighestTerm, journalWait); err != nil {
 		return nil, &Refused{Highest: before.HighestTerm, Reason: fmt.Sprintf("%s cannot save the term: %v", e.cfg.Node, err)}
 	}

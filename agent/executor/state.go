@@ -146,7 +146,7 @@ type State struct {
 	Coordinator string              `json:"coordinator"`
 	Cluster     string              `json:"cluster"`
 	NodeLease   time.Duration       `json:"node_lease"`
-	Unbound bool `json:"unbound,omitempty"`
+	Unbound     bool                `json:"unbound,omitempty"`
 	Policy      Policy              `json:"policy"`
 	Active      []Active            `json:"active"` // in the order of the starts
 	Recurring   []Recurring         `json:"recurring"`
@@ -186,7 +186,7 @@ func (s *State) Apply(e Entry) {
 			s.sanitize()
 		}
 	case KindBoot:
-		s.Boot = e.Boot
+		s.Boot, s.Unbound = e.Boot, false
 		s.Active, s.Recurring, s.Open, s.Unacked, s.Unstarted = nil, nil, nil, nil, nil
 		s.runsLost()
 	case KindDaemonStart:

@@ -49,6 +49,7 @@ type Executor interface {
 	Announce()                  // publishes a change of the self-fencing guarantees
 	Inventory() []executor.Item // the resources that may be active here
 	UsesEnforcedTicket() bool   // another site relies on the watchdog
+	Unbound() bool              // no other node does
 }
 
 // Guard owns this machine's watchdog and SBD station, if configured.
@@ -135,7 +136,7 @@ func (g *Guard) Stop() {
 	}
 	idle := !g.exec.UsesEnforcedTicket()
 	for _, x := range g.exec.Inventory() {
-		idle = idle && (x.Agent.Class == "stonith" || x.Unmanaged && g.released.Load())
+		idle = idle && (x.Agent.Class == "stonith" || x.Unmanaged && (g.released.Load() || g.exec.Unbound()))
 	}
 	if g.station != nil {
 		g.station.Close(idle)

@@ -62,9 +62,11 @@ type machine struct {
 	mu      sync.Mutex
 	stuck   error
 	running []executor.Item
+	unbound bool
 }
 
 func (m *machine) UsesEnforcedTicket() bool { return false }
+func (m *machine) Unbound() bool            { return m.unbound }
 
 func (m *machine) Progress() error {
 	m.mu.Lock()
@@ -78,15 +80,16 @@ func (m *machine) Inventory() []executor.Item { return m.running }
 // The watchdog is fed while the executor works, and no longer; with the daemon it ends only where nothing runs on.
 func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		running []executor.Item
-		disarms int
-		release bool
+		name             string
+		running          []executor.Item
+		disarms          int
+		release, unbound bool
 	}{
-		{"idle", nil, 1, false},
-		{"with a service", make([]executor.Item, 1), 0, true},
-		{"unmanaged, not released", []executor.Item{{Unmanaged: true}}, 0, false},
-		{"unmanaged, after a graceful leave", []executor.Item{{Unmanaged: true}}, 1, true},
+		{"idle", nil, 1, false, false},
+		{"with a service", make([]executor.Item, 1), 0, true, true},
+		{"unmanaged, not released", []executor.Item{{Unmanaged: true}}, 0, false, false},
+		{"unmanaged, after a graceful leave", []executor.Item{{Unmanaged: true}}, 1, true, false},
+		{"unmanaged, and nobody relies on the watchdog", []executor.Item{{Unmanaged: true}}, 1, false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +100,7 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m := &machine{running: c.running}
+			m := &machine{running: c.running, unbound: c.unbound}
 			protected, err := g.Protect(executor.Config{})
 			if err != nil {
 				t.Fatal(err)
