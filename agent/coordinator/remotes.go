@@ -176,11 +176,11 @@ func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *sess
 	host, why := c.stateByName(r.Via[0]), r.Name+" has rebooted"
 	var batch []cib.Change
 	switch {
-	case r.Guest != nil || !settings.InMembership(st) || st.Boot == s.Boot:
+	case r.Guest != nil || st == nil || st.Boot == s.Boot:
 		return false
-	case facts.Address.Of(st) != s.address && c.mayRunResources(r.Name):
+	case facts.Address.Of(st) != s.address && facts.Address.Has(st) && c.mayRunResources(r.Name) && (c.cluster.CanFence || settings.InMembership(st)):
 		why = r.Name + " may still run resources at its previous address"
-	case len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(host.Uname), r.Name):
+	case !settings.InMembership(st) || len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(host.Uname), r.Name):
 		return false
 	default:
 		batch = append(outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), departure(now, r.ID, "", why))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -58,6 +59,9 @@ func (s *State) asStarted(a *transition.Action) *transition.Action {
 	if takesParameters(a) && !sameArguments(&out, a) {
 		// The coordinator compares the digests with the configuration, and must see that they differ.
 		out.Digest, out.RestartDigest = with.Digest, with.RestartDigest
+	}
+	if out.Agent == settings.RemoteAgent && a.Operation == resources.Monitor && a.IntervalMS == 0 {
+		out.Params = a.Params // a lost remote node is looked for at its current address
 	}
 	return &out
 }

@@ -190,6 +190,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	if _, again := r.reported.LoadAndDelete(req.Resource); again && req.Interval == 0 && err != nil && !errors.Is(err, ErrRelayed) {
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.c.StartMax, startMax))
 		defer cancel()
+		m.Address = Address(req.Resource, req.Params)
 		err = r.connect(ctx, req.Resource, m)
 	}
 	switch {
