@@ -253,6 +253,9 @@ func (t *Takeover) decide(now time.Time) {
 		case f == nil || t.taking:
 		case f.running() && f.out:
 			f.void = true // what the device cut may be back by now, and run services again
+		case f.manual:
+			t.reportFailedFencing(f.Event(now, fencing.Done{Started: now}), "the node has rejoined")
+			fallthrough
 		default:
 			t.fence = nil
 		}

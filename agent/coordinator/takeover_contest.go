@@ -156,6 +156,12 @@ func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 		t.fence.manual = true
 	default:
 		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true}
-		t.start(now, t.fence)
+		// Unless it is over before the peer's order, it keeps its place in the race.
+		over := now.Add(t.fixedDelay(t.self, e.Target) - t.fixedDelay(e.Target, t.self) + switchTime)
+		if t.peer.CanFence && t.peer.Wait == lifecycle.Timeout && over.After(t.peer.Deadline) {
+			t.fence.notBefore = t.peer.Deadline
+		} else {
+			t.start(now, t.fence)
+		}
 	}
 }

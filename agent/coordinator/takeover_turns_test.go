@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/fencing"
 )
 
 // orderTimes returns when a side of a split may give orders, if node a has coordinated.
@@ -52,6 +53,23 @@ func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
 			if gap < 3*time.Second || standby != "" && (ofA[0] < ofB[0]) == (standby == "a") {
 				t.Errorf("level %d, delay %s, standby %q: the first orders are at %v and %v, and the smallest gap is %v", 1+i/3, delay, standby, ofA[0], ofB[0], gap)
 			}
+		}
+	}
+}
+
+func TestAnOperatorsRequestDoesNotMeetThePeersOrder(t *testing.T) {
+	for timeout, ordersAtOnce := range map[string]int{"4s": 0, "60s": 1} {
+		c := device(&cib.CIB{})
+		c.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.NodeTimeoutOption, Value: timeout}}}}
+		p := newPair(t, c)
+		p.view.Members[1].Since = p.now
+		p.together("id-a")
+		if p.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"}); len(p.fences) != ordersAtOnce {
+			t.Errorf("node-timeout %s: the orders are %+v", timeout, p.fences)
+		}
+		p.now = p.now.Add(4 * time.Second)
+		if p.step(Tick{}); len(p.fences) != 1 {
+			t.Errorf("node-timeout %s: later, the orders are %+v", timeout, p.fences)
 		}
 	}
 }
