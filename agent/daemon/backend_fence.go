@@ -17,6 +17,7 @@ import (
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
+	"paceline/agent/server"
 	"paceline/agent/server/status"
 	"paceline/fencing"
 	"paceline/fencing/bmc"
@@ -49,7 +50,9 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 			n.leadership.Tell(coordinator.FenceAsked{Target: req.Node, Action: action, Origin: origin})
 			reply, err := n.waitFence(ctx, req, fencing.Reboot, began)
 			if action == fencing.Off && reply.Event.Action == fencing.Reboot && reply.Event.OK { // the takeover's own fencing came first
-				clock.Sleep(ctx, n.profile.timing.JoinWait) // this node is about to coordinate
+				for !here && n.leadership.Verdict().Total == 1 && clock.Sleep(ctx, coordinatorPoll) {
+					_, here = n.leadership.Coordinator()
+				}
 				return n.Fence(ctx, req)
 			}
 			return reply, err
@@ -71,6 +74,9 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 	}
 	return n.waitFence(ctx, req, action, began)
 }
+
+// coordinatorPoll lets the survivor of two repeat a request before it powers its peer on.
+const coordinatorPoll = 20 * time.Millisecond
 
 // loginMax bounds the test of a login. Usable BMCs respond within a few seconds.
 const loginMax = 8 * time.Second
@@ -154,7 +160,7 @@ func (n *node) fenceRecorder() func(context.Context, cib.FenceEvent) error {
 }
 
 // machineIdentity asks a node for the UUID and the serial numbers of its machine.
-var machineIdentity = nodeapi.Call[nodeapi.None, bmc.Identity]{Method: "GET", Path: "/node/v1/machine"}
+var machineIdentity = nodeapi.Call[nodeapi.None, bmc.Identity]{Method: "GET", Path: server.MachinePath}
 
 // newBMCs returns the driver of the native BMC agents, and registers the machineIdentity handler.
 func (n *node) newBMCs() bmc.Driver {
@@ -162,6 +168,10 @@ func (n *node) newBMCs() bmc.Driver {
 		return bmc.LocalIdentity("/"), nil
 	})
 	return bmc.Driver{Node: n.file.Node, Logger: n.log, Identify: func(ctx context.Context, node string) (bmc.Identity, error) {
-		return machineIdentity.AskNode(ctx, n, node, nodeapi.None{})
+		t, err := member{node: n}.Reach(ctx, node)
+		if err != nil {
+			return bmc.Identity{}, err
+		}
+		return machineIdentity.Over(ctx, t, node, nodeapi.None{})
 	}}
 }

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/invariants"
+	"paceline/fencing/bmc"
 )
 
 // Records are a remote node's local logs and traces; the methods are those of Diagnostics and Jobs.
@@ -17,6 +18,9 @@ type Records interface {
 	JobLog(ctx context.Context, job, log string) (string, error)
 	AuditPart(ctx context.Context) (*invariants.Part, error)
 }
+
+// MachinePath is where members and remote nodes serve their bmc.Identity.
+const MachinePath = "/node/v1/machine"
 
 // RecordsHandler serves a remote node's records. The caller guarantees that requests come from a member, which has authorized the user.
 func RecordsHandler(node string, of Records) http.Handler {
@@ -50,6 +54,7 @@ func RecordsHandler(node string, of Records) http.Handler {
 	})
 	handle("POST "+nodeLogsPath, func(r *http.Request) (any, error) { return readLog(r, of) })
 	handle("GET /v1/audit/here", func(r *http.Request) (any, error) { return timedPart(r.Context(), of.AuditPart) })
+	handle("GET "+MachinePath, func(*http.Request) (any, error) { return bmc.LocalIdentity("/"), nil })
 	handle("/", func(*http.Request) (any, error) {
 		return nil, api.Errorf(api.CodeRefused, what, "only full cluster nodes support this request")
 	})
