@@ -12,7 +12,7 @@ import (
 )
 
 // readers are the functions that read a cluster option by its name, the first argument that is a text.
-var readers = []string{"Option", "OptionTrue", "Duration", "flag", "amount", "choice", "scoreOption", "get", "number"}
+var readers = []string{"Option", "OptionTrue", "Duration", "flag", "amount", "choice", "score", "get", "number"}
 
 // Each cluster option that is described is read by something, or its description says that it is without effect: an import would call it
 // taken, and nobody would miss it before it is needed.

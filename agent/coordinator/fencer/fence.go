@@ -180,7 +180,9 @@ func (f *Fencer) Runs(node string) bool {
 }
 
 // Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
-func (f *Fencer) Claims(node string) bool { return f.Runs(node) || f.Due(node) && f.fences[node].manual }
+func (f *Fencer) Claims(node string) bool {
+	return f.Runs(node) || f.Due(node) && f.fences[node].manual
+}
 
 func (f *Fencer) anyRuns(matches func(target string) bool) bool {
 	return slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) && matches(s.Target) })

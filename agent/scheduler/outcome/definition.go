@@ -54,7 +54,7 @@ func origin(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, pro
 	for _, h := range st.Resources {
 		at := slices.IndexFunc(h.Ops, func(op *cib.OpRecord) bool {
 			same := op.OpDigest == probe.OpDigest || op.ForceRestart != "" && op.RestartDigest == probe.RestartDigest
-			return same && (h.Agent == agent || op.OpDigest == probe.OpDigest && op.OpDigest != cib.ParametersDigest(nil)) && op.ID == h.ID+"_last_0" && !isStopped(op)
+			return same && (h.Agent == agent || op.OpDigest == probe.OpDigest && op.OpDigest != "" && op.OpDigest != cib.ParametersDigest(nil)) && op.ID == h.ID+"_last_0" && !isStopped(op)
 		})
 		if at < 0 {
 			continue
