@@ -22,9 +22,17 @@ func (w *world) placements(r *rsc, after bool) (out []Placement) {
 		return w.activeAfter(r)
 	}
 	for _, n := range r.running {
-		out = append(out, Placement{r.id, n.name, r.role.String()})
+		out = append(out, Placement{r.id, n.name, r.roleOn(n).String()})
 	}
 	return out
+}
+
+// roleOn returns the role of one copy of an active primitive. That of an imported state is the highest of all copies, as in Pacemaker.
+func (r *rsc) roleOn(n *node) role {
+	if r.role == rolePromoted && n.stat != nil && n.stat.Boot != "" && !r.promotedOn.has(n) {
+		return roleUnpromoted
+	}
+	return r.role
 }
 
 // inside lists what is active in the containers of bundles, now or after the transition.
@@ -65,7 +73,7 @@ func (w *world) activeReplicas(r *rsc, after bool) []Placement {
 
 func (w *world) activeAfter(r *rsc) (out []Placement) {
 	for _, n := range r.running {
-		ro := r.role
+		ro := r.roleOn(n)
 		switch {
 		case w.will(r, taskStop, n):
 			continue
