@@ -41,6 +41,8 @@ const (
 	replanEvery = 7
 	// eventsMax ends a run that never ends: a circle without time passing.
 	eventsMax = 3_000_000
+	// commitsMax ends a loop of commits sooner, because each one scans the log.
+	commitsMax = 20_000
 	// traceKept is how many lines of a run are kept for a failure's report.
 	traceKept = 400
 )

@@ -354,14 +354,14 @@ var tryFirst = map[string]uint64{
 	"a leader acknowledges alone":                        133,
 	"a cut-off node goes on":                             27,
 	"orders of earlier terms are taken":                  11,
-	"a fence order is carried out after it expired":      370,
+	"a fence order is carried out after it expired":      491,
 	"a pair that becomes three takes itself for a pair":  101,
 	"both sides of a cut fence at once":                  143,
 	"a silent peer counts as without power":              131,
 	"orders are begun after the lease is over":           27,
 	"the plan knows no ban":                              52,
 	"the plan waits for no room before a start":          729,
-	"a coordinator gives orders of a superseded plan":    294,
+	"a coordinator gives orders of a superseded plan":    518,
 	"a wiped node is sent nothing of what was before":    79,
 	"results are sent, and not written down":             611,
 	"an announced restart is waited for without end":     498,
@@ -371,8 +371,8 @@ var tryFirst = map[string]uint64{
 	"who comes back under another name is somebody else": 26,
 	"a start that failed forbids the node":               194,
 	"a failed stop counts though nothing was started":    201,
-	"a daemon forgets which runs of jobs began":          43,
-	"a shutdown is given up after three minutes":         2527,
+	"a daemon forgets which runs of jobs began":          70,
+	"a shutdown is given up after three minutes":         1820,
 }
 
 // Rare orders of events that the default seeds do not reach.

@@ -218,7 +218,7 @@ func (w *world) next() {
 	e := w.q.pop()
 	w.now = e.at
 	w.out.Events++
-	if w.out.Events > eventsMax {
+	if w.out.Events > eventsMax || w.out.Commits > commitsMax {
 		w.violate("time passes", "%d events, and no end", w.out.Events)
 		return
 	}
