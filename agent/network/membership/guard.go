@@ -142,6 +142,8 @@ type guard struct {
 	patience time.Duration
 	twin     atomic.Bool            // see SawTwin
 	rival    atomic.Pointer[Member] // see TwinResponds
+	// admitted has each ID and endpoint that was let in. A copy at any other is reported without patience, because it withdraws at once.
+	admitted sync.Map
 
 	mu sync.Mutex
 	// claims are names that were let in and are not in the table yet, by name.
@@ -170,10 +172,11 @@ func (g *guard) NotifyMerge(members []*serf.Member) error {
 			g.learn(m)
 		}
 		g.problems.settled(endpoint(m))
+		g.admitted.LoadOrStore(m.ID+endpoint(m), true)
 		return nil
 	}
 	patience := time.Duration(0)
-	if m.ID == holder.ID {
+	if _, former := g.admitted.Load(m.ID + endpoint(m)); m.ID == holder.ID && (former || m.ID == g.self.ID) {
 		patience = g.patience
 	}
 	if m.ID == g.self.ID && shared(m, g.self) == "" {
