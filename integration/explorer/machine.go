@@ -28,6 +28,7 @@ type machine struct {
 	instances  []*instance // what runs here, or has crashed unnoticed
 	unfenced   bool        // a device has enabled its access since it was last fenced
 	fenceAsked bool        // an operator has asked for its fencing
+	upgraded   bool        // a package was upgraded while it was in standby
 	fenceable  bool        // it has given the cluster a reason to fence it in this boot
 
 	executor   *executor.Executor // nil while no daemon runs

@@ -216,6 +216,10 @@ func (w *world) endModes() {
 		if l.NodeTrue(n, c.NodeState(n.ID), "maintenance") {
 			end("ready", n.Uname)
 		}
+		// What a package has started in standby is found only when that ends.
+		if m := w.findMachine(n.Uname); m != nil && m.upgraded && l.NodeTrue(n, c.NodeState(n.ID), "standby") {
+			end("online", n.Uname)
+		}
 	}
 	for r := range c.Configuration.Walk() {
 		meta := l.Values(r.Meta)

@@ -81,6 +81,7 @@ func (w *world) changeByHand(s Step) error {
 	}) {
 		return errNotNow // the cluster was told not to look
 	}
+	m.upgraded = m.upgraded || patched
 	x, others := m.runningOn(service), w.running(service)
 	// The nodes in maintenance are probed before what is down starts, and before every promotion.
 	dormant := w.inMaintenance(c, m) && !left && w.inFlight == 0 && (len(others) == 0 && s.arg(0) == "start" || s.arg(0) == "promote")
