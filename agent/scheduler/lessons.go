@@ -38,7 +38,8 @@ func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
-	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) })
+	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) }) ||
+		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
 	for _, a := range w.actions {
 		r := a.rsc
 		if w.opts.placement != "default" && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
