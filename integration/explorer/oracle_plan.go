@@ -41,10 +41,30 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 		w.violate(RuleUnordered, c, "the verifier holds back %s", unsafe)
 	}
 	for _, problem := range plan.Problems {
-		if strings.Contains(problem, "form a loop") && !w.runsInsideDependent(layout) || strings.Contains(problem, "keep requiring") {
+		if strings.Contains(problem, "form a loop") && !w.runsInsideDependent(layout) && !layout.hasOrderCycle() || strings.Contains(problem, "keep requiring") {
 			w.violate(RuleLoop, c, "%s", problem)
 		}
 	}
+}
+
+// hasOrderCycle reports whether a primitive has to start after itself, which a plan is right to report. A new member of a group can cause that.
+func (l *layout) hasOrderCycle() bool {
+	return slices.ContainsFunc(l.list, func(x *leaf) bool {
+		later := []*leaf{x}
+		for i := 0; i < len(later); i++ {
+			next := []*leaf{later[i].next}
+			for _, o := range l.orders {
+				if !o.thenPromoted && slices.Contains(l.under[o.first], later[i]) {
+					next = append(next, l.under[o.then]...)
+				}
+			}
+			if slices.Contains(next, x) {
+				return true
+			}
+			later = append(later, slices.DeleteFunc(next, func(k *leaf) bool { return k == nil || slices.Contains(later, k) })...)
+		}
+		return false
+	})
 }
 
 // runsInsideDependent reports whether a service runs in a guest whose container has since been ordered after it. That is a real cycle: each
