@@ -164,6 +164,7 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 		return
 	}
 	w.order(p.post, a, 0)
+	w.order(w.existing(l, p.task, n), a, yields) // the end of the phase does not wait for a group that stays incomplete
 	w.order(a, p.posOK, 0)
 	if p.task == taskStop {
 		for _, fence := range w.eachFence() {
