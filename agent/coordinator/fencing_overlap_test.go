@@ -41,3 +41,14 @@ func TestAPowerOnIsRefusedDuringAFencing(t *testing.T) {
 		t.Errorf("the last record is %+v", history[len(history)-1])
 	}
 }
+
+func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
+	w := switched(t, "bmc")
+	for _, action := range []string{fencing.On, fencing.Off, fencing.On} {
+		w.step(FenceAsked{Target: "c", Action: action, Origin: "user root"})
+	}
+	history := w.snap.CIB.Status.Fencing
+	if last := history[len(history)-1]; last.Action != fencing.On || last.State != fencing.StatePending {
+		t.Errorf("the last record is %+v", last)
+	}
+}

@@ -117,7 +117,13 @@ func (f *Fencer) Order(now time.Time, a *transition.Action) {
 func (f *Fencer) Ask(now time.Time, target, action, origin string) {
 	if action == fencing.On && f.Due(target) {
 		refusal := fencing.Done{Detail: "the node is being fenced; repeat the request when that has ended", Started: now}
-		f.Commit(nil, Record(Status{Target: target, Action: action, Origin: origin}.Event(now, refusal)))
+		batch := []cib.Change{Record(Status{Target: target, Action: action, Origin: origin}.Event(now, refusal))}
+		for _, e := range f.state().Status.Fencing { // the refusal replaces a pending unfencing, which unfencedUntil needs
+			if e.Target == target && e.Action == action && e.State == fencing.StatePending {
+				batch = append(batch, Record(*e))
+			}
+		}
+		f.Commit(nil, batch...)
 		return
 	}
 	x, _ := f.join(now, target, action, origin)
