@@ -179,7 +179,7 @@ func TestNoSessionForANodeThatEnds(t *testing.T) {
 	})
 }
 
-func TestASuccessorFeedsOnlyAWatchdogThatNobodyReliesOn(t *testing.T) {
+func TestASuccessorFeedsOnlyAWatchdogThatIsUnbound(t *testing.T) {
 	for _, bound := range []bool{false, true} {
 		bubble(t, func(t *testing.T, dir string, a *agents) {
 			e, h := start(t, guarded(dir, a, &guard{})), hello(1)

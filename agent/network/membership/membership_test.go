@@ -377,7 +377,8 @@ func TestMovedNodeIsLetInOnceItsOldSelfIsMissed(t *testing.T) {
 		c.Address = ipOf(33)
 		c.Seeds = []string{ipOf(1) + ":7946"}
 		moved := w.start(c)
-		if time.Sleep(100 * time.Millisecond); moved.guard.rival.Load() == nil || moved.TwinResponds() {
+		await(t, moved, time.Second, "n3 has reached its seed", status("n1", Alive))
+		if synctest.Wait(); moved.guard.rival.Load() == nil || moved.TwinResponds() {
 			t.Error("want a former address, at which nothing responds")
 		}
 		for _, m := range ms[:2] {

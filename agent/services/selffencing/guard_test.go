@@ -89,7 +89,7 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 		{"with a service", make([]executor.Item, 1), 0, true, true},
 		{"unmanaged, not released", []executor.Item{{Unmanaged: true}}, 0, false, false},
 		{"unmanaged, after a graceful leave", []executor.Item{{Unmanaged: true}}, 1, true, false},
-		{"unmanaged, and nobody relies on the watchdog", []executor.Item{{Unmanaged: true}}, 1, false, true},
+		{"unmanaged, and no other node relies on the watchdog", []executor.Item{{Unmanaged: true}}, 1, false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
