@@ -35,9 +35,9 @@ func (w *world) placeAllButWaiting() {
 	w.placeAll()
 }
 
-// staysToMigrate reports whether a primitive is assigned to a node in standby or in bad health, because it or its company has yet to migrate,
+// staysOnDrainedNode reports whether a primitive is assigned to a node in standby or in bad health, because it or its company has yet to migrate,
 // or it is frozen.
-func (r *rsc) staysToMigrate() bool {
+func (r *rsc) staysOnDrainedNode() bool {
 	return (r.kept != "" || r.keptForHandover || r.frozen) && r.assigned != nil && (r.assigned.standby || r.assigned.health < 0)
 }
 

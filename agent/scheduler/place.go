@@ -85,7 +85,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 		w.assign(r, nil, "it is active on multiple nodes, and stays stopped for an operator to inspect")
 	case r.removed && w.opts.stopRemoved:
 		w.assign(r, nil, "it is no longer configured")
-	case r.guest != nil && !r.guest.bundle && r.container.staysToMigrate() && r.next != roleStopped: // the guest's resources need their connection
+	case r.guest != nil && !r.guest.bundle && r.container.staysOnDrainedNode() && r.next != roleStopped: // the guest's resources need their connection
 		w.assign(r, r.container.assigned, "")
 	case w.completesMigration(r):
 		r.keptForHandover = true

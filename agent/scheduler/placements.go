@@ -27,7 +27,7 @@ func (w *world) placements(r *rsc, after bool) (out []Placement) {
 	return out
 }
 
-// roleOn returns the role of one copy of an active primitive. That of an imported state is the highest of all copies, as in Pacemaker.
+// roleOn returns the role of one copy of an active primitive. In an imported state, it is the highest of all copies.
 func (r *rsc) roleOn(n *node) role {
 	if r.role == rolePromoted && n.stat != nil && n.stat.Boot != "" && !r.promotedOn.has(n) {
 		return roleUnpromoted
