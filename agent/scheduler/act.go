@@ -182,7 +182,7 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 		}
 		w.needOp(start, "")
 	}
-	if stay && !restart && r.reloadOn[n] {
+	if stay && !restart && r.reloadOn.has(n) {
 		w.actReload(r, n, start)
 	}
 	if r.startPending && r.pendingT == taskStart && stay && r.managed {

@@ -141,11 +141,7 @@ func (w *world) bundleIP(r *rsc, i int) *cib.Resource {
 	if v := opt["host-interface"]; v != "" {
 		pairs = append(pairs, "nic", v)
 	}
-	mask := opt["host-netmask"]
-	if mask == "" {
-		mask = "32"
-	}
-	pairs = append(pairs, "cidr_netmask", mask)
+	pairs = append(pairs, "cidr_netmask", cmp.Or(opt["host-netmask"], "32"))
 	c := &cib.Resource{ID: id, Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "ocf", Provider: "heartbeat", Type: "IPaddr2"},
 		Params: setOf(id+"-params", pairs...)}
 	c.Operations.Ops = []*cib.Op{{Name: taskMonitor, Interval: "60s"}}
@@ -232,9 +228,7 @@ func (w *world) placeBundle(r *rsc) {
 	stand := *r // the containers alone, as if they were the instances of a clone
 	stand.kids = nil
 	for _, p := range r.bundle.replicas {
-		if p.container != nil {
-			stand.kids = append(stand.kids, p.container)
-		}
+		stand.kids = append(stand.kids, p.container)
 	}
 	w.placeInstances(&stand, len(r.bundle.replicas), r.bundle.perHost)
 	r.turns = r.instances()
@@ -261,8 +255,7 @@ func (p *replica) nearRemote(w *world) {
 	}
 	for _, n := range w.nodes {
 		if n != host.conn.assigned {
-			p.conn.addAt(n, banned)
-			p.conn.banWhy(n, "the connection to "+host.name+", which hosts "+p.container.id+", runs on another node")
+			p.conn.excludeFor(n, "the connection to "+host.name+", which hosts "+p.container.id+", runs on another node")
 		}
 	}
 }

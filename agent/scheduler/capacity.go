@@ -11,15 +11,11 @@ type Capacity struct {
 
 // Capacities lists the nodes that offer something. Like Scores, it is made on demand.
 func (r *Result) Capacities() []Capacity {
-	if r.capacities == nil {
+	if r.world == nil {
 		return nil
 	}
-	return r.capacities()
-}
-
-func (w *world) capacityList() []Capacity {
 	out := []Capacity{}
-	for _, n := range w.nodes {
+	for _, n := range r.world.nodes {
 		if len(n.offered) > 0 {
 			out = append(out, Capacity{Node: n.name, Total: maps.Clone(n.offered), Left: maps.Clone(n.capacity)})
 		}

@@ -83,9 +83,9 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 			count[currentOf(k)]--
 		}
 		if placed >= limit {
-			k.spreadWhy(banned, "the clone already has its maximum number of instances")
+			k.excludeFor(nil, "the clone already has its maximum number of instances")
 		} else if placed+withheld >= limit && currentOf(k) == nil {
-			k.spreadWhy(banned, "its place is kept for a node in maintenance, or one that left without answering a probe")
+			k.excludeFor(nil, "its place is kept for a node in maintenance, or one that left without answering a probe")
 		}
 		if n := w.placeInstance(r, k, nil, count, perNode); n != nil {
 			count[n]++
@@ -94,9 +94,10 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 	}
 }
 
-func (r *rsc) spreadWhy(score int, why string) {
-	r.spread(nil, score)
-	r.leaves(func(l *rsc) { l.banWhy(nil, why) })
+// excludeFor is exclude with a reason for each primitive.
+func (r *rsc) excludeFor(n *node, why string) {
+	r.exclude(n)
+	r.leaves(func(l *rsc) { l.banWhy(n, why) })
 }
 
 // keepNode is the node where an instance should stay; nil when it is free to go anywhere.
@@ -118,7 +119,7 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 	tried := map[*node]bool{}
 	for {
 		for m := range tried {
-			k.spread(m, banned)
+			k.exclude(m)
 		}
 		got := w.placeInstance(r, k, n, count, perNode)
 		if got == n {
@@ -161,10 +162,9 @@ func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perN
 	for _, n := range w.nodes {
 		s := r.scores[n.idx]
 		if count[n] >= perNode {
-			k.spread(n, banned)
-			k.leaves(func(l *rsc) { l.banWhy(n, occupied) })
+			k.excludeFor(n, occupied)
 		} else if s == absent || s < 0 || firstLeaf(k).at(n) < 0 {
-			k.spread(n, banned)
+			k.exclude(n)
 		}
 	}
 	return w.place(k, prefer)
@@ -386,8 +386,7 @@ func (w *world) keepOnly(r *rsc, at []*node, c *colocation) {
 	}
 	for _, n := range w.nodes {
 		if r.scores[n.idx] != absent && !values[w.colocationValue(n, c)] {
-			r.scores[n.idx] = banned
-			r.banWhy(n, "constraint "+c.id+" colocates it with "+primaryOf(c))
+			r.excludeFor(n, "constraint "+c.id+" colocates it with "+primaryOf(c))
 		}
 	}
 }

@@ -323,7 +323,9 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
 		if !c.pri.placed {
 			if nodes = w.required(firstLeaf(c.pri).scores); nodes == nil {
-				nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return firstLeaf(c.pri).at(n) <= banned || firstLeaf(c.pri).isBoundAway(n) })
+				nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool {
+					return firstLeaf(c.pri).at(n) <= banned || w.isBoundAway(firstLeaf(c.pri), target, n)
+				})
 			}
 		}
 		if w.applyNodes(r, nodes, c); !w.anyAvailable(r.scores) {
@@ -344,11 +346,12 @@ func (r *rsc) isPromotedAway(n *node) bool {
 }
 
 // isBoundAway reports whether r must run with a resource that is placed, promoted or held on other nodes than n, or has a dependent that is banned there.
-func (r *rsc) isBoundAway(n *node) bool {
+// A promotion does not count if a move of target would end it.
+func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 	return slices.ContainsFunc(r.withList(), func(c *colocation) bool {
 		at := c.pri.current()
 		return c.score >= infinity && c.depRole == roleUnknown && (c.pri.placed && !places(c.pri, n, c.attr) ||
-			!c.pri.placed && c.attr == "#uname" && (at != n && at.usable() && c.pri.at(at) >= infinity || c.priRole == rolePromoted && c.pri.isPromotedAway(n)))
+			!c.pri.placed && c.attr == "#uname" && (at != n && at.usable() && c.pri.at(at) >= infinity || c.priRole == rolePromoted && c.pri.isPromotedAway(n) && !slices.Contains(w.prerequisitesOf(c.pri), target.uber())))
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
 		return c.score >= infinity && c.attr == "#uname" && c.influences() && firstLeaf(c.dep).at(n) <= banned && slices.Max(firstLeaf(c.dep).scores) >= 0
 	})

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -147,10 +148,7 @@ func (w *world) set(s *cib.ResourceSet) *cib.ResourceSet {
 }
 
 func (w *world) locationPattern(l *cib.Location) {
-	text, invert := l.Pattern, false
-	if strings.HasPrefix(text, "!") {
-		text, invert = text[1:], true
-	}
+	text, invert := strings.CutPrefix(l.Pattern, "!")
 	re, err := regexp.CompilePOSIX(text)
 	if err != nil {
 		w.problem(fmt.Sprintf("constraint %s: pattern %q: %v; the constraint is ignored", l.ID, l.Pattern, err))
@@ -167,11 +165,7 @@ func (w *world) locationPattern(l *cib.Location) {
 
 // locate makes the location of one resource.
 func (w *world) locate(l *cib.Location, r *rsc, setRole string, match []string) {
-	text := setRole
-	if text == "" {
-		text = l.Role
-	}
-	ro := parseRole(text)
+	ro := parseRole(cmp.Or(setRole, l.Role))
 	if ro == roleStarted || ro == roleUnpromoted {
 		ro = roleUnknown // what is started on a node is there in either role
 	}
@@ -203,10 +197,8 @@ func (w *world) locateRule(l *cib.Location, rule *cib.Rule, r *rsc, ro role, mat
 		}
 		rule = to
 	}
-	if rule.Role != "" {
-		if p := parseRole(rule.Role); p == rolePromoted {
-			ro = p
-		}
+	if parseRole(rule.Role) == rolePromoted {
+		ro = rolePromoted
 	}
 	fixed, err := cib.ParseScore(rule.Score)
 	if err != nil && rule.ScoreAttribute == "" {
@@ -280,9 +272,7 @@ func (w *world) applyLocation(r *rsc, l *location) {
 	}
 	if r.kind == cib.KindBundle {
 		for _, p := range r.bundle.replicas {
-			if p.container != nil {
-				w.applyLocation(p.container, l)
-			}
+			w.applyLocation(p.container, l)
 		}
 		return
 	}

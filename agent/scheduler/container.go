@@ -59,10 +59,7 @@ func (o *runOptions) text(opt map[string]string) (string, []string) {
 	if v := opt["network"]; v != "" {
 		o.add(" --net=%s", v)
 	}
-	port := o.network["control-port"]
-	if port == "" {
-		port = "3121"
-	}
+	port := cmp.Or(o.network["control-port"], "3121")
 	o.add(" -e PCMK_remote_port=%s", port)
 	for _, m := range b.Storage {
 		o.mount(m, name)

@@ -55,7 +55,7 @@ func (w *world) dateBound(text string) (time.Time, bool) {
 	if text == "" {
 		return time.Time{}, false
 	}
-	t, err := parseDate(text, w.now.Location())
+	t, err := ParseDate(text, w.now.Location())
 	if err != nil {
 		w.problem(err.Error())
 		return time.Time{}, false
@@ -71,11 +71,8 @@ var dateLayouts = []string{
 	"20060102T150405-0700", "2006-01-02 15:04:05 -0700", "2006-002 15:04:05", "2006-01",
 }
 
-// ParseDate reads a date as rules do. A date without a zone is in the given one.
-func ParseDate(text string, zone *time.Location) (time.Time, error) { return parseDate(text, zone) }
-
-// parseDate reads an ISO 8601 date, with or without time and zone; without a zone it is one of the given zone. Week dates are read too.
-func parseDate(text string, zone *time.Location) (time.Time, error) {
+// ParseDate reads an ISO 8601 date, with or without time and zone; without a zone it is one of the given zone. Week dates are read too.
+func ParseDate(text string, zone *time.Location) (time.Time, error) {
 	t := strings.TrimSpace(text)
 	for _, layout := range dateLayouts {
 		if at, err := time.ParseInLocation(layout, t, zone); err == nil {

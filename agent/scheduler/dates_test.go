@@ -57,7 +57,7 @@ func TestDurationsOfMonths(t *testing.T) {
 		{"2026-08-31", "months", "6", "2027-02-28"}, {"2024-02-29", "years", "1", "2025-03-01"}, {"2026-01-30", "months", "2", "2026-03-30"},
 		{"2026-03-28", "days", "1", "2026-03-29"}, {"2026-03-28", "weeks", "1", "2026-04-04"},
 	} {
-		start, err := parseDate(c.start, zone(t, "Europe/Berlin"))
+		start, err := ParseDate(c.start, zone(t, "Europe/Berlin"))
 		if err != nil {
 			t.Fatal(err)
 		}

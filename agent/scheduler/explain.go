@@ -33,7 +33,6 @@ func (w *world) explain(res *Result) {
 		res.Reasons = []Reason{}
 	}
 	w.indexWhy()
-	res.scores, res.capacities, res.why = w.scoreList, w.capacityList, w.whyList
 }
 
 // say adds a sentence.

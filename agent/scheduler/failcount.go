@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/transition"
 )
 
@@ -79,7 +80,7 @@ func (r *rsc) expiryOf(failed int64) time.Time {
 	return unixTime(failed).Add(time.Duration(r.failTimeout) * time.Millisecond)
 }
 
-// blockingFailure tells whether the history holds a failure that never expires: its on-fail is block, or it is a stop that lasts.
+// blockingFailure tells whether the history holds a failure that never expires: its on-fail is block, or it lasts.
 func (w *world) blockingFailure(r *rsc, n *node) bool {
 	for _, k := range r.hist.on(n) {
 		if k.failed && (w.lasts(k) || !w.maskedProbe(k) && w.onFailText(r, k.task, k.interval) == "block") {
@@ -91,10 +92,12 @@ func (w *world) blockingFailure(r *rsc, n *node) bool {
 
 // lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
 // what it was before that stop, although nobody knows what is left of it.
-// The loss of a connection lasts too: only its restart repairs it, and the next monitor would get a healthy node fenced.
+// Two more failures last until they are recovered. After the loss of a connection, the next monitor would get a healthy node fenced. A failed
+// migration is the only sign that the resource may be on its target.
 func (w *world) lasts(k *record) bool {
-	r := k.rsc
-	return w.hopeless(k) && r.target != roleStopped || r.isRemote && k.interval > 0 && k.node.hasJoined() && !stoppedOn(r, k.node)
+	r, st := k.rsc, k.node.stat
+	return w.hopeless(k) && r.target != roleStopped ||
+		(r.isRemote && k.interval > 0 || k.op.MigrateTarget != "" && k.fail > failIgnore) && st.Boot != "" && instance.On(st, r.nameOn(k.node)).State == instance.Failed
 }
 
 // expire decides whether a failure in the history is too old to count. On a node that is gone none is, but for failed
@@ -219,7 +222,7 @@ func (w *world) clearFailures(r *rsc, n *node) {
 
 // clearWhy tells why the fail count of an instance on a node is to be cleared; "" if it is not.
 func (w *world) clearWhy(r *rsc, n *node) string {
-	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 {
+	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 && !slices.ContainsFunc(r.hist.on(n), w.lasts) {
 		return "it is no longer configured"
 	}
 	if r.reconnect > 0 && slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.expired && k.probe() }) {
@@ -237,7 +240,7 @@ func (w *world) clearWhy(r *rsc, n *node) string {
 	if f := w.effective(r, n); f.count == 0 && !slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.failed && !k.expired && k.changed() > f.last }) {
 		return fmt.Sprintf("the failures of %s on %s have expired", r.id, n.name)
 	}
-	if r.changedOn[n] {
+	if r.changedOn.has(n) {
 		return "the definition of " + r.id + " has changed"
 	}
 	return ""

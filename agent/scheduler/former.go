@@ -57,7 +57,7 @@ func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 // service. The others start in the plan that follows its restart.
 func (w *world) awaitFormerDefinition(old *rsc) {
 	for _, n := range old.running {
-		if old.managed || (!old.changedOn[n] || old.reloadOn[n]) && !slices.Contains(old.otherAgent, n) {
+		if old.managed || (!old.changedOn.has(n) || old.reloadOn.has(n)) && !slices.Contains(old.otherAgent, n) {
 			continue
 		}
 		for _, r := range w.all {

@@ -153,8 +153,7 @@ func (w *world) keepAway(r, other *rsc) {
 func (w *world) avoidUnready(r *rsc) {
 	for key, why := range w.unready {
 		if n := w.byName[key[1]]; key[0] == r.base && !r.isRunningOn(n) {
-			r.addAt(n, banned)
-			r.banWhy(n, why)
+			r.excludeFor(n, why)
 		}
 	}
 }
@@ -182,7 +181,7 @@ func (n *node) displaces(r *rsc) bool { return r.assigned != n && r.at(n) >= 0 &
 
 // lacksPrerequisite reports whether a starved resource depends on one that got no node, although it was placed first.
 func (w *world) lacksPrerequisite(r *rsc) bool {
-	return r.fed && slices.ContainsFunc(reachable(r, w.prerequisites)[1:], func(first *rsc) bool {
+	return r.fed && slices.ContainsFunc(w.prerequisitesOf(r), func(first *rsc) bool {
 		return !goesOn(first, false) || !first.hasInstances() && first.anyLeaf(func(l *rsc) bool { return l.assigned == nil })
 	})
 }

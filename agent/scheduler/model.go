@@ -35,7 +35,7 @@ type world struct {
 	promotedAt map[*rsc][]int // the positions in locations of those for the promoted role
 	whyIndex   whyIndex
 
-	prerequisites map[*rsc][]*rsc // see ties; set only if a resource is starved
+	prerequisites map[*rsc][]*rsc // cache of prerequisitesOf
 
 	actions []*action
 	byKey   map[actionKey]*action
@@ -260,16 +260,16 @@ type rsc struct {
 	otherAgent             []*node                  // nodes with history of another agent
 	formerAgent            cib.Agent                // the agent that left it
 	reschedule             map[*node]map[int64]bool // recurring operations whose parameters have changed
-	reloadOn               map[*node]bool           // its parameters have changed, but only such as can be reloaded
-	changedOn              map[*node]bool
-	histName               string           // instance of an anonymous clone: its name in a history that still numbers instances
-	unanswered             *node            // has left with the state unknown
-	knownAs                map[*node]string // where it is active under another name than it would get today
-	keptForHandover        bool             // it is assigned where it runs until a migration is complete
-	dangling               []*node          // nodes with the remainder of a migration
-	stayWhy                string           // why it does not migrate
-	refused                *record          // its last live migration failed and left it where it was
-	kept                   string           // why it stays on a node that it should leave
+	reloadOn               nodeSet                  // its parameters have changed, but only such as can be reloaded
+	changedOn              nodeSet                  // where its history has another definition than the configured one
+	histName               string                   // instance of an anonymous clone: its name in a history that still numbers instances
+	unanswered             *node                    // has left with the state unknown
+	knownAs                map[*node]string         // where it is active under another name than it would get today
+	keptForHandover        bool                     // it is assigned where it runs until a migration is complete
+	dangling               []*node                  // nodes with the remainder of a migration
+	stayWhy                string                   // why it does not migrate
+	refused                *record                  // its last live migration failed and left it where it was
+	kept                   string                   // why it stays on a node that it should leave
 }
 
 // primitive tells whether operations run on it.

@@ -118,11 +118,9 @@ func (w *world) timeoutOf(meta map[string]string) int64 {
 // paramsOn returns the instance attributes that hold on a node.
 func (w *world) paramsOn(r *rsc, n *node) map[string]string {
 	out := map[string]string{}
-	if len(r.params) > 0 {
-		// r.params is in order of precedence; each part was ordered by score before.
-		for i := range r.params {
-			w.valuesInto(out, r.params[i:i+1], scope{node: n, agent: &r.agent})
-		}
+	// r.params is in order of precedence; each part was ordered by score before.
+	for i := range r.params {
+		w.valuesInto(out, r.params[i:i+1], scope{node: n, agent: &r.agent})
 	}
 	return out
 }

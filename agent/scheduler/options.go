@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"paceline/agent/cib"
@@ -115,10 +116,8 @@ func (w *world) choice(get func(string) (string, bool), name, def string, allowe
 	if !ok {
 		return def
 	}
-	for _, a := range allowed {
-		if a == v {
-			return v
-		}
+	if slices.Contains(allowed, v) {
+		return v
 	}
 	w.problem(fmt.Sprintf("cluster option %s: invalid value %q, expected one of %v; using %s", name, v, allowed, def))
 	return def
@@ -142,24 +141,13 @@ func (w *world) quorumPolicy(get func(string) (string, bool)) quorumPolicy {
 		}
 		// A partition that never had quorum must not fence itself on the way to its first.
 		panicked, _ := cib.ParseBool(w.cib.Header.NoQuorumPanic)
-		if w.quorum || panicked || w.hadQuorum() {
+		if w.quorum || panicked {
 			return quorumFence
 		}
 		return quorumStop
 	}
 	w.problem(fmt.Sprintf("cluster option no-quorum-policy: invalid value %q; using stop", v))
 	return quorumStop
-}
-
-// hadQuorum tells whether the document marks that the partition had quorum before.
-func (w *world) hadQuorum() bool {
-	for _, a := range w.cib.Header.Extra {
-		if a.Name == "no-quorum-panic" {
-			yes, _ := cib.ParseBool(a.Value)
-			return yes
-		}
-	}
-	return false
 }
 
 // number reads an integer meta attribute; what cannot be read is reported and the default used.

@@ -45,7 +45,7 @@ func (w *world) checkOn(r *rsc, n *node) {
 	for i, k := range list {
 		switch {
 		case k.interval > 0 && r.op(k.task, k.interval) == nil:
-			r.redefined(n)
+			r.changedOn.add(n)
 		case k.refused(): // it has replaced the record of the start; a reload since has a record of its own
 			if !slices.ContainsFunc(list[i+1:], func(later *record) bool { return later.interval == 0 }) {
 				w.checkStarted(r, n, k)
@@ -76,7 +76,7 @@ func sinceStop(r *rsc, n *node) []*record {
 
 func (w *world) checkRecurring(r *rsc, n *node, k *record) {
 	if !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) {
-		r.redefined(n)
+		r.changedOn.add(n)
 		if r.reschedule == nil {
 			r.reschedule = map[*node]map[int64]bool{}
 		}
@@ -94,12 +94,9 @@ func (w *world) checkStarted(r *rsc, n *node, k *record) {
 	if r.ranWith(now, k.op) {
 		return
 	}
-	r.redefined(n)
+	r.changedOn.add(n)
 	if !r.startPending && r.canReload(now, k.op) { // only what is started can be asked
-		if r.reloadOn == nil {
-			r.reloadOn = map[*node]bool{}
-		}
-		r.reloadOn[n] = true
+		r.reloadOn.add(n)
 		return
 	}
 	r.restart, r.restartWhy = true, "its parameters changed"
@@ -135,14 +132,6 @@ func (r *rsc) canReload(now map[string]string, op *cib.OpRecord) bool {
 		return cib.ParametersDigest(now) == op.RestartDigest
 	}
 	return cib.RestartDigest(now, op.ForceRestart) == op.RestartDigest
-}
-
-// redefined notes that something in the history on a node was done with another definition than the present one.
-func (r *rsc) redefined(n *node) {
-	if r.changedOn == nil {
-		r.changedOn = map[*node]bool{}
-	}
-	r.changedOn[n] = true
 }
 
 // sameButSecrets tells whether parameters differ in nothing but secrets that were blanked out of a saved state.

@@ -17,9 +17,6 @@ func (w *world) placeAll() {
 			n.unmanaged = slices.DeleteFunc(slices.Clone(n.running), func(r *rsc) bool { return r.managed && !w.stuck[r.id] || !r.isRunningOn(n) })
 		}
 	}
-	if len(w.starved) > 0 {
-		w.prerequisites = w.ties().prerequisites
-	}
 	for _, r := range order {
 		if r.isRemote || r.guest != nil {
 			w.place(r, r.partialTo)

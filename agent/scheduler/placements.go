@@ -54,9 +54,6 @@ func inBundle(r *rsc) bool { return r.uber().kind == cib.KindBundle }
 func (w *world) activeReplicas(r *rsc, after bool) []Placement {
 	var out []Placement
 	for _, p := range r.bundle.replicas {
-		if p.container == nil {
-			continue
-		}
 		for _, c := range w.placements(p.container, after) {
 			if p.inst != nil {
 				inner := w.placements(firstLeaf(p.inst), after)

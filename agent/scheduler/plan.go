@@ -26,10 +26,7 @@ type Result struct {
 	Recheck time.Time    `json:"recheck,omitzero"`
 	Nodes   []NodeStatus `json:"nodes"`
 
-	scores     func() []Score
-	capacities func() []Capacity
-	why        func(resource string) []Why
-	world      *world
+	world *world
 
 	definitions []cib.Change
 }
@@ -37,10 +34,10 @@ type Result struct {
 // Scores lists what every node was worth to every instance when it was placed. It is made on demand: in a large cluster
 // it is by far the largest part of a plan.
 func (r *Result) Scores() []Score {
-	if r.scores == nil {
+	if r.world == nil {
 		return nil
 	}
-	return r.scores()
+	return r.world.scoreList()
 }
 
 // Placement says that an instance is active on a node.

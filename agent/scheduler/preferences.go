@@ -81,8 +81,7 @@ func (w *world) applyTicket(r *rsc, t *rscTicket) {
 			if len(l.running) > 0 {
 				l.managed, l.frozen = false, true
 			} else {
-				l.ban()
-				l.banWhy(nil, why)
+				l.excludeFor(nil, why)
 			}
 		})
 	default:
@@ -93,8 +92,7 @@ func (w *world) applyTicket(r *rsc, t *rscTicket) {
 func (w *world) ticketStop(r *rsc, why string) {
 	r.banWhy(nil, why)
 	r.leaves(func(l *rsc) {
-		l.ban()
-		l.banWhy(nil, why)
+		l.excludeFor(nil, why)
 	})
 }
 
@@ -234,8 +232,7 @@ func (w *world) applyLocks() {
 		}
 		for _, n := range w.nodes {
 			if n != r.lockNode && r.scores[n.idx] != absent {
-				r.scores[n.idx] = banned
-				r.banWhy(n, "it is locked to "+r.lockNode.name+", which is shutting down")
+				r.excludeFor(n, "it is locked to "+r.lockNode.name+", which is shutting down")
 			}
 		}
 	}

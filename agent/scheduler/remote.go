@@ -138,7 +138,7 @@ func (w *world) keepOutOfGuests() {
 		}
 		o.then.leaves(func(l *rsc) {
 			if g := guestIn(l); g != nil && !g.bundle {
-				o.first.spread(g, banned)
+				o.first.exclude(g)
 				o.first.banWhy(g, l.id+" is ordered after it")
 			}
 		})

@@ -241,8 +241,7 @@ func (s *replayed) failedStep(k *record) {
 	switch k.status {
 	case cib.OpErrorFatal:
 		for _, l := range r.likes() { // not what else is in its group
-			l.banWhy(nil, "its agent rejected its configuration")
-			l.spread(nil, banned)
+			l.excludeFor(nil, "its agent rejected its configuration")
 		}
 		if p := r.parent; p != nil && p.kind == cib.KindClone {
 			p.ban() // what it prefers means nothing to others any more
@@ -256,8 +255,7 @@ func (s *replayed) failedStep(k *record) {
 	case taskStop:
 		s.role = max(s.role, roleStarted)
 		if fail != failFence && !s.n.bundle { // a fenced node, or a container that is started anew, has no part in it any more
-			r.spread(s.n, banned)
-			r.banWhy(s.n, "its stop failed there")
+			r.excludeFor(s.n, "its stop failed there")
 		}
 	case taskPromote:
 		s.role = rolePromoted
@@ -341,7 +339,7 @@ func (w *world) banInstance(r *rsc, n *node, why string) {
 	if r.exchangeable() {
 		r = r.inClone()
 	}
-	r.spread(n, banned)
+	r.exclude(n)
 	r.banWhy(n, why)
 }
 

@@ -1,7 +1,9 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,11 +21,11 @@ func (w *world) unpackResources() {
 		}
 	}
 	for _, r := range append([]*rsc(nil), w.all...) {
-		if r.container == nil {
+		if r.container == nil && r.primitive() {
 			w.linkContainer(r)
 		}
 	}
-	sortByPriority(w.top)
+	slices.SortStableFunc(w.top, func(a, b *rsc) int { return cmp.Compare(b.priority, a.priority) })
 }
 
 // guestNodes adds the nodes that resources bring: remote nodes, guests, and the replicas of bundles.
@@ -136,21 +138,11 @@ func (w *world) blankScores() []int {
 }
 
 func (w *world) unpackMeta(r *rsc) {
-	r.meta = map[string]string{}
 	at := scope{agent: &r.agent}
-	set := func(sets []cib.NVSet) {
-		own := map[string]string{}
-		w.valuesInto(own, sets, at)
-		for k, v := range own {
-			if _, have := r.meta[k]; !have {
-				r.meta[k] = v
-			}
-		}
-	}
-	set(r.conf.Meta)
+	r.meta = w.values(r.conf.Meta, at)
 	r.params = append(r.params, w.ownParams(r.conf)...)
 	if t := w.template(r.conf); t != nil && r.primitive() {
-		set(t.Meta)
+		w.valuesInto(r.meta, t.Meta, at)
 	}
 	if p := r.parent; p != nil {
 		for k, v := range p.meta {
@@ -160,7 +152,7 @@ func (w *world) unpackMeta(r *rsc) {
 		}
 		r.params = append(r.params, p.params...)
 	}
-	set(w.cib.Configuration.RscDefaults)
+	w.valuesInto(r.meta, w.cib.Configuration.RscDefaults, at)
 	r.util = map[string]int{}
 	raw := w.values(r.conf.Utilization, at)
 	if t := w.template(r.conf); t != nil {
@@ -439,14 +431,9 @@ func (w *world) addInstance(r *rsc) *rsc {
 
 // linkContainer notes which resource runs inside of which.
 func (w *world) linkContainer(r *rsc) {
-	if !r.primitive() {
-		return
-	}
-	if id := r.meta["container"]; id != "" && r.container == nil {
-		if c := w.byRsc[id]; c != nil && c != r {
-			r.container = c
-			c.fills = append(c.fills, r)
-		}
+	if c := w.byRsc[r.meta["container"]]; c != nil && c != r {
+		r.container = c
+		c.fills = append(c.fills, r)
 	}
 	name := r.meta["remote-node"]
 	n := w.byName[name]
@@ -454,13 +441,4 @@ func (w *world) linkContainer(r *rsc) {
 		return
 	}
 	w.guestConnection(r, n)
-}
-
-// sortByPriority orders resources by descending priority, keeping the document's order among equals.
-func sortByPriority(list []*rsc) {
-	for i := 1; i < len(list); i++ {
-		for j := i; j > 0 && list[j].priority > list[j-1].priority; j-- {
-			list[j], list[j-1] = list[j-1], list[j]
-		}
-	}
 }

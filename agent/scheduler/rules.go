@@ -16,7 +16,6 @@ type scope struct {
 	op     *opScope
 	params map[string]string // values that attribute expressions may refer to
 	meta   map[string]string
-	role   role
 	match  []string // what a resource pattern captured: %0, %1, ...
 }
 
@@ -40,9 +39,6 @@ func (w *world) holds(r *cib.Rule, at scope, depth int) bool {
 			return false
 		}
 		return w.holds(to, at, depth+1)
-	}
-	if r.Role != "" && at.role != roleUnknown && parseRole(r.Role) != at.role {
-		return false
 	}
 	or := strings.EqualFold(r.BooleanOp, "or")
 	for i := range r.Expressions {
@@ -90,12 +86,7 @@ func (w *world) attributeHolds(x *cib.AttributeExpr, at scope) bool {
 	value := x.Value
 	switch x.ValueSource {
 	case "param":
-		v, ok := at.params[value]
-		if !ok {
-			value = ""
-		} else {
-			value = v
-		}
+		value = at.params[value]
 	case "meta":
 		value = at.meta[value]
 	}

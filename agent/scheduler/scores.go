@@ -36,19 +36,15 @@ func (r *rsc) ban() {
 	}
 }
 
-// spread adds a score on a node to the resource and everything in it. With n nil it is all nodes.
-func (r *rsc) spread(n *node, score int) {
+// exclude bans the resource and everything in it from a node, or from all nodes if n is nil.
+func (r *rsc) exclude(n *node) {
 	if n != nil {
-		r.addAt(n, score)
+		r.addAt(n, banned)
 	} else {
-		for i, s := range r.scores {
-			if s != absent {
-				r.scores[i] = add(s, score)
-			}
-		}
+		r.ban()
 	}
 	for _, k := range r.kids {
-		k.spread(n, score)
+		k.exclude(n)
 	}
 }
 

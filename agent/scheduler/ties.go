@@ -61,6 +61,14 @@ func (w *world) ties() *ties {
 	return t
 }
 
+// prerequisitesOf returns what a top-level resource depends on, directly or not.
+func (w *world) prerequisitesOf(r *rsc) []*rsc {
+	if w.prerequisites == nil {
+		w.prerequisites = w.ties().prerequisites
+	}
+	return reachable(r, w.prerequisites)[1:]
+}
+
 // eachTied visits the actions that rely on the state of a resource: all of its own and of its dependents, including those on their remote nodes, and
 // those that would take away something that it depends on.
 func (t *ties) eachTied(r *rsc, visit func(*action)) {

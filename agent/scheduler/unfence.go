@@ -61,8 +61,7 @@ func (w *world) applyAccess() {
 // closeTo forbids a node to those that need access and do not run there.
 func (r *rsc) closeTo(n *node, why string) {
 	if !r.anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) || l.requires != requireUnfencing }) {
-		r.spread(n, banned)
-		r.leaves(func(l *rsc) { l.banWhy(n, why) })
+		r.excludeFor(n, why)
 		return
 	}
 	for _, k := range r.kids {
@@ -110,7 +109,7 @@ func (w *world) actUnfencing() {
 // changedDevice returns a device that has given a node its access with other parameters than it is configured with now.
 func (w *world) changedDevice(n *node) *rsc {
 	for _, r := range w.all {
-		if r.unfences() && r.isRunningOn(n) && r.restart && (r.changedOn[n] || slices.Contains(r.otherAgent, n)) {
+		if r.unfences() && r.isRunningOn(n) && r.restart && (r.changedOn.has(n) || slices.Contains(r.otherAgent, n)) {
 			return r
 		}
 	}

@@ -173,7 +173,7 @@ func (w *world) placePrerequisites(r *rsc) {
 		return
 	}
 	r.fed = true
-	for _, first := range slices.Backward(reachable(r, w.prerequisites)[1:]) {
+	for _, first := range slices.Backward(w.prerequisitesOf(r)) {
 		w.place(first, nil)
 	}
 }

@@ -46,13 +46,10 @@ type Why struct {
 // Why lists what holds for the primitives of a resource: first what holds for it everywhere, then node by node. It is made
 // on demand, since it looks at every node.
 func (r *Result) Why(resource string) []Why {
-	if r.why == nil {
+	w := r.world
+	if w == nil {
 		return nil
 	}
-	return r.why(resource)
-}
-
-func (w *world) whyList(resource string) []Why {
 	var out []Why
 	for _, r := range w.whyIndex.primitives[resource] {
 		out = append(out, w.whyAnywhere(r)...)
