@@ -88,7 +88,7 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
 			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                     // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
-			excused = excused || y.on.member && y.on.executor == nil && baseID(y) != k.ID
+			excused = excused || baseID(y) != k.ID && (y.on.member && y.on.executor == nil || !c.w.wasOrdered(baseID(y), o))
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup()) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
@@ -100,6 +100,16 @@ func (c *check) checkStopOrder(o ordering) {
 			}
 		}
 	}
+}
+
+// wasOrdered reports whether a name and an order constraint were ever configured together. A removed name stops as it was last configured.
+func (w *world) wasOrdered(name string, o ordering) bool {
+	for _, state := range w.states {
+		if l := w.layout(state); l.leaves[name] != nil && slices.ContainsFunc(l.orders, func(k ordering) bool { return k.id == o.id }) {
+			return true
+		}
+	}
+	return false
 }
 
 // containerFailed reports whether a guest's container has failed. Its stop may have to follow the operation that is checked.
