@@ -205,20 +205,25 @@ func (l *layout) tieSets(sets []cib.ResourceSet) {
 func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 	l.tie(o.Then, o.First)
 	l.tieSets(o.Sets)
+	isSeen := func(first, then string) bool {
+		return seen[ordering{first: l.constraintTarget(first), then: l.constraintTarget(then)}]
+	}
 	add := func(first, firstAction, then, thenAction string) {
 		first = cmp.Or(l.tagged[first], first)
 		pair := ordering{first: first, then: then, firstPromoted: firstAction == "promote", thenPromoted: thenAction == "promote"}
 		rising := []string{"", "start", "promote"}
 		mandatory := (o.Kind == "" || o.Kind == "Mandatory") && o.Score != "0"
-		if repeated := seen[pair]; !repeated && slices.Contains(rising, firstAction) && slices.Contains(rising, thenAction) {
-			seen[pair] = true
+		key := pair
+		key.first, key.then = l.constraintTarget(first), l.constraintTarget(then)
+		if !seen[key] && slices.Contains(rising, firstAction) && slices.Contains(rising, thenAction) {
+			seen[key] = true
 			pair.partial = o.RequireAll == "false" || slices.ContainsFunc(l.under[first], func(x *leaf) bool { return x.clone != nil && l.number(x.clone, "clone-min", 0) > 0 })
 			if pair.id, pair.symmetrical = o.ID, o.Symmetrical != "false"; mandatory {
 				l.orders = append(l.orders, pair)
 			}
 		}
 	}
-	if o.First != "" && o.Kind == "Serialize" && !seen[ordering{first: o.First, then: o.Then}] {
+	if o.First != "" && o.Kind == "Serialize" && !isSeen(o.First, o.Then) {
 		l.serialized = append(l.serialized, ordering{id: o.ID, first: o.First, then: o.Then})
 	}
 	if o.First != "" {
@@ -226,7 +231,7 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 	}
 	broken := slices.ContainsFunc(o.Sets, func(set cib.ResourceSet) bool { // an earlier constraint replaces a link of the chain
 		return set.Sequential != "false" && slices.ContainsFunc(set.Resources, func(first string) bool {
-			return slices.ContainsFunc(set.Resources, func(then string) bool { return seen[ordering{first: first, then: then}] })
+			return slices.ContainsFunc(set.Resources, func(then string) bool { return isSeen(first, then) })
 		})
 	})
 	for i, set := range o.Sets {
@@ -243,6 +248,14 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 			}
 		}
 	}
+}
+
+// constraintTarget returns the resource that a name means in a constraint: a part of a clone stands for the clone.
+func (l *layout) constraintTarget(id string) string {
+	if leaves := l.under[id]; len(leaves) > 0 && leaves[0].clone != nil {
+		return leaves[0].clone.ID
+	}
+	return id
 }
 
 func (l *layout) addColocation(k *cib.Colocation) {
