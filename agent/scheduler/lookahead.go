@@ -39,7 +39,7 @@ func (w *world) learnFromOutlooks(known int) {
 		next := w.settledIn(o)
 		for i, r := range w.all {
 			switch then := next.all[i]; {
-			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name:
+			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
 			case r.assigned == r.current() && then.next == rolePromoted && o != finished: // agents have other scores by then
@@ -50,6 +50,12 @@ func (w *world) learnFromOutlooks(known int) {
 	if w.count() == known {
 		maps.Copy(w.pinned, promotions)
 	}
+}
+
+// losesAppeal reports whether an optional move restarts what draws r to its target, so that r goes elsewhere in an outlook.
+func (r *rsc) losesAppeal(then *rsc) bool {
+	to := r.assigned
+	return to != r.current() && r.at(r.current()) >= 0 && then.assigned.name != to.name && then.at(to) < r.at(to) && len(forcedStops(r)) > 0
 }
 
 // settledIn returns the world of an outlook, placed so that nothing is evicted for capacity that a plan would keep.
