@@ -120,14 +120,20 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			return false // a group has begun to move, or to be demoted
 		}
 		needed.leaves(func(l *rsc) {
-			ahead := l.role == rolePromoted && r.refused != nil && l.isRunningOn(w.byName[r.refused.op.MigrateTarget]) && l.current().usable() && !l.failed && needed.isPromotedAway(n)
-			if ahead || l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
+			if l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
 				if here = true; !slices.Contains(list, l) {
 					list = append(list, l)
 				}
 			}
 		})
 		return here
+	}
+	for _, needed := range w.prerequisitesOf(r.uber()) {
+		needed.leaves(func(l *rsc) {
+			if l.role == rolePromoted && r.refused != nil && l.current().usable() && l.current().name == r.refused.op.MigrateTarget && !l.failed && needed.isPromotedAway(n) {
+				list = append(list, l)
+			}
+		})
 	}
 	for i := 0; i < len(list); i++ {
 		x := list[i]
