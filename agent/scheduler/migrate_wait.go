@@ -104,7 +104,7 @@ func (w *world) startsInstance(clone string, n *node) bool {
 }
 
 // neededToStay returns r, and the primitives on its node that it is colocated with or ordered after, directly or not. It returns nil if
-// one of them must not stay. A promotion that has moved ahead to its target is included, because another demotion would stop r.
+// one of them must not stay. After a rejection, a primary on another node is included, because its demotion would stop r.
 func (w *world) neededToStay(r *rsc) []*rsc {
 	n, list := r.current(), []*rsc{r}
 	if n == nil || !n.online || n.unclean || n.shutdown || n.pending || w.opts.stopAll {
@@ -120,7 +120,8 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			return false // a group has begun to move, or to be demoted
 		}
 		needed.leaves(func(l *rsc) {
-			if l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
+			primary := l.role == rolePromoted && r.refused != nil && l.current().usable() && !l.failed && needed.isPromotedAway(n)
+			if primary || l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
 				if here = true; !slices.Contains(list, l) {
 					list = append(list, l)
 				}
@@ -128,12 +129,13 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		})
 		return here
 	}
-	for _, needed := range w.prerequisitesOf(r.uber()) {
-		needed.leaves(func(l *rsc) {
-			if l.role == rolePromoted && r.refused != nil && l.current().usable() && l.current().name == r.refused.op.MigrateTarget && !l.failed && needed.isPromotedAway(n) {
-				list = append(list, l)
+	for chain, i := []*rsc{r}, 0; i < len(chain); i++ { // also through what has already left
+		for _, c := range chain[i].withList() {
+			if next := firstLeaf(c.pri); c.score >= infinity && !slices.Contains(chain, next) {
+				chain = append(chain, next)
+				add(c.pri)
 			}
-		})
+		}
 	}
 	for i := 0; i < len(list); i++ {
 		x := list[i]

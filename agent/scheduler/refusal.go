@@ -36,7 +36,7 @@ func (w *world) probeMigrationTarget(r *rsc) {
 // applyRefusals bans resources from the nodes that rejected them, until the backoff ends.
 func (w *world) applyRefusals() {
 	for _, r := range w.all {
-		if r.refused == nil || len(r.running) != 1 {
+		if r.refused == nil || len(r.running) > 1 {
 			continue
 		}
 		for i, x := range r.refused.op.Refusals() {
