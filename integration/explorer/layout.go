@@ -103,16 +103,14 @@ func (w *world) layout(c *cib.CIB) *layout {
 		})
 		second := func(b colocation) bool { return l.outermost(b.resource) == l.outermost(a.resource) && b.with != a.with }
 		// Nor do instances change nodes for a dependent that cannot follow them.
-		sparse := slices.ContainsFunc(l.under[a.with], func(x *leaf) bool {
-			return x.bundle != nil || x.clone != nil && (l.number(x.clone, "clone-max", 0) > 0 || l.number(x.clone, "clone-node-max", 1) > 1)
-		})
+		sparse := slices.ContainsFunc(l.under[a.with], l.isPartial)
 		sparse = sparse || a.withRole == "Promoted" && slices.ContainsFunc(l.under[a.resource], func(x *leaf) bool { return !x.single() })
 		l.pathDependent = l.pathDependent || sparse || fixed && slices.ContainsFunc(l.colocations, second)
 	}
 	// An interleaved instance runs only beside its counterpart, which need not be everywhere, and is not placed for its sake.
 	l.pathDependent = l.pathDependent || slices.ContainsFunc(l.orders, func(o ordering) bool {
 		limited := func(x *leaf) bool {
-			return x.bundle != nil || x.clone != nil && (o.firstPromoted || l.number(x.clone, "clone-max", 0) > 0)
+			return l.isPartial(x) || x.clone != nil && o.firstPromoted
 		}
 		interleaved := func(x *leaf) bool { return x.clone != nil && l.MetaTrue(x.clone, nil, "interleave", false) }
 		return slices.ContainsFunc(l.under[o.then], interleaved) && slices.ContainsFunc(slices.Concat(l.under[o.first], l.under[o.then]), limited)
@@ -199,6 +197,11 @@ func (l *layout) tieSets(sets []cib.ResourceSet) {
 			earlier = append(earlier, id)
 		}
 	}
+}
+
+// isPartial reports whether a primitive is in a bundle or clone that may have no instance on some nodes.
+func (l *layout) isPartial(x *leaf) bool {
+	return x.bundle != nil || x.clone != nil && (l.number(x.clone, "clone-max", 0) > 0 || l.number(x.clone, "clone-node-max", 1) > 1)
 }
 
 // addOrder splits an order constraint into pairs. Of two orderings between the same actions, the first holds; seen has the earlier ones.
