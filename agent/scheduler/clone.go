@@ -409,6 +409,7 @@ func (w *world) actClone(r *rsc) {
 	for _, k := range r.kids {
 		w.wrap(r, k, taskStart, taskRunning, anyOf)
 		w.wrap(r, k, taskStop, taskStopped, 0)
+		w.orderStrayMembers(k)
 	}
 	if r.clone.promotable {
 		w.pairs(r)
@@ -423,6 +424,21 @@ func (w *world) actClone(r *rsc) {
 		for _, k := range r.kids {
 			w.wrap(r, k, taskPromote, taskPromoted, anyOf)
 			w.wrap(r, k, taskDemote, taskDemoted, 0)
+		}
+	}
+}
+
+// orderStrayMembers keeps the stop order of a cloned group on a node where an incomplete migration has left members of different instances.
+func (w *world) orderStrayMembers(g *rsc) {
+	for i, k := range g.kids {
+		for _, stop := range k.acting(taskStop) {
+			for _, earlier := range g.kids[:i] {
+				if g.ordered && g.exchangeable() && !earlier.isRunningOn(stop.node) {
+					for _, l := range earlier.likes() {
+						w.order(stop, w.existing(l, taskStop, stop.node), yields)
+					}
+				}
+			}
 		}
 	}
 }
