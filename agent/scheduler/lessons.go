@@ -11,7 +11,7 @@ type lessons struct {
 	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
 	stuck    map[string]bool          // primitives whose stop is blocked, so that their capacity stays in use
 	crowding map[[2]string]bool       // primitives, and the nodes on which they get only the room that nothing uses
-	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why it is
+	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why; see also promotionPin
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
 	inVain   map[string]bool          // those whose wait would not end
 	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
@@ -49,6 +49,8 @@ func (w *world) learnFromBlocks() {
 		case a.alone && a.task == taskStart && r.parent.clone != nil && !firstLeaf(r).isRunningOn(r.assigned) &&
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0 || crowded): // it, they or its capacity can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
+		case a.alone && a.task == taskPromote && a.need && instanceRole(r) != rolePromoted:
+			w.unready[[2]string{r.id + promotionPin, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
 		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
 			w.pinned[r.id] = "the load is balanced when the probes have answered"

@@ -9,7 +9,7 @@ import (
 // A healthy resource gives up its node or its promotion only for a reason that lasts. Some reasons do not: the stickiness or the promotion score
 // of something that the move stops, capacity that it frees, or the maintenance of another resource. Consecutive plans would then undo each other.
 
-// promotionPin follows the ID of a primitive in the key of a pin that keeps it promoted.
+// promotionPin follows the ID of a primitive in the key of a lesson about its promotion.
 const promotionPin = " promoted"
 
 // outlook is a state that may follow the current one.
