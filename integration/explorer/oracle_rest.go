@@ -2,6 +2,7 @@ package explorer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -168,6 +169,12 @@ func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
 	}
 	if !slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 }) {
 		return
+	}
+	if slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool {
+		return l.NodeTrue(n, c.NodeState(n.ID), "standby") &&
+			slices.ContainsFunc(l.list, func(x *leaf) bool { return x.bundle != nil && strings.HasPrefix(n.Uname, x.bundle.ID+"-") })
+	}) {
+		return // the standby belongs to one replica, and a new cluster may start another
 	}
 	run, err := whatif.Play(&fresh, time.Now(), nil)
 	if err != nil || !run.Settled {
