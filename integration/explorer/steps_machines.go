@@ -1,6 +1,7 @@
 package explorer
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"time"
@@ -95,9 +96,11 @@ func (m *machine) resume() {
 	}
 }
 
-// reload restarts a daemon after it has announced that.
+// reload restarts a daemon after it has quiesced its executor and announced the restart.
 func (m *machine) reload(Step) error {
-	if !m.member || m.leaving || m.operations > 0 {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	if !m.member || m.leaving || m.operations > 0 || m.executor.Quiesce(now) != nil {
 		return errNotNow
 	}
 	change, err := coordinator.Announce(m.w.state(), m.name, m.bootID(), m.incarnation())
@@ -107,6 +110,8 @@ func (m *machine) reload(Step) error {
 	if err == nil && m.executor != nil {
 		m.stopDaemon(5*time.Second, membership.Failed) // the daemon's closeTimeout
 		m.startDaemon()
+	} else if m.executor != nil {
+		m.executor.Resume()
 	}
 	return err
 }
