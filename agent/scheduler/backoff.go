@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"time"
@@ -154,7 +155,7 @@ func (w *world) neededOn(r *rsc, n *node, fails int) bool {
 	}
 	for whole := r; whole != nil; whole = whole.parent {
 		for _, c := range whole.dependents {
-			if c.score >= infinity && c.influence && !c.dep.active(false) && allowed(c.dep, n) && !allowed(c.dep, r.running[0]) {
+			if c.score >= infinity && c.influence && cmp.Or(currentOf(c.dep), n) == n && allowed(c.dep, n) && !allowed(c.dep, r.running[0]) {
 				return true
 			}
 		}
