@@ -98,6 +98,10 @@ type LeaderIs struct {
 // TakenOver answers a TakeOver.
 type TakenOver struct{ Err error }
 
+// Stopping tells the Takeover that the daemon is shutting down, which it cannot commit in a partition.
+type Stopping struct{}
+
+func (Stopping) event()  {}
 func (LeaderIs) event()  {}
 func (TakenOver) event() {}
 
@@ -208,6 +212,8 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 		t.confirmed(now, e)
 	case FenceAsked:
 		t.handleFenceRequest(now, e)
+	case Stopping:
+		t.stopping = true
 	case Responded:
 		t.responded(now, e.ID)
 	case DiskChecked:
@@ -392,7 +398,9 @@ func (t *Takeover) ended(now time.Time, f *pairFence, d fencing.Done) {
 		t.say("error", "fencing failed", "node", f.Target, "attempt", f.Attempt, "cause", d.Detail)
 		if f.manual {
 			t.reportFailedFencing(ev, d.Detail)
-			t.fence = nil
+			if f.manual = false; !t.peer.CanFence || t.peer.State != lifecycle.Lost { // otherwise it continues in its turns
+				t.fence = nil
+			}
 		}
 		return
 	}

@@ -155,7 +155,8 @@ func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 	case t.fence.running():
 		t.fence.manual = true
 	default:
-		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true}
+		turn := cmp.Or(t.fence, &pairFence{}).firstTurn
+		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true, firstTurn: turn}
 		// Unless it is over before the peer's order, it keeps its place in the race.
 		over := now.Add(t.fixedDelay(t.self, e.Target) - t.fixedDelay(e.Target, t.self) + switchTime)
 		if t.peer.CanFence && t.peer.Wait == lifecycle.Timeout && over.After(t.peer.Deadline) {

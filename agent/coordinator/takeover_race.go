@@ -12,13 +12,14 @@ import (
 
 // race is what decides which side goes first.
 type race struct {
-	led     string        // the newest leader that was known
-	ledTerm uint64        // the term in which it led
-	met     time.Time     // the last contact with the peer
-	looked  time.Time     // the last LeaderIs, which a pair gets several times in a detection time
-	resumed time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
-	late    bool          // the loss was noticed while an earlier order was out: the other side may be far ahead
-	behind  time.Duration // how much longer than the other side this one may have waited
+	led      string        // the newest leader that was known
+	ledTerm  uint64        // the term in which it led
+	met      time.Time     // the last contact with the peer
+	looked   time.Time     // the last LeaderIs, which a pair gets several times in a detection time
+	resumed  time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
+	stopping bool          // see Stopping
+	late     bool          // the loss was noticed while an earlier order was out: the other side may be far ahead
+	behind   time.Duration // how much longer than the other side this one may have waited
 }
 
 func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
@@ -83,7 +84,7 @@ func (t *Takeover) concededLead(target string) time.Duration {
 
 // isIdleBeside reports whether only the other node may run resources.
 func (t *Takeover) isIdleBeside(node, other string) bool {
-	return RunsNothing(t.snap, node) && !RunsNothing(t.snap, other)
+	return (RunsNothing(t.snap, node) || node == t.self && t.stopping) && !RunsNothing(t.snap, other)
 }
 
 // turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
@@ -107,7 +108,7 @@ func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.
 	}
 	return func(at time.Time) time.Duration {
 		f.firstTurn = cmp.Or(f.firstTurn, at.Add(-held))
-		if into := at.Sub(f.firstTurn) % (2 * lead); into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && !f.expels && !f.manual {
+		if into := at.Sub(f.firstTurn) % (2 * lead); into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && !f.expels && (!f.manual || t.peer.CanFence) {
 			return 2*lead - into
 		}
 		return 0

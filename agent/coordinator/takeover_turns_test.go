@@ -73,3 +73,34 @@ func TestAnOperatorsRequestDoesNotMeetThePeersOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedRequestKeepsTheTurns(t *testing.T) {
+	for failures := range 8 {
+		p := newPair(t, device(&cib.CIB{}))
+		p.together("id-b")
+		first, round := p.now.Add(p.fences[0].Order.Delay), 2*(courtesy(p.cib)+switchMargin(p.cib))
+		for i := range 16 {
+			at := p.now.Add(p.fences[i].Order.Delay)
+			if into := at.Sub(first) % round; into > round/4 {
+				t.Fatalf("a request after %d failures: order %d is given %v after the turn began", failures+1, i, into)
+			}
+			p.now = at.Add(700 * time.Millisecond)
+			if p.fenced(false); i == failures {
+				p.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"})
+			}
+			for limit := p.now.Add(2 * time.Minute); len(p.fences) == i+1 && p.now.Before(limit); {
+				p.pass(100 * time.Millisecond)
+			}
+		}
+	}
+}
+
+func TestANodeThatStopsInAPartitionGoesSecond(t *testing.T) {
+	stopping, peer := newPair(t, device(&cib.CIB{})), newPair(t, device(&cib.CIB{}))
+	stopping.step(Stopping{})
+	stopping.together("id-a")
+	peer.together("id-b")
+	if own, other := stopping.fences[0].Order.Delay, peer.fences[0].Order.Delay; own < other+switchTime {
+		t.Errorf("the coordinator waits %v, and its peer %v", own, other)
+	}
+}

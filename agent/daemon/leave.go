@@ -9,6 +9,8 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/scheduler/outcome"
@@ -25,6 +27,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 		return
 	}
 	defer n.units.Release(false)
+	n.leadership.Tell(coordinator.Stopping{})
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
@@ -126,17 +129,17 @@ func (n *node) handOver(ctx context.Context) {
 // has just ended.
 func (n *node) heirs() []string {
 	voters := n.leadership.Voters()
-	var nodes, witnesses []string
+	var nodes, idle []string
 	for _, m := range n.othersAlive() {
 		switch {
 		case !slices.Contains(voters, m.ID):
-		case m.Role == membership.RoleWitness:
-			witnesses = append(witnesses, m.ID)
+		case !settings.Online(n.State().NodeState(m.ID)): // a witness, or a node that leaves too
+			idle = append(idle, m.ID)
 		default:
 			nodes = append(nodes, m.ID)
 		}
 	}
-	return append(nodes, witnesses...)
+	return append(nodes, idle...)
 }
 
 // leave takes a node out of the cluster for good.
@@ -157,27 +160,31 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	if err := n.refuseUnmanaged(what, ""); err != nil {
 		return api.LeaveReply{}, err
 	}
-	alone := len(n.leadership.Voters()) == 1 && n.Leads()
 	if err := n.drain(ctx); err != nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err).WithHint("`paceline status` shows what is blocking it; no cluster data was removed")
 	}
 	if err := n.refuseUnmanaged(what, "restart pacelined here to rejoin, "); err != nil { // the drain has found one
 		return api.LeaveReply{}, err
 	}
-	if !alone {
-		// Another coordinator forgets this node, and sees before that it was let go: it does not take it in again.
+	for until := time.Now().Add(joinTimeout); !n.isLast(); { // an election, or another node that leaves, may intervene
 		n.handOver(ctx)
-		err := n.askToBeForgotten(ctx)
-		for until := time.Now().Add(leaveQuiet); err != nil && time.Now().Before(until) && clock.Sleep(ctx, 200*time.Millisecond); { // an election may intervene
-			err = n.askToBeForgotten(ctx)
+		if err = n.askToBeForgotten(ctx); err == nil {
+			break
 		}
-		if err != nil {
+		if time.Now().After(until) || !clock.Sleep(ctx, leavePoll) {
 			return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err)
 		}
 	}
+	n.stopExecutor() // the next coordinator would take a session for that of a new node
 	n.goodbye(ctx)
 	d.abandon()
 	return api.LeaveReply{Node: req.Node}, nil
+}
+
+// isLast reports whether this node is the only voter, and no configured node is left that could take over, or has yet to leave.
+func (n *node) isLast() bool {
+	return len(n.leadership.Voters()) == 1 && n.Leads() &&
+		!slices.ContainsFunc(n.othersAlive(), func(m membership.Member) bool { return n.State().NodeByID(m.ID) != nil })
 }
 
 // refuseUnmanaged refuses to remove this node while an unmanaged resource may be active on it: the record of that would go with the node, and

@@ -19,7 +19,7 @@ const (
 	announceMax = 2 * time.Second
 	// announcePause spaces its attempts.
 	announcePause = 50 * time.Millisecond
-	// joinTimeout bounds a join from the command line: contact, admission, first contact by gossip.
+	// joinTimeout bounds a join from the command line: contact, admission, first contact by gossip. It also bounds the retries of a leave.
 	joinTimeout = 20 * time.Second
 	// redeemsAtOnce is about how many tokens of remote nodes a member asks the others at a time.
 	redeemsAtOnce = 6

@@ -146,11 +146,10 @@ func (n *node) linkStates() []api.Link {
 
 // raftAddresses returns where a voter's peer port is, the best link first; nothing where gossip does not know.
 func (n *node) raftAddresses(id string) []string {
-	n.mu.Lock()
-	at := n.peers[id]
-	n.mu.Unlock()
-	if at == "" {
-		return nil
+	for _, m := range n.gossipView().Members {
+		if m.ID == id && m.Status == membership.Alive {
+			return n.links.Ways(m.PeerAddress())
+		}
 	}
-	return n.links.Ways(at)
+	return nil
 }

@@ -59,6 +59,12 @@ func (n *node) handleForget(ctx context.Context, from peer.Identity, _ nodeapi.N
 	if err := refuseLockHolder(n.State().NodeState(from.ID)); err != nil {
 		return done{}, err
 	}
+	if from.ID == n.id.ID {
+		return done{}, errors.New("no other node has taken over as the coordinator")
+	}
+	if err := n.removeVoter(ctx, from.ID); err != nil { // first, because nodes that leave together may be the majority
+		return done{}, err
+	}
 	return done{}, n.commitHere(ctx, known.Uname+" left the cluster permanently", cib.Change{DropNode: &cib.DropNode{Uname: known.Uname}})
 }
 

@@ -101,6 +101,8 @@ type node struct {
 	parts   stack
 	finders []func() []api.Problem // what parts find wrong with this node
 
+	stopExecutor func() // may be called again
+
 	viewed watch.Signal // the view changed
 
 	served time.Time // since when the peer port is served
@@ -110,7 +112,6 @@ type node struct {
 	mu            sync.Mutex
 	lostWitnesses []api.Problem // unreachable from here, although gossip reports them as alive
 	view          membership.View
-	peers         map[string]string // where the peer ports of those that are alive are, by ID
 
 	confirmedOff map[string]time.Time // by ID; see unconfirmed
 }
@@ -333,10 +334,11 @@ func (n *node) startExecutor() error {
 	n.guard, guard.DataDir = guard, opt.DataDir
 	guard.Start(n.exec)
 	n.exec.ResumeWatchdog()
-	n.parts.onStop("executor", func() {
+	n.stopExecutor = sync.OnceFunc(func() {
 		closeExecutor(n.exec, n.log)
 		guard.Stop()
 	})
+	n.parts.onStop("executor", n.stopExecutor)
 	return nil
 }
 
@@ -435,14 +437,8 @@ func (n *node) watchViews() {
 			default:
 			}
 			n.observeLineages(v)
-			peers := map[string]string{}
-			for _, m := range v.Members {
-				if m.Status == membership.Alive {
-					peers[m.ID] = m.PeerAddress()
-				}
-			}
 			n.mu.Lock()
-			n.view, n.peers = v, peers
+			n.view = v
 			n.mu.Unlock()
 			n.followLinks(v)
 			n.viewed.Notify()

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -38,12 +37,8 @@ func (n *node) sayRestart(ctx context.Context) error {
 	kick := n.d.notify.Subscribe(ctx)
 	for {
 		_, err := askRestart.Ask(ctx, n, restartRequest{Boot: n.id.Boot, Incarnation: n.id.Incarnation})
-		refused, ok := errors.AsType[*nodeapi.Refusal](err)
-		switch {
-		case err == nil, ok && refused.Status == http.StatusConflict:
+		if refused, ok := errors.AsType[*nodeapi.Refusal](err); err == nil || ok && refused.Status != http.StatusServiceUnavailable {
 			return err
-		case ok && refused.Status != http.StatusServiceUnavailable:
-			return fmt.Errorf("the coordinator, %s, runs a version that does not support restart announcements", refused.By)
 		}
 		select {
 		case <-kick:
