@@ -97,6 +97,25 @@ func (w *world) owed() (facts.PendingOn, bool) {
 	return facts.PowerOn.Of(w.state("c")), facts.PowerOn.Has(w.state("c"))
 }
 
+func TestAnUnansweredOffDelaysThePowerOn(t *testing.T) {
+	for _, answered := range []bool{true, false} {
+		w := switched(t, "bmc")
+		w.status("c", membership.Failed)
+		w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
+		first := w.ordered("bmc", fencing.Off)
+		w.step(SessionDown{Node: first.Node})
+		w.orderEnds(w.ordered("bmc", fencing.Off), "")
+		w.up(first.Node, "boot1", "inc1")
+		w.sleep(5 * time.Second)
+		if w.noOrder("the first order may still cut the power"); answered {
+			w.orderEnds(first, "")
+		} else {
+			w.sleep(first.Order.Budget)
+		}
+		w.ordered("bmc", fencing.On)
+	}
+}
+
 func TestPowerOnIsRetriedAndReported(t *testing.T) {
 	w := switched(t, "bmc")
 	w.loseC("bmc")

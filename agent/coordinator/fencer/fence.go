@@ -146,10 +146,7 @@ func (f *Fencer) Confirm(now time.Time, target, origin string) {
 		return
 	}
 	x, _ := f.join(now, target, fencing.Off, origin)
-	if t := x.attempt; t.running() { // an order that was sent cannot be recalled
-		t.ask, t.done = func(time.Time, fencing.Ask) { t.cancel() }, func(time.Time, fencing.Done) {}
-		f.superseded[target] = t
-	}
+	x.attempt.cancel()
 	f.succeeded(now, x, ev)
 }
 
@@ -182,7 +179,25 @@ func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fenc
 
 // Runs reports whether a node may lose its power at any moment.
 func (f *Fencer) Runs(node string) bool {
-	return f.Due(node) && f.fences[node].attempt.running() || f.superseded[node].running()
+	for r := range f.offOrders {
+		if r.target == node {
+			return true
+		}
+	}
+	return f.Due(node) && f.fences[node].attempt.running()
+}
+
+// route is the node that runs an order, and its target.
+type route struct{ executor, target string }
+
+// sendTracked sends an order. One that cuts the power counts until it is answered, it expires, or its executor is fenced.
+func (f *Fencer) sendTracked(now time.Time, ask fencing.Ask) {
+	f.Send(now, ask)
+	if o, r := ask.Order, (route{ask.Node, ask.Order.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !o.Device.Passive {
+		o.Budget += o.Delay
+		f.offOrders[r].cancel()
+		f.offOrders[r] = f.await(now, fencing.Ask{Order: o}, func(time.Time, fencing.Result) { delete(f.offOrders, r) })
+	}
 }
 
 // Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
@@ -249,7 +264,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 		}
 	}
 	f.Commit(nil, Record(cib.FenceEvent{Target: x.Target, Action: x.Action, Origin: x.Origin, State: fencing.StatePending, Started: now.UnixMilli(), Attempt: x.Attempt}))
-	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.Send, func(now time.Time, d fencing.Done) { f.awaitDeath(now, x, d) }})
+	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.sendTracked, func(now time.Time, d fencing.Done) { f.awaitDeath(now, x, d) }})
 }
 
 func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
@@ -316,6 +331,12 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent) (changes []cib.Chang
 		}
 		if !revokesAccess(c, ev.Device) { // a node that has only lost its storage keeps its addresses
 			f.PoweredOff(now, st)
+			maps.DeleteFunc(f.offOrders, func(r route, t *task) bool {
+				if r.executor == ev.Target {
+					t.cancel()
+				}
+				return !t.running()
+			})
 		}
 	}
 	thaw := f.freezePowerOn(ev.Target)

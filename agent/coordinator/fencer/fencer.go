@@ -71,23 +71,23 @@ type Fencer struct {
 	fences    map[string]*fence // by target
 	confirmed map[string]confirmation
 	tests     map[string]*task
-	// superseded has, by target, the attempt during which an operator confirmed the fencing. It ends with the order that it has sent.
-	superseded map[string]*task
-	dying      *task // see death
-	power      powerOns
-	checks     checks
-	survey     survey
-	agents     agents
+	// offOrders may still cut the power, even if their attempt has ended: an order that was sent cannot be recalled.
+	offOrders map[route]*task
+	dying     *task // see death
+	power     powerOns
+	checks    checks
+	survey    survey
+	agents    agents
 }
 
 // New returns an idle Fencer.
 func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 	return &Fencer{
 		Host: h, Tasks: Tasks{Send: send}, fences: map[string]*fence{}, confirmed: map[string]confirmation{}, tests: map[string]*task{},
-		superseded: map[string]*task{},
-		power:      powerOns{frozen: map[string]int{}},
-		checks:     checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
-		survey:     survey{retries: map[subject]retry{}, off: map[subject]bool{}},
+		offOrders: map[route]*task{},
+		power:     powerOns{frozen: map[string]int{}},
+		checks:    checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
+		survey:    survey{retries: map[subject]retry{}, off: map[subject]bool{}},
 	}
 }
 

@@ -130,7 +130,7 @@ func (f *Fencer) stepPowerOns(now time.Time) {
 		case f.Due(target):
 			p.task.cancel()
 			p.round = nil
-		case p.task.running():
+		case p.task.running(), f.Runs(target):
 		case !now.Before(p.Since.Add(settings.PowerOnWindow)):
 			p.Failure = cmp.Or(p.Failure, "no coordinator could attempt it in time")
 		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns(f.Due):
