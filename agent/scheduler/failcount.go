@@ -95,9 +95,14 @@ func (w *world) blockingFailure(r *rsc, n *node) bool {
 // Two more failures last until they are recovered. After the loss of a connection, the next monitor would get a healthy node fenced. A failed
 // migration is the only sign that the resource may be on its target.
 func (w *world) lasts(k *record) bool {
-	r, st := k.rsc, k.node.stat
+	r := k.rsc
 	return w.hopeless(k) && r.target != roleStopped ||
-		(r.isRemote && k.interval > 0 || k.op.MigrateTarget != "" && k.fail > failIgnore) && st.Boot != "" && instance.On(st, r.nameOn(k.node)).State == instance.Failed
+		(r.isRemote && k.interval > 0 || k.op.MigrateTarget != "" && k.fail > failIgnore) && r.awaitsRecovery(k.node)
+}
+
+// awaitsRecovery reports whether a coordinator has recorded a failure of r on n that nothing has repaired yet.
+func (r *rsc) awaitsRecovery(n *node) bool {
+	return instance.On(n.stat, r.nameOn(n)).State == instance.Failed && n.stat.Boot != ""
 }
 
 // expire decides whether a failure in the history is too old to count. On a node that is gone none is, but for failed
@@ -222,7 +227,7 @@ func (w *world) clearFailures(r *rsc, n *node) {
 
 // clearWhy tells why the fail count of an instance on a node is to be cleared; "" if it is not.
 func (w *world) clearWhy(r *rsc, n *node) string {
-	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 && !slices.ContainsFunc(r.hist.on(n), w.lasts) {
+	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 && !r.awaitsRecovery(n) {
 		return "it is no longer configured"
 	}
 	if r.reconnect > 0 && slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.expired && k.probe() }) {
