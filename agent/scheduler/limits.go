@@ -16,6 +16,9 @@ const (
 	// most a handful of times, so only a fault in the rules can reach it.
 	roundsMax = 64
 
+	// pinsMax is the number of canceled moves above which a plan no longer balances the load. In a large cluster, each round of
+	// planning would otherwise find other resources to move, and cancel those moves too.
+	pinsMax = 16
 	// graceSeconds is how much later than due a recheck is asked for, so that what expires has expired by then.
 	graceSeconds = 1
 

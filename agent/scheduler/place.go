@@ -146,7 +146,7 @@ func (w *world) assign(r *rsc, n *node, why string) {
 // choose assigns the best node.
 func (w *world) choose(r *rsc, prefer *node) {
 	list, roomiest := w.candidates(r)
-	if prefer = cmp.Or(prefer, roomiest); w.pinned[r.id] != "" {
+	if prefer = cmp.Or(prefer, roomiest); w.pinned[r.id] != "" || len(w.pinned) > pinsMax && r.current() != nil {
 		prefer = r.current()
 	}
 	if len(list) == 0 {
