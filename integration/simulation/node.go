@@ -508,6 +508,7 @@ func (n *node) carryOut(e coordinator.Effect) {
 		if n.ordersNoFencing(e) {
 			return
 		}
+		n.w.unanswered = append(n.w.unanswered, sentOrder{e.Order, n.w.now})
 		w.busy()
 		w.say("%s orders %s: %s %s", n.name, e.Node, e.Order.Action, e.Order.Target)
 		w.paced(n.coreTerm, e.Order)

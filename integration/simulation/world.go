@@ -165,8 +165,10 @@ type world struct {
 	asked   map[string]bool  // whom a person has fenced
 	cleared time.Duration    // when a person last looked after failures
 	fencing time.Duration    // when a healed cluster was last seen to fence
-	traps   []*trap
-	moves   map[string]int // starts since nothing changed from outside, by resource
+
+	unanswered []sentOrder
+	traps      []*trap
+	moves      map[string]int // starts since nothing changed from outside, by resource
 
 	reloads map[string]*reload // by node
 

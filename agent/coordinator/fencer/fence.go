@@ -196,7 +196,10 @@ func (f *Fencer) sendTracked(now time.Time, ask fencing.Ask) {
 	if o, r := ask.Order, (route{ask.Node, ask.Order.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !o.Device.Passive {
 		o.Budget += o.Delay
 		f.offOrders[r].cancel()
-		f.offOrders[r] = f.await(now, fencing.Ask{Order: o}, func(time.Time, fencing.Result) { delete(f.offOrders, r) })
+		f.offOrders[r] = f.await(now, fencing.Ask{Order: o}, func(now time.Time, _ fencing.Result) {
+			delete(f.offOrders, r)
+			f.WakeAt(now) // to admit the target
+		})
 	}
 }
 
