@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -115,11 +116,27 @@ func noStartWithoutLease() check {
 	}
 }
 
+// orderedSince returns the revision at which each order of a configuration was added. It does not bind an earlier plan.
+func orderedSince(before map[[2]string]uint64, f *Fact) map[[2]string]uint64 {
+	since := map[[2]string]uint64{}
+	for then, firsts := range f.Config.After {
+		for _, first := range firsts {
+			order := [2]string{first, then}
+			since[order] = cmp.Or(before[order], f.Revision)
+		}
+	}
+	return since
+}
+
+// predates reports whether an operation is known to have been planned before a revision.
+func (f *Fact) predates(revision uint64) bool { return f.Revision != 0 && f.Revision < revision }
+
 func orderKept() check {
 	a := newActive()
 	// Their start has ended well, and no stop was ordered. What a node that is cut off stops by itself, and what ran on one that lost
 	// power, counts as started until its coordinator can have heard of it: orders are judged by what could be known when they were given.
 	started := places{}
+	var since map[[2]string]uint64
 	dark := map[string]string{} // nodes without power of which nothing is committed yet, with the boot in which they were
 	return func(f *Fact, v *verdict) {
 		a.see(f)
@@ -137,18 +154,20 @@ func orderKept() check {
 			}
 		case f.Kind == Found:
 			started.add(f.Resource, f.Node)
+		case f.Kind == Configure:
+			since = orderedSince(since, f)
 		case begins(f) && !f.Unasked:
 			for _, first := range a.config.After[f.Resource] {
 				if a.config.HandsOff[first] {
 					continue // it counts as started where it may be active: whether it is, is its owner's affair
 				}
-				v.must(len(started[first]) > 0, "%s starts on %s, but %s, which must start first, is not started on any node", f.Resource, f.Node, first)
+				v.must(len(started[first]) > 0 || f.predates(since[[2]string{first, f.Resource}]), "%s starts on %s, but %s, which must start first, is not started on any node", f.Resource, f.Node, first)
 			}
 		case f.Kind == Begin && f.Operation == resources.Stop:
 			if !f.Unasked {
 				for then, firsts := range a.config.After {
 					if slices.Contains(firsts, f.Resource) && started[f.Resource][f.Node] && len(started[f.Resource]) == 1 {
-						v.must(len(a.at[then]) == 0, "%s is stopped on %s while %s, which is ordered after it, may be active on %v", f.Resource, f.Node, then, a.at.list(then))
+						v.must(len(a.at[then]) == 0 || f.predates(since[[2]string{f.Resource, then}]), "%s is stopped on %s while %s, which is ordered after it, may be active on %v", f.Resource, f.Node, then, a.at.list(then))
 					}
 				}
 			}
