@@ -3,12 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -62,7 +59,7 @@ func (s successor) verify(ctx context.Context) (logFormat int, err error) {
 	defer cancel()
 	out, err := s.run(ctx, "--check")
 	if err != nil && strings.Contains(out, "flag provided but not defined: -check") {
-		return 1, s.verifyOlder(ctx)
+		return 0, fmt.Errorf("%s is older than the previous release; install that one first, and downgrade one release at a time", s.path)
 	}
 	if err != nil {
 		return 0, s.cannotStart(out, err)
@@ -73,46 +70,6 @@ func (s successor) verify(ctx context.Context) (logFormat int, err error) {
 		}
 	}
 	return 0, fmt.Errorf("%s --check gave unexpected output: %.200q", s.path, out)
-}
-
-// verifyOlder examines a release that has no --check. This release checks what both need. The older one is then started in an empty
-// directory with a copy of paceline.json and without the key: it parses the file by its own rules, and exits at the missing key, before it
-// opens a port or a device.
-func (s successor) verifyOlder(ctx context.Context) (err error) {
-	if err := daemon.Check(ctx, s.opt); err != nil {
-		return err
-	}
-	file, err := os.ReadFile(filepath.Join(s.opt.ConfigDir, "paceline.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return s.verifyOlderRole(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp("", "pacelined-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := os.WriteFile(filepath.Join(dir, "paceline.json"), file, 0o600); err != nil {
-		return err
-	}
-	out, err := s.run(ctx, "--config-dir", dir, "--data-dir", dir, "--run-dir", dir)
-	if strings.Contains(out, filepath.Join(dir, "key")+": no such file") {
-		return nil
-	}
-	return s.cannotStart(strings.ReplaceAll(out, dir, s.opt.ConfigDir), err)
-}
-
-// verifyOlderRole refuses a release that knows only members on a remote node or an arbitrator. Both roles came with "pacelined remote".
-func (s successor) verifyOlderRole(ctx context.Context) error {
-	if !daemon.RemoteOrArbitrator(s.opt) {
-		return nil
-	}
-	if out, _ := s.run(ctx, "--help"); !strings.Contains(out, "pacelined remote") { // the text decides, whatever the exit status
-		return fmt.Errorf("%s supports neither remote nodes nor arbitrators; install a newer release", s.path)
-	}
-	return nil
 }
 
 // run runs the successor with this daemon's arguments and more.
