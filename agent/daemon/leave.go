@@ -160,6 +160,12 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	if err := n.refuseUnmanaged(what, ""); err != nil {
 		return api.LeaveReply{}, err
 	}
+	for _, st := range n.State().Status.Nodes {
+		if st.ID != n.id.ID && st.RemoteNode == "" && st.Incarnation != "" && n.isLast() {
+			return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "%s is offline, so this node has the only current copy of the configuration", st.Uname).
+				WithHint("start pacelined there and repeat this command; to dissolve the cluster, first run `paceline node delete %s`", st.Uname)
+		}
+	}
 	if err := n.drain(ctx); err != nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err).WithHint("`paceline status` shows what is blocking it; no cluster data was removed")
 	}
