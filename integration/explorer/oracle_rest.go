@@ -1,6 +1,7 @@
 package explorer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -171,10 +172,11 @@ func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
 		return
 	}
 	if slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool {
-		return l.NodeTrue(n, c.NodeState(n.ID), "standby") &&
+		unhealthy := cmp.Or(l.Values(n.Attributes)["#health-disk"], "green") != "green"
+		return (unhealthy || l.NodeTrue(n, c.NodeState(n.ID), "standby")) &&
 			slices.ContainsFunc(l.list, func(x *leaf) bool { return x.bundle != nil && strings.HasPrefix(n.Uname, x.bundle.ID+"-") })
 	}) {
-		return // the standby belongs to one replica, and a new cluster may start another
+		return // the standby or health belongs to one replica, and a new cluster may start another
 	}
 	run, err := whatif.Play(&fresh, time.Now(), nil)
 	if err != nil || !run.Settled {
