@@ -31,8 +31,6 @@ type Config struct {
 	// FenceAgent says how a fence agent fences (a value of cib.FenceAgentFacts), empty if this node cannot tell; asked is false
 	// while that is being found out. It must not block. Nil: nobody can tell, and devices are not checked.
 	FenceAgent func(agent string) (how string, asked bool)
-	// Switching reports whether an order of this node's Takeover may still cut a node's power. It may be nil.
-	Switching func(node string) bool
 	// Compacts reports whether probes that found nothing are recorded in compact form (cib.RecordStopped). It must not block. Nil: never.
 	Compacts func(c *cib.CIB) bool
 }

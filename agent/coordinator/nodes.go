@@ -66,7 +66,6 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 	e := lifecycle.Evidence{
 		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Claims(m.Name) || c.fencer.Claims(name),
 	}
-	e.FenceRuns = e.FenceRuns || !e.FencedAt.IsZero() && c.cfg.Switching != nil && c.cfg.Switching(name)
 	e.FenceDue = c.fencer.Due(name) || !e.FencedAt.IsZero()
 	if m.ID != c.cfg.SelfID {
 		e.Heard = c.heard[m.Name]
@@ -117,6 +116,10 @@ func (c *Core) reconcileMember(now time.Time, m membership.Member) (settled bool
 			c.tell("warn", now, st.Uname, st.Uname+" is unreachable: it is fenced unless it responds within "+n.Deadline.Sub(now).Round(100*time.Millisecond).String())
 		}
 		return c.await(now, n, other)
+	case lifecycle.Fencing:
+		if settings.Online(st) && !n.Connected && !n.FenceDue { // the order may fail, so it keeps its lease
+			c.approach(now, n, other)
+		}
 	case lifecycle.Barred:
 		c.dropSession(now, m.Name, "it was fenced") // a session would renew its lease, and it would never stop its resources
 		c.bar(now, st)

@@ -152,15 +152,16 @@ func TestADeviceIsWrongWhenItsTargetSurvivesTwice(t *testing.T) {
 }
 
 func TestANodeIsNotAdmittedWhileTheTakeoversOrderIsOut(t *testing.T) {
-	w, out := newWorld(t, "a", "b", "c"), true
-	w.core.cfg.Switching = func(node string) bool { return out && node == "c" }
+	w := newWorld(t, "a", "b", "c")
+	up := w.core.sessions["b"].SessionUp
+	up.FenceOrders = []fencing.Order{{Fence: 7, Step: 1, Action: fencing.Off, Target: "c", Budget: time.Minute}}
+	w.step(up)
 	w.status("c", membership.Failed)
 	w.step(FenceConfirmed{Target: "c", Origin: "user root"})
 	if w.rejoinC(); w.isOnline("c") {
 		t.Fatal("it was admitted")
 	}
-	out = false
-	if w.step(Tick{}); !w.isOnline("c") {
+	if w.step(FenceReported{Result: fencing.Result{Fence: 7, Step: 1, Node: "b"}}); !w.isOnline("c") {
 		t.Error("it is not admitted after the order has ended")
 	}
 }

@@ -48,7 +48,7 @@ type Unseen struct {
 	Powered bool // a fence device reports that it has power
 }
 
-// Awaited is an unreachable member, and the verdict on it.
+// Awaited is a member that is unreachable, or may still lose its power, and the verdict on it.
 type Awaited struct {
 	Node  string
 	Since time.Time // without a session, if it sends heartbeats
@@ -59,7 +59,7 @@ type Awaited struct {
 func (c *Core) Progress() Progress {
 	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
 	for _, n := range c.members {
-		if n.State == lifecycle.Unreachable {
+		if n.State == lifecycle.Unreachable || n.State == lifecycle.Fencing && !c.fencer.Due(n.Record.Uname) {
 			p.Awaited = append(p.Awaited, Awaited{n.Record.Uname, n.DownSince, n.Verdict})
 		}
 	}

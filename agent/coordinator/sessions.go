@@ -93,6 +93,11 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.tied[e.Node] = now
 	c.inherit(now, s, e)
 	c.inheritMigrations(e)
+	for _, o := range e.FenceOrders {
+		if !s.remote {
+			c.fencer.Track(now, e.Node, o)
+		}
+	}
 	c.afresh()
 	c.dropStalePending(e)
 }

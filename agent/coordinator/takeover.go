@@ -60,7 +60,8 @@ type replica struct {
 // pairFence is the fencing of the peer.
 type pairFence struct {
 	fencer.Status
-	manual    bool // an operator has asked for it, so it is tried once
+	manual    bool   // an operator has asked for it, so it is tried once
+	asked     string // the action that an operator has requested during an attempt, for the next ones
 	notBefore time.Time
 	firstTurn time.Time // when its first order was due
 
@@ -345,7 +346,7 @@ func (t *Takeover) joined() bool {
 
 func (t *Takeover) start(now time.Time, f *pairFence) {
 	f.Attempt++
-	f.contact = t.contact
+	f.contact, f.Action = t.contact, cmp.Or(f.asked, f.Action)
 	_, f.expels = t.reachablePeer()
 	f.boot = t.bootOf(f.Target)
 	if f.expels { // there is no race: the peer knows that this node fences

@@ -153,7 +153,7 @@ func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 	switch {
 	case e.Target == "" || e.Target != t.MayFence() || e.Action != fencing.Off && e.Action != fencing.Reboot || t.taking || t.adopting():
 	case t.fence.running():
-		t.fence.manual = true
+		t.fence.manual, t.fence.asked = true, e.Action
 	default:
 		turn := cmp.Or(t.fence, &pairFence{}).firstTurn
 		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true, firstTurn: turn}

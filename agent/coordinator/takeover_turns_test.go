@@ -104,3 +104,16 @@ func TestANodeThatStopsInAPartitionGoesSecond(t *testing.T) {
 		t.Errorf("the coordinator waits %v, and its peer %v", own, other)
 	}
 }
+
+func TestAnOperatorsOffOutlastsAFailedAttempt(t *testing.T) {
+	p := newPair(t, device(&cib.CIB{}))
+	p.together("id-a")
+	p.step(FenceAsked{Target: "b", Action: fencing.Off, Origin: "user root"})
+	for range 8 {
+		p.fenced(false)
+		p.pass(5 * time.Second)
+	}
+	if f, _ := p.m.Fencing(); f.Attempt < 2 || f.Action != fencing.Off {
+		t.Errorf("the fencing is %+v", f)
+	}
+}

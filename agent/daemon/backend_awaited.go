@@ -15,6 +15,8 @@ func awaitedOf(list []coordinator.Awaited) map[string]status.Awaited {
 	out := map[string]status.Awaited{}
 	for _, a := range list {
 		switch {
+		case a.State == lifecycle.Fencing:
+			out[a.Node] = status.Awaited{State: api.NodePending, Cause: "an earlier fence order may still cut its power: it gets no work until that has ended or timed out"}
 		case time.Until(a.Until) <= 0, time.Since(a.Since) < time.Second && a.Wait == lifecycle.Session: // sessions are reopened routinely
 		case a.Wait == lifecycle.Reload:
 			out[a.Node] = status.Awaited{State: api.NodeRestarting,

@@ -105,9 +105,9 @@ type Executor struct {
 	busy       int                // ordered operations that run, stops left out
 	monitoring int                // recurring monitors and probes that run
 	fencings   int
-	fenceOut   []fencing.Result     // not yet sent
-	fenceRuns  map[string]*fenceRun // the newest against each target, of orders that name its boot
-	lastFence  *orderedFence        // see LastFence
+	fenceOut   []fencing.Result // not yet sent
+	fenceRuns  []*fenceRun      // under way, or recent
+	lastFence  *fenceRun        // see LastFence
 	seen       map[transition.Numbers]bool
 	seenBefore map[transition.Numbers]bool
 	probesLeft int
@@ -145,7 +145,7 @@ func New(cfg Config) (*Executor, error) {
 		cfg: cfg, log: cfg.Logger.With("node", cfg.Node),
 		started: time.Now(), uptime: cfg.Uptime(), slept: suspendTime(),
 		kick: make(chan struct{}, 1), admission: make(chan struct{}, 1), probed: make(chan struct{}),
-		resources: map[string]*resource{}, runs: map[string]*jobRun{}, seen: map[transition.Numbers]bool{}, fenceRuns: map[string]*fenceRun{},
+		resources: map[string]*resource{}, runs: map[string]*jobRun{}, seen: map[transition.Numbers]bool{},
 	}
 	e.ctx, e.cancel = context.WithCancel(output.WithGiven(context.Background(), e.Given))
 	e.permits = e.readPermits()

@@ -68,34 +68,19 @@ func (e *Executor) fenceForbidden(o fencing.Order, arrived time.Time) string {
 
 // runFence waits for the delay and runs the device. The order is judged again at the last moment: in the delay a higher term
 // may have begun, the node may have been paused or cut off.
-func (e *Executor) runFence(o fencing.Order, arrived time.Time) (err error) {
+func (e *Executor) runFence(o fencing.Order, arrived time.Time) error {
 	if e.cfg.Fence == nil {
 		return errNoFence
 	}
 	if o.Delay > 0 && !clock.Sleep(e.ctx, o.Delay) {
 		return errClosing
 	}
-	own := e.fenceRun(o)
-	if own == nil {
+	if e.isServed(o) {
 		return nil
 	}
-	defer func() {
-		own.err, own.ended = err, time.Now()
-		close(own.done)
-	}()
-	e.beginFence(o)
-	e.mu.Lock()
-	why := e.fenceForbidden(o, arrived)
-	e.mu.Unlock()
-	if why != "" {
-		return errors.New("refused: " + why)
-	}
-	ctx, cancel := context.WithTimeout(e.ctx, min(o.Budget, o.Delay+o.Budget-time.Since(arrived)))
+	ctx, cancel := context.WithDeadline(e.ctx, arrived.Add(o.Delay+o.Budget))
 	defer cancel()
-	ended := e.noteFence(o)
-	err = e.cfg.Fence(ctx, o)
-	ended(err)
-	return err
+	return e.runDevice(ctx, o, func() string { return e.fenceForbidden(o, arrived) })
 }
 
 // beginFence writes that a device is about to run. A failure does not prevent that, which would block recovery forever: the device's own
@@ -105,50 +90,6 @@ func (e *Executor) beginFence(o fencing.Order) {
 	if err := e.j.append(line, true, journalWait); err != nil {
 		e.log.Error("running a fence request that could not be written to the operation log", "target", o.Target, "cause", err)
 		e.j.force(line)
-	}
-}
-
-// fenceRun is one run of a device against one run of a machine.
-type fenceRun struct {
-	boot, device, action string
-	done                 chan struct{} // closed when it has ended
-	err                  error         // set before
-	ended                time.Time     // likewise
-}
-
-// fenceReuse is how long a confirmed run serves other orders. That covers an election; a later order suggests that the target has survived.
-const fenceReuse = 30 * time.Second
-
-// fenceRun returns the run that an order is to make; nil if one that was confirmed serves it: what it names is over, whoever asked. One
-// that is under way is waited for, as long as the order is good.
-func (e *Executor) fenceRun(o fencing.Order) *fenceRun {
-	own := &fenceRun{boot: o.Boot, device: o.Device.ID, action: o.Action, done: make(chan struct{})}
-	if o.Boot == "" {
-		return own
-	}
-	limit := time.After(o.Budget)
-	for {
-		e.mu.Lock()
-		before := e.fenceRuns[o.Target]
-		if before == nil || before.boot != own.boot || before.device != own.device {
-			e.fenceRuns[o.Target] = own
-			e.mu.Unlock()
-			return own
-		}
-		e.mu.Unlock()
-		select {
-		case <-before.done:
-		case <-limit:
-			return own
-		}
-		if before.err == nil && before.action == own.action && time.Since(before.ended) < fenceReuse {
-			return nil
-		}
-		e.mu.Lock()
-		if e.fenceRuns[o.Target] == before {
-			delete(e.fenceRuns, o.Target) // it failed, expired or did something else, so the device runs again
-		}
-		e.mu.Unlock()
 	}
 }
 
@@ -171,8 +112,6 @@ func (e *Executor) fenced(o fencing.Order, arrived time.Time, err error) {
 	line := fenceLine(o)
 	line.OK = r.OK
 	e.j.note(Entry{Kind: KindFenceEnd, Fence: line, Reason: r.Detail})
-	// Results of terms that are over interest nobody.
-	e.fenceOut = slices.DeleteFunc(e.fenceOut, func(x fencing.Result) bool { return x.Term < e.term })
 	e.fenceOut = append(e.fenceOut, r)
 	if len(e.fenceOut) > OutboxMax {
 		e.fenceOut = e.fenceOut[1:]

@@ -24,7 +24,7 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 		return errors.New("the request has no valid timeout")
 	}
 	defer e.countFencing()()
-	arrived, lease := e.leaseTime()
+	arrived := e.now()
 	if o.Delay > 0 {
 		select {
 		case <-time.After(o.Delay):
@@ -34,30 +34,17 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 			return errClosing
 		}
 	}
-	if !due() && o.Delay > 0 {
+	if o.Delay > 0 && !due() {
 		return fmt.Errorf("refused: %s came back during the fencing delay of %v", o.Target, o.Delay)
 	}
-	e.beginFence(o)
-	var err error
-	if now, _ := e.leaseTime(); now.Sub(arrived)-o.Delay > lease {
-		err = fmt.Errorf("refused: this node was paused for %v, longer than its lease", now.Sub(arrived)-o.Delay)
-	} else {
-		ctx, cancel := context.WithTimeout(ctx, o.Budget)
-		defer cancel()
-		err = e.cfg.Fence(ctx, o)
-	}
-	end := Entry{Kind: KindFenceEnd, Fence: fenceLine(o)}
-	end.Fence.OK = err == nil
-	if err != nil {
-		end.Reason = err.Error()
-	}
-	e.j.note(end)
-	return err
-}
-
-// leaseTime returns the time as the lease counts it, and the lease: the shortest allowed while no coordinator has stated one.
-func (e *Executor) leaseTime() (time.Time, time.Duration) {
+	err := e.runDevice(ctx, o, func() string {
+		if paused := e.now().Sub(arrived) - o.Delay; paused > max(e.lease.lease, LeaseMin) {
+			return fmt.Sprintf("this node was paused for %v, longer than its lease", paused)
+		}
+		return ""
+	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.now(), max(e.lease.lease, LeaseMin)
+	e.fenced(o, arrived, err) // a coordinator that was elected meanwhile waits for the result
+	return err
 }

@@ -122,6 +122,8 @@ type Welcome struct {
 	Inventory []Item `json:"inventory"`
 	// Running lists operations in flight and waiting, of whatever term.
 	Running []Running `json:"running"`
+	// FenceOrders lists the orders on which devices are working, without parameters. Their results follow. Release 852a561 lists none.
+	FenceOrders []fencing.Order `json:"fence_orders,omitempty"`
 	// Unacked are the resources of results that follow, one for each: they were not acknowledged. Of recurring monitors none.
 	Unacked []string `json:"unacked,omitempty"`
 	// CutOff says why the node has acted for itself since the last session; empty if it has not.

@@ -145,7 +145,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		}
 	}
 	e.stepLease(leaseHello{lease: h.NodeLease, policy: h.Policy})
-	before.Running = e.inFlight()
+	before.Running, before.FenceOrders = e.inFlight(), e.ordersAtDevices()
 	e.j.view(func(x *State) {
 		for _, r := range x.Unacked {
 			if r.IntervalMS == 0 {

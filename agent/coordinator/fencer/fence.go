@@ -190,10 +190,14 @@ func (f *Fencer) Runs(node string) bool {
 // route is the node that runs an order, and its target.
 type route struct{ executor, target string }
 
-// sendTracked sends an order. One that cuts the power counts until it is answered, it expires, or its executor is fenced.
 func (f *Fencer) sendTracked(now time.Time, ask fencing.Ask) {
 	f.Send(now, ask)
-	if o, r := ask.Order, (route{ask.Node, ask.Order.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !o.Device.Passive {
+	f.Track(now, ask.Node, ask.Order)
+}
+
+// Track takes in an order of any term. One that cuts the power counts until it is answered, it expires, or its executor is fenced.
+func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
+	if r := (route{executor, o.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !o.Device.Passive {
 		o.Budget += o.Delay
 		f.offOrders[r].cancel()
 		f.offOrders[r] = f.await(now, fencing.Ask{Order: o}, func(now time.Time, _ fencing.Result) {

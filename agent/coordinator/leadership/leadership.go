@@ -23,7 +23,6 @@ import (
 	"paceline/agent/scheduler"
 	"paceline/agent/store"
 	"paceline/agent/timeline"
-	"paceline/fencing"
 	"paceline/resources/host/clock"
 )
 
@@ -91,7 +90,6 @@ type Monitor struct {
 	verdict Verdict
 	leaving bool             // this node has asked to leave
 	fenced  []cib.FenceEvent // confirmed while there was no coordinator; for the next Elected
-	orders  []*fencing.Order // of the takeover, from the end of their delay until their result
 	tally   Tally
 
 	failovers failovers
@@ -195,7 +193,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	m.permits.reset()
 	out := &environment{m, term}
 	r := coordinator.NewRunner(coordinator.Config{
-		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: newRand(), Compacts: m.compacts, Switching: m.isSwitching,
+		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: newRand(), Compacts: m.compacts,
 		FenceAgent: func(agent string) (string, bool) { return m.c.FenceAgent(m.ctx, agent, m.wg.Go) },
 	}, out, coordinator.Supervision{
 		Times: &m.stepTimes, StepDown: func(ctx context.Context) error { return m.c.Store.TransferLeadership(ctx, "") },

@@ -3,7 +3,6 @@ package leadership
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"paceline/agent/coordinator"
@@ -156,28 +155,12 @@ func (m *Monitor) takeoverEffect(e coordinator.Effect, timer *time.Timer) {
 // fenceForTakeover runs a fence order on this node itself: there is nobody else.
 func (m *Monitor) fenceForTakeover(o fencing.Order) {
 	start := time.Now()
-	err := m.c.Exec.FenceAlone(m.ctx, o, func() bool {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.orders = append(m.orders, &o)
-		return m.verdict.due == o.Fence
-	})
+	err := m.c.Exec.FenceAlone(m.ctx, o, func() bool { return m.Verdict().due == o.Fence })
 	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: m.c.Name, OK: err == nil, Took: time.Since(start)}
 	if err != nil {
 		r.Detail = err.Error()
 	}
-	m.mu.Lock()
-	m.orders = slices.DeleteFunc(m.orders, func(other *fencing.Order) bool { return other == &o })
-	m.mu.Unlock()
 	m.Tell(coordinator.FenceReported{Result: r})
-	m.Post(m.ctx, coordinator.Tick{})
-}
-
-// isSwitching is coordinator.Config.Switching.
-func (m *Monitor) isSwitching(node string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.ContainsFunc(m.orders, func(o *fencing.Order) bool { return o.Target == node && o.Action != fencing.Status })
 }
 
 // takeOver rewrites the voter set to this node alone. The fencing is handed to the coordinator that is then elected.

@@ -1,0 +1,44 @@
+package executor
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paceline/fencing"
+)
+
+func TestTheNextCoordinatorInheritsAnOrderAtItsDevice(t *testing.T) {
+	for _, term := range []uint64{0, 5} { // of a takeover, and of a coordinator
+		bubble(t, func(t *testing.T, dir string, a *agents) {
+			cfg := config(dir, a)
+			cfg.Fence = func(context.Context, fencing.Order) error { time.Sleep(8 * time.Second); return nil }
+			e := start(t, cfg)
+			first := dial(t, e, hello(5))
+			o := fencing.Order{Term: term, Fence: 9, Action: fencing.Off, Target: "n2", Budget: time.Minute}
+			o.Device.Params = map[string]string{"password": "canary"}
+			if term == 0 {
+				go func() { _ = e.FenceAlone(t.Context(), o, nil) }() // the session gets its result
+			} else if err := first.s.SendFence(o); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			first.close()
+			next := dial(t, e, hello(6))
+			if list := next.welcome.FenceOrders; len(list) != 1 || list[0].Target != "n2" || list[0].Device.Params != nil {
+				t.Errorf("term %d: the node lists %+v", term, list)
+			}
+			if r := (<-next.s.Events()).Fence; r == nil || !r.OK || r.Term != term || r.Fence != 9 {
+				t.Errorf("term %d: the result is %+v", term, r)
+			}
+			next.close()
+			last := dial(t, e, hello(7))
+			if list := last.welcome.FenceOrders; list != nil {
+				t.Errorf("term %d: afterwards, the node lists %+v", term, list)
+			}
+			last.close()
+			stopExecutor(t, e)
+		})
+	}
+}
