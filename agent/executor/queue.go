@@ -284,8 +284,6 @@ func (e *Executor) refusal(j *job) string {
 	switch {
 	case j.numbers.Term != e.term:
 		return fmt.Sprintf("the request is from term %d, but the session is from term %d", j.numbers.Term, e.term)
-	case a.Router != "" && a.Node != e.cfg.Node:
-		return "the request is for " + a.Node + "; a coordinator with an older version sent it here"
 	case a.Resource == "" || a.Operation == "":
 		return "a request needs a resource and an operation"
 	case r != nil && len(r.queue) >= QueueMax:

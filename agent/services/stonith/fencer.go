@@ -78,8 +78,6 @@ func New(c Config) *Fencer {
 const (
 	// agentTime bounds asking an agent how it fences: some import half a cloud's library first.
 	agentTime = 30 * time.Second
-	// orderAgentTime bounds it where an order waits.
-	orderAgentTime = 5 * time.Second
 	// agentAgain is when one is asked again that could not say: it may have been installed meanwhile, or the machine was busy.
 	agentAgain = 5 * time.Second
 )
@@ -127,28 +125,12 @@ func (f *Fencer) ofAgent(ctx context.Context, agent string) (how string, m exec.
 	return cib.FencesOff, m
 }
 
-// mayUnfence refuses to give another node its access back where the device wants that node to do it itself: it would register this
-// node's path to the disk in the other's name. Coordinators of older versions ask for it.
-func (f *Fencer) mayUnfence(ctx context.Context, o fencing.Order) error {
-	if o.Action != fencing.On || o.Target == f.node {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, orderAgentTime)
-	defer cancel()
-	if how, _ := f.ofAgent(ctx, o.Device.Agent); how == cib.UnfencedByTarget {
-		return fmt.Errorf("%s can unfence a node only when it runs on that node", o.Device.Agent)
-	}
-	return nil
-}
-
 // CarryOut has the device of one fence order act. The executor has waited the order's delay, and bounds ctx by its budget.
 func (f *Fencer) CarryOut(ctx context.Context, o fencing.Order) error {
 	ctx, done := f.yielding(ctx, o)
 	defer done()
 	full, err := f.secrets.Resolve(resources.Request{Params: o.Device.Params})
-	if err == nil {
-		err = f.mayUnfence(ctx, o)
-	}
+
 	if err == nil {
 		device := o.Device
 		device.Params, full.Earlier = full.Params, cib.CredentialsIn(full.Params)
