@@ -94,12 +94,6 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 	}
 }
 
-// excludeFor is exclude with a reason for each primitive.
-func (r *rsc) excludeFor(n *node, why string) {
-	r.exclude(n)
-	r.leaves(func(l *rsc) { l.banWhy(n, why) })
-}
-
 // keepNode is the node where an instance should stay; nil when it is free to go anywhere.
 func (w *world) keepNode(r, k *rsc, count map[*node]int, optimal int) *node {
 	n := currentOf(k)

@@ -179,6 +179,9 @@ func (w *world) locate(l *cib.Location, r *rsc, setRole string, match []string) 
 			w.problem(fmt.Sprintf("constraint %s: there is no node %q; the constraint is ignored", l.ID, l.Node))
 			return
 		}
+		if n.bundle && !inside(n.conn, r) { // as with a rule
+			return
+		}
 		loc := &location{id: l.ID, rsc: r, role: ro, discover: l.Discovery, scores: map[*node]int{n: score}, order: []*node{n}}
 		w.locations = append(w.locations, loc)
 		return

@@ -20,7 +20,7 @@ func (w *world) noteExclusions() {
 		}
 		for _, r := range w.all {
 			if r.primitive() && r.excludedFrom(n) {
-				r.excluded.add(n)
+				r.withheldFrom.add(n)
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func (r *rsc) excludedFrom(n *node) bool {
 //
 // References to secrets and switches such as use_password=true stay: they reveal nothing, and an agent may reject a mask in their place.
 func withholdCredentials(t *transition.Action, a *action) {
-	if !a.rsc.excluded.has(a.node) || a.task == taskStart || a.task == taskMigrateFrom || a.task == taskReload {
+	if !a.rsc.withheldFrom.has(a.node) || a.task == taskStart || a.task == taskMigrateFrom || a.task == taskReload {
 		return
 	}
 	for name, value := range t.Params {
@@ -80,5 +80,5 @@ func (r *Result) Withholds(instance, node string) bool {
 		return false
 	}
 	x, n := r.world.byRsc[instance], r.world.byName[node]
-	return x != nil && n != nil && x.excluded.has(n)
+	return x != nil && n != nil && x.withheldFrom.has(n)
 }

@@ -191,7 +191,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 		return -1 // the members of a group that was cloned need only those on their own node
 	case f.task == taskDelete && f.node != t.node:
 		return -1 // the history on one node does not affect a start on another
-	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.excluded.has(t.node) && f.node != t.node &&
+	case endsRole(t) && t.rsc != nil && t.node != nil && t.rsc.withheldFrom.has(t.node) && f.node != t.node &&
 		slices.ContainsFunc(loop, func(k *edge) bool { return t.node.hangsOn(k.first.rsc) && !k.first.rsc.migrating }):
 		return -1 // found on a remote node that it is banned from, and whose connection depends on it
 	}

@@ -36,7 +36,7 @@ func newProbeTemplates(w *world) *probeTemplates {
 
 // fill has the same result as fillOperation.
 func (p *probeTemplates) fill(t *transition.Action, a *action) {
-	if !a.isProbe() || a.cancelOf != "" || a.notify != "" || a.extraMeta != nil || a.cloneLists != nil || a.node.bundle || a.rsc.excluded.has(a.node) {
+	if !a.isProbe() || a.cancelOf != "" || a.notify != "" || a.extraMeta != nil || a.cloneLists != nil || a.node.bundle || a.rsc.withheldFrom.has(a.node) {
 		p.w.fillOperation(t, a)
 		return
 	}

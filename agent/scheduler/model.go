@@ -216,10 +216,10 @@ type rsc struct {
 	known    nodeSet // nodes whose history has been probed or run
 	stale    nodeSet // nodes whose history needs a probe all the same
 
-	scores    []int // per node; absent where the node is not considered
-	discover  map[*node]string
-	exclusive bool
-	excluded  nodeSet // remote nodes that its location constraints rule out
+	scores       []int // per node; absent where the node is not considered
+	discover     map[*node]string
+	exclusive    bool
+	withheldFrom nodeSet // remote nodes that its location constraints rule out, and that get no credentials
 
 	with       []*colocation // this one is the dependent
 	dependents []*colocation // this one is the primary

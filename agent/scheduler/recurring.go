@@ -228,7 +228,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 		if !n.online || n.pending || n.unclean || n.shutdown || !r.managed && r.isRunningOn(n) {
 			continue
 		}
-		if r.excluded.has(n) && !w.discoverable(r, n) { // like a probe, it would have masks instead of credentials
+		if r.withheldFrom.has(n) && !w.discoverable(r, n) { // like a probe, it would have masks instead of credentials
 			if old != nil {
 				w.cancel(r, n, op.Name, ms, "resource discovery is disabled there", false)
 			}

@@ -48,4 +48,10 @@ func (r *rsc) exclude(n *node) {
 	}
 }
 
+// excludeFor is exclude with a reason for each primitive.
+func (r *rsc) excludeFor(n *node, why string) {
+	r.exclude(n)
+	r.leaves(func(l *rsc) { l.banWhy(n, why) })
+}
+
 func copyScores(s []int) []int { return append([]int(nil), s...) }
