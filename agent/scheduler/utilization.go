@@ -140,7 +140,7 @@ func (w *world) sortForPlacement(list []*rsc) {
 	for _, r := range list {
 		scores, hold := w.combinedScores(r), 0 // without stickiness, its rank does not change when it stops for a move
 		r.leaves(func(l *rsc) {
-			if n := l.current(); n != nil {
+			if n := l.current(); n != nil && (n.usable() || l.sticky != 0 || !l.managed) {
 				hold = max(hold, scores[n.idx]) // the best of its nodes, so that it never gains rank by losing an instance
 				if w.pinned[l.id] != "" {
 					hold = infinity + 1 // ahead of what only an unmanaged dependent holds
