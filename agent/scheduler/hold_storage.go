@@ -21,6 +21,9 @@ func (w *world) holdStorage() (held bool) {
 			for _, under := range leafActions(o.then, o.thenTask) {
 				if under.done() && !under.pseudo && under.place() == stop.place() && (!under.rsc.failed || under.task == taskStop && stop.task == taskStop) {
 					under.block(stop.rsc.id + " still runs there, and cannot be stopped")
+					if stop.isBlocked() && under.task == taskStop && under.rsc.assigned == under.node && o.then.hasInstances() { // only its start has required that stop
+						w.futile[under.key] = true
+					}
 					held = true
 				}
 			}
