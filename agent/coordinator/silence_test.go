@@ -151,10 +151,10 @@ func TestASideThatWaitedAloneYieldsTheRace(t *testing.T) {
 	}{
 		{timeout: "10s", after: 9500 * time.Millisecond},
 		{timeout: "10s", refused: true, after: 9500 * time.Millisecond},
-		{timeout: "300ms", refused: true, after: 2500 * time.Millisecond, delay: 2 * switchTime},
+		{timeout: "300ms", refused: true, after: 2500 * time.Millisecond, delay: 7500 * time.Millisecond},
 		// The peer's order is 1.5 s away, and its device may take 2 s.
-		{timeout: "300ms", refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
-		{timeout: "300ms", refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 6*time.Second + 3*switchTime},
+		{timeout: "300ms", refused: true, param: "pcmk_delay_base", value: "4s", after: 2500 * time.Millisecond, delay: 7500 * time.Millisecond},
+		{timeout: "300ms", refused: true, param: "delay", value: "4", after: 2500 * time.Millisecond, delay: 7500 * time.Millisecond},
 		{timeout: "300ms", refused: true, param: "pcmk_delay_base", value: "10s", after: 2500 * time.Millisecond},
 		{timeout: "10s", param: "pcmk_delay_base", value: "4s", after: 9500 * time.Millisecond},
 	} {

@@ -214,7 +214,9 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 	case FenceAsked:
 		t.handleFenceRequest(now, e)
 	case Stopping:
-		t.stopping = true
+		if t.stopping = true; t.fence.running() && !t.switching() {
+			t.fence.machine = nil // the next attempt makes the delayed order obsolete
+		}
 	case Responded:
 		t.responded(now, e.ID)
 	case DiskChecked:
@@ -300,7 +302,7 @@ func (t *Takeover) decide(now time.Time) {
 		t.late = t.late || t.fence.void
 		if t.peer.IsOff() && now.Before(t.fence.held) && t.Due() != 0 { // the new order makes the delayed one obsolete
 			t.say("info", "the other voter is powered off; fencing it without delay", "node", peer)
-			t.order(now, t.fence, 0)
+			t.order(now, t.fence, 0, t.turns(t.fence, 0, 0))
 		} else {
 			t.step(now, nil)
 		}
@@ -351,17 +353,29 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	f.boot = t.bootOf(f.Target)
 	if f.expels { // there is no race: the peer knows that this node fences
 		t.say("warn", "the other voter is reachable but cannot participate; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
-		t.order(now, f, 0)
+		t.order(now, f, 0, nil)
 		return
 	}
 	t.say("warn", "the other voter is lost; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
-	t.order(now, f, t.delay(now, f.Target))
+	// The turns count from the timeout, which both sides know. A request before it keeps its place, unless it is over before the peer's order.
+	early := lifecycle.Timeout.End(&t.peer).Sub(now)
+	if takesTurns(t.snap) {
+		early, t.behind = max(early, -t.behind), 0
+	} else {
+		early = max(early, 0)
+	}
+	wait := t.delay(now.Add(early), f.Target)
+	left := max(early+wait, 0)
+	if t.peer.IsOff() || early > max(t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)+switchTime, 0) {
+		left = 0
+	}
+	t.order(now, f, left, t.turns(f, wait, early+wait-left))
 }
 
 // order sets the devices to work, that much later than is configured.
-func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration) {
+func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration, turn func(time.Time) time.Duration) {
 	req := t.tasks.Request(t.snap, f.Status, settings.Devices(t.snap), t.self, t.alone())
-	req.PriorityDelay, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, true, t.turns(f, wait)
+	req.PriorityDelay, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, true, turn
 	if !takesTurns(t.snap) {
 		req.Rand = t.rng
 	}

@@ -157,10 +157,8 @@ func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 	default:
 		turn := cmp.Or(t.fence, &pairFence{}).firstTurn
 		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true, firstTurn: turn}
-		// Unless it is over before the peer's order, it keeps its place in the race.
-		over := now.Add(t.fixedDelay(t.self, e.Target) - t.fixedDelay(e.Target, t.self) + switchTime)
-		if t.peer.CanFence && t.peer.Wait == lifecycle.Timeout && over.After(t.peer.Deadline) {
-			t.fence.notBefore = t.peer.Deadline
+		if t.peer.CanFence && !t.contest.open && t.peer.State == lifecycle.Online { // gossip may not have noticed a partition yet
+			t.fence.notBefore = t.contest.since.Add(t.detect)
 		} else {
 			t.start(now, t.fence)
 		}

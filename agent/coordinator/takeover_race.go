@@ -89,8 +89,9 @@ func (t *Takeover) isIdleBeside(node, other string) bool {
 
 // turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
 // each for the length of the lead, and give orders only at the beginning of their turn. It is nil with random delays.
-// What the first order is held back beyond that lead does not shift the turns, because the peer does not know it.
-func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.Duration {
+// What the first order is held back beyond that lead does not shift the turns, because the peer does not know it. Nor does
+// skipped, by which that order is early, or late if it is negative.
+func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Time) time.Duration {
 	apart := t.fixedDelay(t.self, f.Target) - t.fixedDelay(f.Target, t.self)
 	lead := apart.Abs()
 	if randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
@@ -107,8 +108,13 @@ func (t *Takeover) turns(f *pairFence, held time.Duration) func(time.Time) time.
 		lead = least
 	}
 	return func(at time.Time) time.Duration {
-		f.firstTurn = cmp.Or(f.firstTurn, at.Add(-held))
-		if into := at.Sub(f.firstTurn) % (2 * lead); into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && !f.expels && (!f.manual || t.peer.CanFence) {
+		repeats := !f.firstTurn.IsZero()
+		f.firstTurn = cmp.Or(f.firstTurn, at.Add(skipped-held))
+		into := at.Sub(f.firstTurn) % (2 * lead)
+		if into < 0 && repeats {
+			into += 2 * lead
+		}
+		if into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && (!f.manual || t.peer.CanFence) {
 			return 2*lead - into
 		}
 		return 0

@@ -16,7 +16,7 @@ func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Dur
 	m.snap, m.self, m.selfID, m.led, m.ledTerm, f.Target = c, self, "id-"+self, "id-a", m.term, target
 	m.met, m.resumed, m.peer.Restart = time.Time{}, time.Time{}, 4*time.Second
 	held := m.delay(p.now, target)
-	turn := m.turns(f, held)
+	turn := m.turns(f, held, 0)
 	for at := held + m.fixedDelay(self, target); at < 3*time.Minute; at += 250 * time.Millisecond {
 		times = append(times, at+turn(p.now.Add(at)))
 	}
@@ -58,13 +58,13 @@ func TestTheOrdersOfTwoNodesNeverCoincide(t *testing.T) {
 }
 
 func TestAnOperatorsRequestDoesNotMeetThePeersOrder(t *testing.T) {
-	for timeout, ordersAtOnce := range map[string]int{"4s": 0, "60s": 1} {
+	for timeout, delay := range map[string]time.Duration{"4s": 3500 * time.Millisecond, "60s": 0} {
 		c := device(&cib.CIB{})
 		c.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.NodeTimeoutOption, Value: timeout}}}}
 		p := newPair(t, c)
 		p.view.Members[1].Since = p.now
 		p.together("id-a")
-		if p.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"}); len(p.fences) != ordersAtOnce {
+		if p.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"}); len(p.fences) != 1 || p.fences[0].Order.Delay != delay {
 			t.Errorf("node-timeout %s: the orders are %+v", timeout, p.fences)
 		}
 		p.now = p.now.Add(4 * time.Second)
@@ -115,5 +115,13 @@ func TestAnOperatorsOffOutlastsAFailedAttempt(t *testing.T) {
 	}
 	if f, _ := p.m.Fencing(); f.Attempt < 2 || f.Action != fencing.Off {
 		t.Errorf("the fencing is %+v", f)
+	}
+}
+
+func TestANodeThatStopsWithdrawsItsDelayedOrder(t *testing.T) {
+	p := newPair(t, device(&cib.CIB{}))
+	p.together("id-b")
+	if p.step(Stopping{}); p.m.Due() == p.fences[0].Order.Fence {
+		t.Errorf("the first order is still due: %+v", p.fences)
 	}
 }

@@ -1,0 +1,158 @@
+package coordinator
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/network/membership"
+	"paceline/fencing"
+)
+
+// duel is a partition of two nodes, whose devices fail for a while and then need seconds to switch.
+type duel struct {
+	*rand.Rand
+	now     time.Duration
+	agenda  map[time.Duration][]func()
+	sides   [2]*duelist
+	broken  time.Duration // until then orders fail
+	failure time.Duration // how long that takes
+	trace   []string
+}
+
+type duelist struct {
+	*Takeover
+	off, won bool
+}
+
+const (
+	duelTick   = 100 * time.Millisecond
+	duelSwitch = 2500 * time.Millisecond
+)
+
+func (d *duel) after(delay time.Duration, do func()) {
+	at := d.now + max(delay+duelTick-1, duelTick).Truncate(duelTick)
+	d.agenda[at] = append(d.agenda[at], do)
+}
+
+func (d *duel) within(limit time.Duration) time.Duration {
+	return time.Duration(d.Int64N(int64(limit)))
+}
+func (d *duel) of(choices ...string) string { return choices[d.IntN(len(choices))] }
+func (d *duel) clock() time.Time            { return time.Unix(1_800_000_000, 0).Add(d.now) }
+func (d *duel) note(text string)            { d.trace = append(d.trace, fmt.Sprint(d.now, " ", text)) }
+
+func (d *duel) tell(side int, ev Event) {
+	s := d.sides[side]
+	if s.off || s.won {
+		return
+	}
+	for _, effect := range s.Step(d.clock(), ev) {
+		switch e := effect.(type) {
+		case TakeOver:
+			s.won = true
+		case SendFence:
+			d.after(e.Order.Delay, func() { d.release(side, e.Order) })
+		}
+	}
+}
+
+// release hands an order to the device, which switches even if the sender loses its power meanwhile.
+func (d *duel) release(side int, o fencing.Order) {
+	answer := func(ok bool) {
+		d.tell(side, FenceReported{Result: fencing.Result{Fence: o.Fence, Step: o.Step, Node: d.sides[side].self, OK: ok}})
+	}
+	switch s := d.sides[side]; {
+	case s.off || o.Delay > 0 && s.Due() != o.Fence:
+		answer(false)
+	case d.now < d.broken:
+		d.note(s.self + " fails")
+		d.after(min(d.failure, o.Budget), func() { answer(false) })
+	default:
+		d.note(s.self + " switches")
+		d.after(duelSwitch, func() { d.sides[1-side].off = true; answer(true) })
+	}
+}
+
+func (d *duel) drawState() *cib.CIB {
+	c := device(&cib.CIB{})
+	timeout, delay, standby := d.of("0", "3s", "8s", "15s"), d.of("0", "0", "0", "5s", "a:4500ms", "b:4500ms", "a:5s", "b:5s", "a:12s", "b:12s"), d.of("", "", "", "a", "b")
+	d.note(fmt.Sprintf("node-timeout=%s pcmk_delay_base=%s standby=%s", timeout, delay, standby))
+	c.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.NodeTimeoutOption, Value: timeout}}}}
+	params := &c.Configuration.Resources[0].Params[0]
+	params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: delay})
+	if d.IntN(4) == 0 {
+		d.note("two levels")
+		second := device(&cib.CIB{}).Configuration.Resources[0]
+		second.ID, c.Configuration.Resources = "second", append(c.Configuration.Resources, second)
+		c.Configuration.Topology = []cib.FencingLevel{
+			{TargetPattern: ".", Index: "1", Devices: []string{"power"}}, {TargetPattern: ".", Index: "2", Devices: []string{"second"}},
+		}
+	}
+	for _, name := range []string{"a", "b"} {
+		n := &cib.Node{ID: "id-" + name, Uname: name, Attributes: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "standby", Value: fmt.Sprint(name == standby)}}}}}
+		c.Configuration.Nodes = append(c.Configuration.Nodes, n)
+		c.Status.Nodes = append(c.Status.Nodes, &cib.NodeState{ID: n.ID, Uname: name, InCCM: "true", CRMD: "online", Join: "member", Expected: "member", Incarnation: "1"})
+	}
+	return c
+}
+
+// drawOperator lets an operator fence the peer of one node, or shut that node down.
+func (d *duel) drawOperator() {
+	side := d.IntN(2)
+	for range d.IntN(3) {
+		var ev Event = FenceAsked{Target: d.sides[1-side].self, Action: fencing.Reboot, Origin: "user root"}
+		if d.IntN(3) == 0 {
+			ev = Stopping{}
+		}
+		d.after(d.within(30*time.Second), func() {
+			d.note(fmt.Sprintf("%s gets %T", d.sides[side].self, ev))
+			d.tell(side, ev)
+		})
+	}
+}
+
+func playDuel(seed uint64) *duel {
+	d := &duel{Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
+	d.broken, d.failure = d.within(time.Minute)-15*time.Second, d.within(time.Second<<d.IntN(5))
+	state := LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, CIB: d.drawState(), Committed: true, Contact: 1, Term: 1}
+	members := []membership.Member{member("a", "1", "1"), member("b", "1", "1")}
+	for side, m := range members {
+		d.sides[side] = &duelist{Takeover: NewTakeover(m.Name, m.ID, "1", time.Second, 3*time.Second, d.Rand)}
+		d.tell(side, Viewed{View: membership.View{Members: members}})
+		d.tell(side, state)
+		d.after(500*time.Millisecond+d.within(300*time.Millisecond), func() {
+			seen := slices.Clone(members)
+			peer := &seen[1-side]
+			if peer.Status, peer.Since, peer.Refused = membership.Failed, d.clock(), d.IntN(6) == 0; peer.Refused {
+				d.note(m.Name + " is rejected")
+			}
+			d.tell(side, Viewed{View: membership.View{Members: seen}})
+		})
+	}
+	d.drawOperator()
+	state.ID = ""
+	for end := 4 * time.Minute; d.now < end; d.now += duelTick {
+		for _, do := range d.agenda[d.now] {
+			do()
+		}
+		for side, s := range d.sides {
+			if d.tell(side, state); s.off {
+				end = min(end, d.now+duelSwitch+duelTick)
+			}
+		}
+	}
+	return d
+}
+
+func TestAPartitionHasOneWinner(t *testing.T) {
+	for seed := range uint64(1500) {
+		if d := playDuel(seed); d.sides[0].off == d.sides[1].off {
+			t.Errorf("seed %d: both nodes are off, or neither: %s", seed, strings.Join(d.trace, "; "))
+		}
+	}
+}
