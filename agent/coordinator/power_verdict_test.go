@@ -156,6 +156,8 @@ func TestANodeIsNotAdmittedWhileTheTakeoversOrderIsOut(t *testing.T) {
 	up := w.core.sessions["b"].SessionUp
 	up.FenceOrders = []fencing.Order{{Fence: 7, Step: 1, Action: fencing.Off, Target: "c", Budget: time.Minute}}
 	w.step(up)
+	w.status("b", membership.Failed)
+	w.step(FenceConfirmed{Target: "b", Origin: "user root"}) // the device outlives it
 	w.status("c", membership.Failed)
 	w.step(FenceConfirmed{Target: "c", Origin: "user root"})
 	if w.rejoinC(); w.isOnline("c") {

@@ -195,7 +195,7 @@ func (f *Fencer) sendTracked(now time.Time, ask fencing.Ask) {
 	f.Track(now, ask.Node, ask.Order)
 }
 
-// Track takes in an order of any term. One that cuts the power counts until it is answered, it expires, or its executor is fenced.
+// Track takes in an order of any term. One that cuts the power counts until it is answered or expires, because the device outlives the executor.
 func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
 	if r := (route{executor, o.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !o.Device.Passive {
 		o.Budget += o.Delay
@@ -338,12 +338,7 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent) (changes []cib.Chang
 		}
 		if !revokesAccess(c, ev.Device) { // a node that has only lost its storage keeps its addresses
 			f.PoweredOff(now, st)
-			maps.DeleteFunc(f.offOrders, func(r route, t *task) bool {
-				if r.executor == ev.Target {
-					t.cancel()
-				}
-				return !t.running()
-			})
+
 		}
 	}
 	thaw := f.freezePowerOn(ev.Target)
