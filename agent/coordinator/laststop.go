@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/network/membership"
 )
 
 // A voter that shuts down gives up its vote, so that the others survive one more loss. When all nodes shut down together that would leave
@@ -16,7 +17,7 @@ import (
 const (
 	// lingerBriefly is how far apart requests to shut down may be and still count as one shutdown of the cluster.
 	lingerBriefly = 2 * time.Second
-	// lingerMax limits how long a node's shutdown is delayed by the stops on other nodes.
+	// lingerMax limits how long a node's shutdown is delayed by the stops on other nodes, or by the need for its vote.
 	lingerMax = time.Minute
 	// lingerVoters is the least number of voters of which a majority is less than all.
 	lingerVoters = 3
@@ -28,13 +29,27 @@ func stoppedGracefully(st *cib.NodeState) bool {
 
 func onlineMember(st *cib.NodeState) bool { return st.RemoteNode == "" && settings.Online(st) }
 
-// Lingers returns until when a voter that was allowed to shut down stays and votes; zero if it does not.
-func Lingers(c *cib.CIB, st *cib.NodeState, voters int, now time.Time) time.Time {
+// IsVoteNeeded reports whether a reachable voter must not leave, because those that stay would not outnumber the unreachable ones.
+func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) bool {
+	silent, staying := 0, 0
+	for _, other := range voters {
+		if m, _ := v.ByID(other); m.Status != membership.Alive {
+			silent++
+		} else if other != id && !stoppedGracefully(c.NodeState(other)) {
+			staying++
+		}
+	}
+	return silent >= max(staying, 1) && slices.Contains(voters, id)
+}
+
+// Lingers returns until when a voter that was allowed to shut down stays and votes; zero if it does not. One whose vote is needed waits
+// for a fencing or a replacement, if either is possible.
+func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Time) time.Time {
 	if voters < lingerVoters || !stoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, onlineMember) {
 		return time.Time{}
 	}
-	limit := lingerMax
-	if slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return onlineMember(other) && !facts.ShuttingDown(other) }) {
+	limit, waits := lingerMax, needed && (settings.FencingEnabled(c) || len(c.Configuration.Nodes) > voters)
+	if !waits && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return onlineMember(other) && !facts.ShuttingDown(other) }) {
 		limit = lingerBriefly
 	}
 	if since := time.UnixMilli(st.Since); now.Sub(since).Abs() < limit { // an earlier coordinator's clock may have been ahead
@@ -45,7 +60,7 @@ func Lingers(c *cib.CIB, st *cib.NodeState, voters int, now time.Time) time.Time
 
 // keepsVote reports whether a voter that shuts down, or has done so, stays in the voter set.
 func (c *Core) keepsVote(now time.Time, st *cib.NodeState, reachable bool) bool {
-	if until := Lingers(c.snap.CIB, st, len(c.voters), now); reachable && !until.IsZero() {
+	if until := Lingers(c.snap.CIB, st, len(c.voters), false, now); reachable && !until.IsZero() {
 		c.wakeAt(until)
 		return true
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
@@ -91,5 +92,13 @@ func TestAnOperatorsOffOutlastsColdStarts(t *testing.T) {
 		w.orderEnds(w.ordered("bmc", fencing.Off), "")
 		w.sleep(time.Minute)
 		w.noOrder("after the cold start in " + boot)
+	}
+}
+
+func TestAForcedQuorumDoesNotWaitForAReleasedDaemon(t *testing.T) {
+	w := switched(t, "bmc")
+	w.snap.CIB.NodeState("id-b").Expected = "down"
+	if w.forceQuorum(); facts.Awaited.Has(w.snap.CIB.NodeState("id-b")) {
+		t.Error("b is awaited, but cannot join")
 	}
 }

@@ -89,6 +89,8 @@ func TestNext(t *testing.T) {
 		{"it does not while the others that are left are silent", []Candidate{alive("a", true, 1), {ID: "b", Voter: true}, {ID: "c", Voter: true, Gone: true}}, Step{}},
 		{"one that says goodbye is none of those that are left", []Candidate{alive("a", true, 1), {ID: "b", Voter: true}, {ID: "c", Voter: true, Heard: true, Gone: true}}, Step{}},
 		{"one that is heard is, before it has joined", []Candidate{alive("a", true, 1), {ID: "b", Voter: true, Heard: true}, {ID: "c", Voter: true, Gone: true}}, Step{Remove: "c"}},
+		{"a needed voter is replaced first", []Candidate{alive("a", true, 1), {ID: "b", Voter: true}, {ID: "c", Voter: true, Heard: true, Gone: true}, alive("d", false, 2)}, Step{Admit: "d"}},
+		{"the replacement of a leader stays", []Candidate{{ID: "a", Voter: true, Heard: true, Alive: true, Gone: true}, {ID: "b", Voter: true}, alive("c", true, 1), alive("d", true, 2)}, Step{}},
 		{"the last of two goes", []Candidate{alive("a", true, 1), {ID: "b", Voter: true, Gone: true}}, Step{Remove: "b"}},
 		{"a witness goes first", []Candidate{alive("a", true, 1), alive("b", true, 2), alive("c", false, 3), {ID: "w", Alive: true, Witness: true, Since: 9}}, Step{Admit: "w"}},
 		{"the last node lets its witness go", []Candidate{alive("a", true, 1), {ID: "b", Name: "b"}, {ID: "w", Alive: true, Voter: true, Witness: true}}, Step{Remove: "w"}},

@@ -47,7 +47,7 @@ func heardWithout(id, self string, nodes []Candidate) int {
 // longest-stable first; voters that are Gone leave at once, so that a cluster shrinks with each confirmed death. A
 // voter that is merely silent stays (safety rule 4). self is the leader and never removed here. None is removed where a
 // majority of those that would be left is not heard: self leads by a majority, so one that is taken for gone is part of it,
-// and without its vote nobody could be elected.
+// and without its vote nobody could be elected. Its replacement is admitted first.
 func Next(self string, nodes []Candidate) Step {
 	nodes = slices.Clone(nodes)
 	sort.Slice(nodes, func(i, j int) bool {
@@ -68,9 +68,14 @@ func Next(self string, nodes []Candidate) Step {
 			voters++
 		}
 	}
+	leaving, replaces := false, false
 	for _, n := range nodes {
-		if n.Voter && n.Gone && !n.Alive && n.ID != self && heardWithout(n.ID, self, nodes) >= Majority(voters-1) {
-			return Step{Remove: n.ID}
+		if n.Voter && n.Gone {
+			needed := heardWithout(n.ID, self, nodes) < Majority(voters-1)
+			if !needed && !n.Alive && n.ID != self {
+				return Step{Remove: n.ID}
+			}
+			leaving, replaces = true, replaces || needed && n.Heard
 		}
 		if n.Alive || n.Voter {
 			usable++
@@ -92,14 +97,14 @@ func Next(self string, nodes []Candidate) Step {
 	if want > 2 && want%2 == 0 {
 		want--
 	}
-	if voters < want {
+	if voters < want || replaces {
 		for _, n := range nodes {
 			if !n.Voter && n.Alive && !n.Gone {
 				return Step{Admit: n.ID}
 			}
 		}
 	}
-	if voters > want && voters > 2 { // even: let go of the youngest that is not the leader, alive (in good order) only
+	if voters > want && voters > 2 && !leaving { // even: let go of the youngest that is not the leader, alive (in good order) only
 		for _, n := range slices.Backward(nodes) {
 			if n.Voter && n.Alive && n.ID != self && !n.Witness {
 				return Step{Remove: n.ID}

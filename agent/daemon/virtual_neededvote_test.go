@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// While a dead voter cannot be fenced, the other voters but one shut down. The coordinator is among them, or is the one that stays.
+func TestAShutdownKeepsTheQuorum(t *testing.T) {
+	for _, size := range []int{3, 4, 6} {
+		for stays := range 2 {
+			t.Run(fmt.Sprint(size, " nodes, voter ", stays, " stays"), func(t *testing.T) {
+				tell(t, size, 1, func(w *whole) {
+					time.Sleep(5 * time.Second)
+					ids := w.coordinator().current().leadership.Voters()
+					voters := slices.DeleteFunc(slices.Clone(w.nodes), func(n *wholeNode) bool { return !slices.Contains(ids, n.daemon().current().id.ID) })
+					w.mu.Lock()
+					w.device, w.calm, w.over = "refuses", false, true // a fencing is in order, and still no agent fails
+					w.mu.Unlock()
+					voters[len(voters)-1].off(true, "its power is cut")
+					time.Sleep(4 * time.Second)
+					for _, n := range slices.Delete(voters[:len(voters)-1], stays, stays+1) {
+						go n.leave()
+					}
+					time.Sleep(20 * time.Second)
+					if w.coordinator() == nil {
+						w.violate("the quorum is lost")
+					}
+					w.setDevice("")
+					time.Sleep(time.Minute)
+					if on := w.activeOn("r2"); len(on) != 1 {
+						w.violate("r2 runs on %v", on)
+					}
+				})
+			})
+		}
+	}
+}
