@@ -146,9 +146,7 @@ func (n *node) admitSuccessor(logFormat int) error {
 	if need := n.store.LogFormat(); need > logFormat {
 		return fmt.Errorf("the log has format %d, and the installed release reads formats up to %d; install the newer release again", need, logFormat)
 	}
-	if err := n.secrets.CheckSuccessor(logFormat); err != nil {
-		return err
-	}
+
 	if n.exec.Held() {
 		return errors.New("this node keeps its services running without a coordinator, which a new daemon could not continue; reload when the cluster has a coordinator again")
 	}

@@ -90,7 +90,7 @@ func RunRemote(parent context.Context, opt Options, cfg RemoteOptions, leave, re
 		return err
 	}
 	opt.Ready()
-	gate := reloadGate{opt: &opt, executor: func() *executor.Executor { return n.exec }, admit: n.known.CheckSuccessor}
+	gate := reloadGate{opt: &opt, executor: func() *executor.Executor { return n.exec }}
 	leaving, restarting := gate.watch(ctx, leave, restart)
 	select {
 	case <-ctx.Done():

@@ -48,7 +48,7 @@ func (n siteNode) Host(guest *peer.Peer)                         { n.peer.Host(g
 func (n siteNode) Guarantees() map[string]sites.Guarantee {
 	out := map[string]sites.Guarantee{}
 	for name, g := range n.leadership.Guarantees() {
-		out[name] = sites.Guarantee{Outdated: g.Outdated, Watchdog: g.Watchdog, Tickets: g.Tickets, At: g.At}
+		out[name] = sites.Guarantee{Watchdog: g.Watchdog, Tickets: g.Tickets, At: g.At}
 	}
 	return out
 }

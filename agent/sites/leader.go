@@ -33,7 +33,7 @@ type leader struct {
 	tickets map[string]*managedTicket
 	reports memberReports
 	leaving bool // the site is leaving and requests no more leases
-	permits bool // the nodes have been sent permits in this term
+
 }
 
 type managedTicket struct {
@@ -44,9 +44,9 @@ type managedTicket struct {
 	committing semaphore // held while its state in the CIB is read, decided and committed
 
 	// Under leader.mu:
-	until    register.Reading // end of the site's lease
-	gone     bool             // known to be released, or held by another site
-	awaited  bool             // its first round of this term has not ended
+	until register.Reading // end of the site's lease
+	gone  bool             // known to be released, or held by another site
+
 	epoch    uint64
 	vote     register.Member  // latest snapshot of the acceptor's state
 	offered  takeover         // the offer made with the latest lease, or the current offer if there is no lease
@@ -83,19 +83,12 @@ func (l *leader) run(ctx context.Context) {
 	seen := map[string]bool{}
 	for {
 		kept := l.storage.Load()
-		var added []string
 		for _, ticket := range slices.Sorted(maps.Keys(kept.Records)) {
 			if ticket != "" && !seen[ticket] && kept.Roster.Number > 0 {
-				seen[ticket], added = true, append(added, ticket)
-				t := l.ticket(ticket)
-				l.mu.Lock()
-				t.awaited = true
-				l.mu.Unlock()
+				seen[ticket] = true
+				l.wg.Go(func() { l.maintainLease(ctx, ticket) })
+				l.wg.Go(func() { l.watchExpiry(ctx, ticket, l.ticket(ticket)) })
 			}
-		}
-		for _, ticket := range added {
-			l.wg.Go(func() { l.maintainLease(ctx, ticket) })
-			l.wg.Go(func() { l.watchExpiry(ctx, ticket, l.ticket(ticket)) })
 		}
 		select {
 		case <-ctx.Done():
@@ -229,7 +222,7 @@ func (l *leader) round(ctx context.Context, ticket string, t *managedTicket, off
 	part := t.holder.Newest(l.acceptor.Snapshot(ticket))
 	elsewhere := part.Lease.Holder != t.holder.Site() && part.Left(now) > 0
 	l.mu.Lock()
-	t.until, t.gone, t.epoch, t.vote, t.awaited = until, elsewhere, lease.Epoch, part, false
+	t.until, t.gone, t.epoch, t.vote = until, elsewhere, lease.Epoch, part
 	if won || !holds {
 		t.offered = offer
 	}
@@ -282,23 +275,20 @@ func (l *leader) watchExpiry(ctx context.Context, ticket string, t *managedTicke
 	}
 }
 
-// sendPermits sends the lease deadlines to the nodes. The first permits of a term wait for the first round of every ticket, because a node
-// of release 0a3b7da drops the tickets that they do not name.
+// sendPermits sends the lease deadlines to the nodes.
 func (l *leader) sendPermits() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	until := map[string]time.Duration{}
 	for name, t := range l.tickets {
-		if t.awaited && !l.permits {
-			return
-		}
+
 		if t.until > l.s.c.Uptime() {
 			until[name] = t.until
 		} else if t.gone {
 			until[name] = 0
 		}
 	}
-	l.permits = true
+
 	l.s.node.Permit(until)
 }
 

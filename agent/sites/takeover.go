@@ -24,7 +24,6 @@ import (
 
 // Guarantee is a node's report on how it enforces the loss of tickets.
 type Guarantee struct {
-	Outdated bool          // its release does not enforce it
 	Watchdog time.Duration // timeout of its armed watchdog; 0: it has none
 	Tickets  []string      // whose loss it enforces
 	At       time.Duration // time of the report, by Config.Uptime
@@ -89,8 +88,6 @@ func (f siteFacts) takeover() takeover {
 		g := f.nodes[name]
 		window := settings.StopWindow(f.quiet, g.Watchdog)
 		switch n := f.state.NodeByName(name); {
-		case g.Outdated:
-			return takeover{obstacle: name + " runs an earlier release of paceline, which does not enforce the loss of a ticket"}
 		case n == nil || n.Type == cib.NodeRemote:
 		case g.Watchdog == 0:
 			unguarded = append(unguarded, name)

@@ -27,10 +27,10 @@ func TestTakeoverIsOfferedOnlyWhereEnforced(t *testing.T) {
 		edit func(*siteFacts)
 		want string
 	}{
-		"watchdogs":            {func(*siteFacts) {}, ""},
-		"no watchdog":          {n2(Guarantee{At: time.Hour}), "no armed watchdog on n2"},
-		"slow watchdog":        {n2(Guarantee{Watchdog: 30 * time.Second}), "timeout of n2 (30s) is not below half"},
-		"earlier release":      {n2(Guarantee{Outdated: true}), "n2 runs an earlier release"},
+		"watchdogs":     {func(*siteFacts) {}, ""},
+		"no watchdog":   {n2(Guarantee{At: time.Hour}), "no armed watchdog on n2"},
+		"slow watchdog": {n2(Guarantee{Watchdog: 30 * time.Second}), "timeout of n2 (30s) is not below half"},
+
 		"policy not taken":     {n2(Guarantee{Watchdog: time.Second, At: time.Hour}), "n2 has not confirmed"},
 		"stale confirmation":   {func(f *siteFacts) { f.since = 2 * time.Hour }, "n1 has not confirmed"},
 		"silent node":          {func(f *siteFacts) { delete(f.nodes, "n2") }, "n2 has not confirmed"},

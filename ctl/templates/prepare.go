@@ -2,7 +2,6 @@ package templates
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -72,9 +71,7 @@ func (t *Template) Prepare(ctx context.Context, cluster Cluster, v Values) (*Res
 		patterns = append(patterns, f.patterns...)
 	}
 	found, err := cluster.Inspect(ctx, slices.Compact(r.needs.agents), patterns, r.needs.addresses)
-	if errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
-		return nil, api.Errorf(api.CodeRefused, t.Command, "the daemon runs an earlier release, which cannot check the nodes").WithHint("upgrade all nodes first")
-	}
+
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -31,8 +32,8 @@ func (m *Monitor) Permit(until map[string]time.Duration) {
 // Guarantee is a connected node's report on how it enforces the loss of tickets.
 type Guarantee struct {
 	executor.Guarantee
-	Outdated bool          // its release does not enforce the loss of a ticket
-	At       time.Duration // time of the report, by Config.Uptime
+
+	At time.Duration // time of the report, by Config.Uptime
 }
 
 // Guarantees returns the newest answers to Permit, by node. Nodes that have not answered yet are left out.
@@ -41,11 +42,8 @@ func (m *Monitor) Guarantees() map[string]Guarantee {
 	defer m.permits.mu.Unlock()
 	out := map[string]Guarantee{}
 	for s := range m.permits.sessions {
-		switch g, at := s.Guarantee(); {
-		case at != 0 && g == nil:
-			out[s.node] = Guarantee{Outdated: true}
-		case at > out[s.node].At: // an earlier session of the node may not have ended yet
-			out[s.node] = Guarantee{Guarantee: *g, At: at}
+		if g, at := s.Guarantee(); at > out[s.node].At { // an earlier session of the node may not have ended yet
+			out[s.node] = Guarantee{Guarantee: *cmp.Or(g, &executor.Guarantee{}), At: at}
 		}
 	}
 	return out

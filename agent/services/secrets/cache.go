@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"paceline/agent/network/nodeapi"
-	"paceline/agent/store"
 	"paceline/agent/sys/durable"
 	"paceline/resources/host/clock"
 )
@@ -83,17 +82,6 @@ func (c *Cache) Lookup(name string) (string, error) {
 		c.save()
 	}
 	return "", fmt.Errorf("get secret %s from the cluster: %w", name, err)
-}
-
-// CheckSuccessor refuses a reload into a release that could not provide the secrets that this node has used. logFormat is the newest format
-// that the release reads. On a voter, the log itself prevents that reload.
-func (c *Cache) CheckSuccessor(logFormat int) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if logFormat < store.SecretsFormat && len(c.values) > 0 {
-		return errors.New("this node uses cluster secrets, which the installed release does not support; install the newer release again")
-	}
-	return nil
 }
 
 func (c *Cache) fetch(name string, known bool) (string, error) {

@@ -68,9 +68,6 @@ func New(ctx context.Context, c Config, server *nodeapi.Server) *Secrets {
 	return s
 }
 
-// CheckSuccessor is Cache.CheckSuccessor.
-func (s *Secrets) CheckSuccessor(logFormat int) error { return s.cache.CheckSuccessor(logFormat) }
-
 func (s *Secrets) lock(ctx context.Context) (unlock func(), err error) {
 	select {
 	case s.writing <- struct{}{}:
