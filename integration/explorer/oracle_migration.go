@@ -40,7 +40,8 @@ func (w *world) checkHandover(op *operation, x *instance) {
 func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 	for _, a := range plan.Graph.Actions {
 		l := w.layout(c).leaves[a.Resource]
-		if a.Kind != transition.KindResource || a.Operation != resources.Stop || l == nil || !slices.Contains(vmAgents, l.Agent.String()) || plan.Recheck.IsZero() {
+		if a.Kind != transition.KindResource || a.Operation != resources.Stop || l == nil || !slices.Contains(vmAgents, l.Agent.String()) || plan.Recheck.IsZero() ||
+			time.Until(plan.Recheck) > time.Minute { // longer than any backoff, so it is the end of a ban
 			continue
 		}
 		placed := func(p scheduler.Placement) bool { return p.Resource == a.Resource }
