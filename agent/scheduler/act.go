@@ -281,7 +281,8 @@ func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
 	for _, a := range w.beforeAll(first) {
 		if a.task == taskMonitor {
 			kept := flags & sameNode
-			if flags&forcesFirst != 0 && a.node.pending && a.node.expectedUp { // a member that has lost its session may run it: wait until it is back or fenced
+			local := first.exchangeable() && then.rsc != nil && then.rsc.parent == first.parent // on another node, it would be in another instance
+			if flags&forcesFirst != 0 && !local && a.node.pending && a.node.expectedUp {        // a member that has lost its session may run it: wait until it is back or fenced
 				kept |= needsFirst
 			}
 			w.order(a, then, kept)
