@@ -199,7 +199,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 	if e.flags&(forcesFirst|forcesThen) != 0 {
 		n++
 	}
-	if e.flags&(needsFirst|asStarted) != 0 {
+	if e.flags&(needsFirst|asStarted) != 0 && (e.flags != asStarted || f.node == t.node) { // an optional order across nodes matters least
 		n += 2
 	}
 	if e.flags&(upward|restarts) != 0 {
