@@ -130,7 +130,7 @@ func (w *world) bundleIP(r *rsc, i int) *cib.Resource {
 	}
 	addr, err := netip.ParseAddr(start)
 	if err != nil {
-		w.problem(fmt.Sprintf("bundle %s: invalid ip-range-start %q", r.id, start))
+		w.problemf("bundle %s: invalid ip-range-start %q", r.id, start)
 		return nil
 	}
 	for j := 0; j < i; j++ {

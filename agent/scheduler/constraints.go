@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ func (w *world) lookup(id, where string) []*rsc {
 		}
 		return out
 	}
-	w.problem(fmt.Sprintf("constraint %s: there is no resource %q; the constraint is ignored", where, id))
+	w.problemf("constraint %s: there is no resource %q; the constraint is ignored", where, id)
 	return nil
 }
 
@@ -151,7 +150,7 @@ func (w *world) locationPattern(l *cib.Location) {
 	text, invert := strings.CutPrefix(l.Pattern, "!")
 	re, err := regexp.CompilePOSIX(text)
 	if err != nil {
-		w.problem(fmt.Sprintf("constraint %s: pattern %q: %v; the constraint is ignored", l.ID, l.Pattern, err))
+		w.problemf("constraint %s: pattern %q: %v; the constraint is ignored", l.ID, l.Pattern, err)
 		return
 	}
 	for _, r := range w.top {
@@ -172,11 +171,11 @@ func (w *world) locate(l *cib.Location, r *rsc, setRole string, match []string) 
 	if l.Score != "" && l.Node != "" {
 		score, err := cib.ParseScore(l.Score)
 		if err != nil {
-			w.problem(fmt.Sprintf("constraint %s: %v; using 0", l.ID, err))
+			w.problemf("constraint %s: %v; using 0", l.ID, err)
 		}
 		n := w.byName[l.Node]
 		if n == nil {
-			w.problem(fmt.Sprintf("constraint %s: there is no node %q; the constraint is ignored", l.ID, l.Node))
+			w.problemf("constraint %s: there is no node %q; the constraint is ignored", l.ID, l.Node)
 			return
 		}
 		if n.bundle && !inside(n.conn, r) { // as with a rule
@@ -205,7 +204,7 @@ func (w *world) locateRule(l *cib.Location, rule *cib.Rule, r *rsc, ro role, mat
 	}
 	fixed, err := cib.ParseScore(rule.Score)
 	if err != nil && rule.ScoreAttribute == "" {
-		w.problem(fmt.Sprintf("constraint %s: rule %s: %v; using 0", l.ID, rule.ID, err))
+		w.problemf("constraint %s: rule %s: %v; using 0", l.ID, rule.ID, err)
 	}
 	loc := &location{id: l.ID, rsc: r, role: ro, discover: l.Discovery, scores: map[*node]int{}}
 	for _, n := range w.nodes {
@@ -224,7 +223,7 @@ func (w *world) locateRule(l *cib.Location, rule *cib.Rule, r *rsc, ro role, mat
 			}
 			score, err = cib.ParseScore(v)
 			if err != nil {
-				w.problem(fmt.Sprintf("node %s: attribute %s is used as a score: %v", n.name, rule.ScoreAttribute, err))
+				w.problemf("node %s: attribute %s is used as a score: %v", n.name, rule.ScoreAttribute, err)
 				continue
 			}
 		}

@@ -47,7 +47,7 @@ func (w *world) dateHolds(x *cib.DateExpr) bool {
 		}
 		return true
 	}
-	w.problem(fmt.Sprintf("date expression %s: unknown operation %q; it evaluates to false", x.ID, x.Operation))
+	w.problemf("date expression %s: unknown operation %q; it evaluates to false", x.ID, x.Operation)
 	return false
 }
 

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"sort"
@@ -93,8 +92,8 @@ func (w *world) cutLoops(list []*action) {
 		if w.weight(weakest, loop) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
 			continue
 		}
-		w.problem(fmt.Sprintf("the order constraints form a loop; %s does not wait for %s", weakest.then.describe(),
-			weakest.first.describe()))
+		w.problemf("the order constraints form a loop; %s does not wait for %s", weakest.then.describe(),
+			weakest.first.describe())
 	}
 }
 

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -59,6 +60,8 @@ type world struct {
 
 	lessons
 }
+
+func (w *world) problemf(format string, args ...any) { w.problem(fmt.Sprintf(format, args...)) }
 
 // problem notes something wrong with the input, once.
 func (w *world) problem(text string) {

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -93,7 +92,7 @@ func optionReader[T bool | int | int64](w *world, get func(string) (string, bool
 			if err == nil {
 				return value
 			}
-			w.problem(fmt.Sprintf("cluster option %s: %v; using %v%s", name, err, def, unit))
+			w.problemf("cluster option %s: %v; using %v%s", name, err, def, unit)
 		}
 		return def
 	}
@@ -106,7 +105,7 @@ func metaValue[T bool | int](w *world, r *rsc, name string, def T, parse func(st
 		if err == nil {
 			return value
 		}
-		w.problem(fmt.Sprintf("resource %s: %s: %v; using %v", r.id, name, err, def))
+		w.problemf("resource %s: %s: %v; using %v", r.id, name, err, def)
 	}
 	return def
 }
@@ -119,7 +118,7 @@ func (w *world) choice(get func(string) (string, bool), name, def string, allowe
 	if slices.Contains(allowed, v) {
 		return v
 	}
-	w.problem(fmt.Sprintf("cluster option %s: invalid value %q, expected one of %v; using %s", name, v, allowed, def))
+	w.problemf("cluster option %s: invalid value %q, expected one of %v; using %s", name, v, allowed, def)
 	return def
 }
 
@@ -146,7 +145,7 @@ func (w *world) quorumPolicy(get func(string) (string, bool)) quorumPolicy {
 		}
 		return quorumStop
 	}
-	w.problem(fmt.Sprintf("cluster option no-quorum-policy: invalid value %q; using stop", v))
+	w.problemf("cluster option no-quorum-policy: invalid value %q; using stop", v)
 	return quorumStop
 }
 
@@ -158,7 +157,7 @@ func (w *world) number(r *rsc, name string, def int) int {
 	}
 	n, err := strconv.Atoi(v)
 	if err != nil {
-		w.problem(fmt.Sprintf("resource %s: %s=%q is not a number; using %d", r.id, name, v, def))
+		w.problemf("resource %s: %s=%q is not a number; using %d", r.id, name, v, def)
 		return def
 	}
 	return n

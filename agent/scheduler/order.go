@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"paceline/agent/cib"
@@ -54,7 +53,7 @@ func (w *world) unpackOrder(c *cib.Order) {
 	case "Serialize":
 		s.kind = orderSerialize
 	default:
-		w.problem(fmt.Sprintf("constraint %s: invalid kind %q; using Mandatory", c.ID, c.Kind))
+		w.problemf("constraint %s: invalid kind %q; using Mandatory", c.ID, c.Kind)
 	}
 	if s.kind == orderSerialize {
 		s.symmetric = false
@@ -63,7 +62,7 @@ func (w *world) unpackOrder(c *cib.Order) {
 		if b, err := cib.ParseBool(c.Symmetrical); err == nil && !(s.kind == orderSerialize && b) {
 			s.symmetric = b
 		} else {
-			w.problem(fmt.Sprintf("constraint %s: symmetrical=%q is not valid here; it is ignored", c.ID, c.Symmetrical))
+			w.problemf("constraint %s: symmetrical=%q is not valid here; it is ignored", c.ID, c.Symmetrical)
 		}
 	}
 	if len(c.Sets) > 0 {
@@ -114,8 +113,8 @@ func (w *world) addOrdering(o *ordering) bool {
 	k := orderKey{o.first, o.then, o.firstTask, o.thenTask}
 	if old := w.ordered[k]; old != nil && !strings.HasPrefix(o.id, "#") {
 		if old.flags != o.flags && !o.inverse {
-			w.problem(fmt.Sprintf("constraint %s: the earlier constraint %s orders %s and %s differently and takes precedence; remove one of the two",
-				o.id, old.id, o.first.id, o.then.id))
+			w.problemf("constraint %s: the earlier constraint %s orders %s and %s differently and takes precedence; remove one of the two",
+				o.id, old.id, o.first.id, o.then.id)
 		}
 		return false
 	}

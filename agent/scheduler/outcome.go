@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"paceline/agent/cib"
@@ -182,7 +181,7 @@ func (w *world) onFailOf(r *rsc, task string, interval int64) onFail {
 		if task == taskMigrateTo {
 			break // but nobody found it running
 		}
-		w.problem(fmt.Sprintf("resource %s: on-fail=stay is valid only for migrate_to, not for %s; using the default", r.id, task))
+		w.problemf("resource %s: on-fail=stay is valid only for migrate_to, not for %s; using the default", r.id, task)
 	case "block":
 		return failBlock
 	case "stop":
@@ -207,20 +206,20 @@ func (w *world) onFailOf(r *rsc, task string, interval int64) onFail {
 			w.problem("resource " + r.id + ": on-fail=fence for stop requires fencing, which is disabled; using block")
 			return failBlock
 		}
-		w.problem(fmt.Sprintf("resource %s: on-fail=fence for %s requires fencing, which is disabled; using stop", r.id, task))
+		w.problemf("resource %s: on-fail=fence for %s requires fencing, which is disabled; using stop", r.id, task)
 		return failStop // only a fencing would have made sure that nothing of it is left
 	case "demote":
 		if w.demotable(r, task, interval) {
 			return failDemote
 		}
-		w.problem(fmt.Sprintf("resource %s: on-fail=demote is valid only for promote and for monitors of the promoted role, not for %s; using the default", r.id, task))
+		w.problemf("resource %s: on-fail=demote is valid only for promote and for monitors of the promoted role, not for %s; using the default", r.id, task)
 	case "restart-container":
 		if r.container != nil {
 			return failRestartContainer
 		}
-		w.problem(fmt.Sprintf("resource %s: on-fail=restart-container for %s requires the container meta attribute, which is not set; using the default", r.id, task))
+		w.problemf("resource %s: on-fail=restart-container for %s requires the container meta attribute, which is not set; using the default", r.id, task)
 	default:
-		w.problem(fmt.Sprintf("resource %s: invalid on-fail=%q for %s; using the default", r.id, value, task))
+		w.problemf("resource %s: invalid on-fail=%q for %s; using the default", r.id, value, task)
 	}
 	switch {
 	case task == taskStop && r.container != nil && (remote || !inBundle(r)):

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -102,8 +101,8 @@ func (w *world) monitor(r *rsc, op *cib.Op, n *node, as role) *action {
 func (w *world) repeated(r *rsc, op *cib.Op) bool {
 	for _, o := range r.ops {
 		if o != op && o.Name == op.Name && opInterval(o) == opInterval(op) {
-			w.problem(fmt.Sprintf("resource %s: operation %s with interval %d ms is configured twice; it is ignored", r.id,
-				op.Name, opInterval(op)))
+			w.problemf("resource %s: operation %s with interval %d ms is configured twice; it is ignored", r.id,
+				op.Name, opInterval(op))
 			return true
 		}
 	}
@@ -211,7 +210,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 		return
 	}
 	if r.exchangeable() {
-		w.problem(fmt.Sprintf("resource %s: anonymous clones do not support monitors for the Stopped role", r.base))
+		w.problemf("resource %s: anonymous clones do not support monitors for the Stopped role", r.base)
 		return
 	}
 	for _, n := range w.nodes {

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"fmt"
 	"slices"
 
 	"paceline/agent/cib"
@@ -76,7 +75,7 @@ func (w *world) unpackReconnect(r *rsc) {
 	}
 	ms, err := cib.ParseMilliseconds(v)
 	if err != nil {
-		w.problem(fmt.Sprintf("resource %s: reconnect_interval: %v; it is ignored", r.id, err))
+		w.problemf("resource %s: reconnect_interval: %v; it is ignored", r.id, err)
 		return
 	}
 	if ms > 0 {

@@ -522,8 +522,8 @@ func (w *world) applyFailure(r *rsc, n *node, fail onFail, k *record) {
 		if k != nil && k.task == taskStop && n.online && w.isFencingLoop(n, what, k) {
 			r.managed, r.blocked, r.failed = false, true, true
 			r.blockedWhy = r.failedWhy + ", and fencing the node twice did not help"
-			w.problem(fmt.Sprintf("%s was fenced twice because %s failed to stop, and the stop failed again: %s is blocked there and does not start elsewhere; fix the cause, "+
-				"then run: paceline resource cleanup %s", n.name, r.id, r.id, r.id))
+			w.problemf("%s was fenced twice because %s failed to stop, and the stop failed again: %s is blocked there and does not start elsewhere; fix the cause, "+
+				"then run: paceline resource cleanup %s", n.name, r.id, r.id, r.id)
 			return
 		}
 		if n.online || !n.remote() || n.isDetached() {

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -201,7 +200,7 @@ func (w *world) unpackSettings(r *rsc) {
 	case "stop_unexpected":
 		r.recovery = multiStopUnexpected
 	default:
-		w.problem(fmt.Sprintf("resource %s: invalid multiple-active=%q; using stop_start", r.id, v))
+		w.problemf("resource %s: invalid multiple-active=%q; using stop_start", r.id, v)
 	}
 	w.unpackTarget(r)
 }
@@ -214,7 +213,7 @@ func (w *world) span(r *rsc, name string, def time.Duration) time.Duration {
 	}
 	ms, err := cib.ParseMilliseconds(v)
 	if err != nil || ms < 0 || ms > int64(backoffLongest/time.Millisecond) {
-		w.problem(fmt.Sprintf("resource %s: invalid %s=%q, expected a duration of at most %v; using %v", r.id, name, v, backoffLongest, def))
+		w.problemf("resource %s: invalid %s=%q, expected a duration of at most %v; using %v", r.id, name, v, backoffLongest, def)
 		return def
 	}
 	return time.Duration(ms) * time.Millisecond
@@ -228,14 +227,14 @@ func (w *world) unpackTarget(r *rsc) {
 	t := parseRole(v)
 	switch t {
 	case roleUnknown:
-		w.problem(fmt.Sprintf("resource %s: invalid target-role=%q; it is ignored", r.id, v))
+		w.problemf("resource %s: invalid target-role=%q; it is ignored", r.id, v)
 		return
 	case roleUnpromoted, rolePromoted:
 		c := r.inClone()
 		promotable := c != nil && w.clonePromotable(c)
 		if !promotable && !(r.kind == cib.KindBundle || r.parent != nil && r.parent.kind == cib.KindBundle) {
 			if r.kind == cib.KindPrimitive && c == nil {
-				w.problem(fmt.Sprintf("resource %s: target-role=%s applies only to promotable resources; it is ignored", r.id, v))
+				w.problemf("resource %s: target-role=%s applies only to promotable resources; it is ignored", r.id, v)
 			}
 			return
 		}
@@ -286,7 +285,7 @@ func (w *world) unpackRequires(r *rsc) {
 			r.requires = requireFencing
 		}
 	default:
-		w.problem(fmt.Sprintf("resource %s: invalid requires=%q; using the default", r.id, v))
+		w.problemf("resource %s: invalid requires=%q; using the default", r.id, v)
 	}
 	if r.meta["requires"] == "" && w.opts.fencing && w.unfencing && r.agent.Class != "stonith" {
 		r.requires = requireUnfencing
@@ -397,7 +396,7 @@ func (w *world) canBeUnique(r *rsc) bool {
 		}
 		for _, m := range members {
 			if class := w.agentOf(m).Class; class != "ocf" && class != "stonith" {
-				w.problem(fmt.Sprintf("resource %s: %s agents cannot distinguish instances; globally-unique is ignored", r.id, class))
+				w.problemf("resource %s: %s agents cannot distinguish instances; globally-unique is ignored", r.id, class)
 				return false
 			}
 		}

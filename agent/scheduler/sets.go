@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"fmt"
 	"sort"
 
 	"paceline/agent/cib"
@@ -11,7 +10,7 @@ import (
 func (w *world) unpackColocation(c *cib.Colocation) {
 	score, err := cib.ParseScore(c.Score)
 	if err != nil && c.Score != "" {
-		w.problem(fmt.Sprintf("constraint %s: %v; using 0", c.ID, err))
+		w.problemf("constraint %s: %v; using 0", c.ID, err)
 	}
 	if len(c.Sets) > 0 {
 		if c.Score == "" {
