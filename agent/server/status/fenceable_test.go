@@ -25,6 +25,7 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		}
 		return r
 	}
+	far := &cib.Resource{ID: "far", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "ocf", Provider: "pacemaker", Type: "remote"}}
 	failure := func(node, id string) *cib.ResourceHistory {
 		return &cib.ResourceHistory{ID: id, Ops: []*cib.OpRecord{
 			{ID: id + "_last_failure_0", Operation: "start", IntervalMS: "0", RC: "1", OpStatus: "0", TransitionKey: "1:1:0:u", ExitReason: "no answer from " + node},
@@ -40,6 +41,8 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		{"a device that finds out", []*cib.Resource{device("power", "")}, nil, ""},
 		{"one for each", []*cib.Resource{device("p1", "n1"), device("p2", "n2"), device("p3", "n3")}, nil, ""},
 		{"a node that no device lists", []*cib.Resource{device("p1", "n1"), device("p2", "n2")}, nil, "no fence device covers n3"},
+		{"a remote node that no device lists", []*cib.Resource{device("power", "n1 n2 n3"), far}, nil, "no fence device covers remote node far"},
+		{"a remote node with a device", []*cib.Resource{device("power", "n1 n2 n3 far"), far}, nil, ""},
 		{"two nodes that no device lists", []*cib.Resource{device("p1", "n1")}, nil, "no fence device covers n2 and n3"},
 		{"a device that fails on all nodes", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, p *Plan) {
 			p.Active = nil

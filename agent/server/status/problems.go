@@ -167,6 +167,13 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	default:
 		no = append(no, watchdogGaps(st.Fencing.Watchdog)...)
 	}
+	if devices := settings.Devices(c); st.Fencing.Enabled {
+		for _, r := range settings.RemoteNodes(c) { // they have no watchdog and read no shared disk
+			if r.Guest == nil && !slices.ContainsFunc(devices, func(d fencing.Device) bool { return d.Agent != settings.PillAgent && settings.Lists(d, r.Name) }) {
+				add("no fence device covers remote node %s", r.Name)
+			}
+		}
+	}
 	able := 0
 	var unclean []string
 	for _, n := range st.Nodes {
