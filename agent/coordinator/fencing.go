@@ -15,7 +15,7 @@ func (c *Core) newFencer() *fencer.Fencer {
 		Cluster: func() fencer.Cluster {
 			return fencer.Cluster{
 				CIB: c.snap.CIB, Self: c.cfg.Self, Voters: len(c.voters), HeardAgain: c.cfg.Timing.HeardAgain, Rand: c.cfg.Rand, Describe: c.cfg.FenceAgent,
-				Ready: c.ready, Replanning: c.dirty != "", Transition: c.machine != nil, Committing: len(c.commits) > 0, Waiting: c.polling,
+				Ready: c.ready, Replanning: c.dirty != "", Transition: c.machine != nil, Committing: len(c.commits) > 0, Waiting: c.polling, Regrouping: c.changingVoters,
 			}
 		},
 		Link: c.link, Live: c.live, Commit: c.commitAll, Say: c.say, WakeAt: c.wakeAt, Before: c.before, Replan: c.replan, Disconnect: c.dropSession,

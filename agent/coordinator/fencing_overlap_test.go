@@ -3,6 +3,8 @@ package coordinator
 import (
 	"testing"
 
+	"paceline/agent/network/membership"
+	"paceline/agent/transition"
 	"paceline/fencing"
 )
 
@@ -11,7 +13,18 @@ func TestFencingsDoNotPowerOffAMajority(t *testing.T) {
 	w.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"})
 	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
 	w.orderEnds(w.ordered("bmc", fencing.Off), "")
+	w.step(VotersAre{IDs: []string{"id-a", "id-c"}})
 	w.ordered("bmc", fencing.Reboot) // no coordinator would be left to send an "on"
+}
+
+func TestAFencingWaitsForThatOfADeadVoter(t *testing.T) {
+	w := switched(t, "bmc")
+	w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "b"})
+	w.ordered("bmc", fencing.Off)
+	w.status("b", membership.Failed) // as with a watchdog, long before the confirmation
+	if w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"}); w.core.fencer.Runs("c") {
+		t.Error("c is fenced, although the fencing of b needs its vote")
+	}
 }
 
 func TestANodeThatIsBeingFencedGetsNoWork(t *testing.T) {
@@ -28,7 +41,8 @@ func TestAWaitingRequestOutlastsARejoin(t *testing.T) {
 	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 	first := w.ordered("bmc", fencing.Off)
 	w.up("c", "boot1", "inc2")
-	if w.orderEnds(first, ""); w.ordered("bmc", fencing.Off).Order.Target != "c" {
+	w.orderEnds(first, "")
+	if w.step(VotersAre{IDs: []string{"id-a", "id-c"}}); w.ordered("bmc", fencing.Off).Order.Target != "c" {
 		t.Error("c was not switched off")
 	}
 }

@@ -31,7 +31,7 @@ func (c *Core) reconcileGraces() {
 		have := settings.GraceOf(st)
 		want := facts.GracePeriod{Granted: settings.GraceWithin(state, common, s.PresumedDead).Truncate(time.Millisecond)}
 		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !c.fencesByAccess() {
-			want.Granted += takeoverGrace
+			want.Granted += takeoverGrace + facts.Pill.Of(state.NodeState(c.cfg.SelfID)).Wait
 		}
 		if want.Bound = want.Granted; have.Granted != want.Granted || s.told != c.policies.number {
 			want.Bound = max(want.Bound, have.Bound)

@@ -86,7 +86,7 @@ func peerOf(operation, source, target string) string {
 
 // lacksSession reports whether a member is committed as online, and orders would not reach it.
 func (c *Core) lacksSession(st *cib.NodeState) bool {
-	return st != nil && settings.Online(st) && st.RemoteNode == "" && !c.isUp(st.Uname)
+	return settings.Online(st) && !c.isUp(st.Uname)
 }
 
 // sessionsSettled reports whether planning need not wait for a session. A member that stays online without one, because it is given time to

@@ -17,8 +17,8 @@ import (
 const (
 	// lingerBriefly is how far apart requests to shut down may be and still count as one shutdown of the cluster.
 	lingerBriefly = 2 * time.Second
-	// lingerMax limits how long a node's shutdown is delayed by the stops on other nodes, or by the need for its vote.
-	lingerMax = time.Minute
+	// LingerMax limits how long a node's shutdown is delayed by the stops on other nodes, or by the need for its vote.
+	LingerMax = time.Minute
 	// lingerVoters is the least number of voters of which a majority is less than all.
 	lingerVoters = 3
 )
@@ -26,8 +26,6 @@ const (
 func stoppedGracefully(st *cib.NodeState) bool {
 	return st != nil && st.Expected == "down" && st.Fenced == "" && st.Incarnation != ""
 }
-
-func onlineMember(st *cib.NodeState) bool { return st.RemoteNode == "" && settings.Online(st) }
 
 // IsVoteNeeded reports whether a reachable voter must not leave, because those that stay would not outnumber the unreachable ones.
 func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) bool {
@@ -45,11 +43,11 @@ func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) boo
 // Lingers returns until when a voter that was allowed to shut down stays and votes; zero if it does not. One whose vote is needed waits
 // for a fencing or a replacement, if either is possible.
 func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Time) time.Time {
-	if voters < lingerVoters || !stoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, onlineMember) {
+	if voters < lingerVoters || !stoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, settings.Online) {
 		return time.Time{}
 	}
-	limit, waits := lingerMax, needed && (settings.FencingEnabled(c) || len(c.Configuration.Nodes) > voters)
-	if !waits && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return onlineMember(other) && !facts.ShuttingDown(other) }) {
+	limit, waits := LingerMax, needed && (settings.FencingEnabled(c) || len(c.Configuration.Nodes) > voters)
+	if !waits && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return settings.Online(other) && !facts.ShuttingDown(other) }) {
 		limit = lingerBriefly
 	}
 	if since := time.UnixMilli(st.Since); now.Sub(since).Abs() < limit { // an earlier coordinator's clock may have been ahead
@@ -64,5 +62,5 @@ func (c *Core) keepsVote(now time.Time, st *cib.NodeState, reachable bool) bool 
 		c.wakeAt(until)
 		return true
 	}
-	return len(c.voters) >= lingerVoters && stoppedGracefully(st) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, onlineMember)
+	return len(c.voters) >= lingerVoters && stoppedGracefully(st) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
 }

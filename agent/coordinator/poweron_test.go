@@ -284,6 +284,7 @@ func TestPowerOnOfTwoSupplies(t *testing.T) {
 func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 	w := switched(t, "bmc")
 	w.status("b", membership.Failed)
+	w.step(VotersAre{IDs: []string{"id-a", "id-c"}})
 	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
 	w.orderEnds(w.ordered("bmc", fencing.Reboot), "")
 	if _, ok := w.owed(); !ok {

@@ -130,7 +130,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 		select {
 		case <-kick:
 		case <-ctx.Done():
-			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v", action, limit).
+			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or the daemon is restarting", action, limit).
 				WithHint("check `paceline status`: a cluster that has lost quorum cannot record the result, even if the device has acted")
 		}
 	}

@@ -30,7 +30,9 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	n.leadership.Tell(coordinator.Stopping{})
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
+	if n.file.Witness {
+		_ = n.awaitSpareVote(ctx) // a shutdown cannot be refused
+	} else if !n.depart(ctx).shutDown(ctx) {
 		return
 	}
 	n.guard.Release()
@@ -40,13 +42,29 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 // drain asks the coordinator to let this node go, and waits until nothing runs here any more.
 func (n *node) drain(ctx context.Context) error {
 	if n.file.Witness {
-		return nil
+		return n.awaitSpareVote(ctx)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err := n.depart(ctx).await(ctx)
 	n.pair.SetLeaving(err == nil)
 	return err
+}
+
+var errVoteNeeded = errors.New("the other nodes would lose quorum without its vote: bring back or fence the unreachable voters, then repeat the command")
+
+func (n *node) isVoteNeeded(id string) bool {
+	return coordinator.IsVoteNeeded(n.State(), n.View(), n.leadership.Voters(), id)
+}
+
+// awaitSpareVote is coordinator.Lingers for a witness, which no coordinator releases.
+func (n *node) awaitSpareVote(ctx context.Context) error {
+	for until := time.Now().Add(coordinator.LingerMax); n.leadership.Verdict().Quorate && n.isVoteNeeded(n.id.ID); {
+		if time.Now().After(until) || !clock.Sleep(ctx, leavePoll) {
+			return errVoteNeeded
+		}
+	}
+	return nil
 }
 
 // depart begins this member's departure, which may be waited for until ctx ends.
@@ -160,8 +178,8 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	if err := n.refuseUnmanaged(what, ""); err != nil {
 		return api.LeaveReply{}, err
 	}
-	for _, st := range n.State().Status.Nodes {
-		if st.ID != n.id.ID && st.RemoteNode == "" && st.Incarnation != "" && n.isLast() {
+	for _, other := range n.State().Configuration.Nodes {
+		if st := n.State().NodeState(other.ID); other.ID != n.id.ID && other.Type != cib.NodeRemote && st != nil && st.Incarnation != "" && n.isLast() {
 			return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "%s is offline, so this node has the only current copy of the configuration", st.Uname).
 				WithHint("start pacelined there and repeat this command; to dissolve the cluster, first run `paceline node delete %s`", st.Uname)
 		}
@@ -243,7 +261,7 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if known == nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeNotFound, what, "no such node")
 	}
-	if st := c.NodeState(known.ID); st != nil && st.Expected != "down" {
+	if st := c.NodeState(known.ID); st != nil && st.Expected != "down" && (known.Type != cib.NodeRemote || settings.InMembership(st)) {
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "it is still a member, or may still be running resources").
 			WithHint("run `paceline cluster leave` on it; if it is down, run `paceline node fence %s` first", name)
 	} else if st != nil && len(outcome.StillActive(st)) > 0 { // its daemon was stopped while they were unmanaged

@@ -62,8 +62,8 @@ func (n *node) handleForget(ctx context.Context, from peer.Identity, _ nodeapi.N
 	if from.ID == n.id.ID {
 		return done{}, errors.New("no other node has taken over as the coordinator")
 	}
-	if coordinator.IsVoteNeeded(n.State(), n.View(), n.leadership.Voters(), from.ID) {
-		return done{}, errors.New("the other nodes would lose quorum without its vote: bring back or fence the unreachable voters, then repeat the command")
+	if n.isVoteNeeded(from.ID) {
+		return done{}, errVoteNeeded
 	}
 	if err := n.removeVoter(ctx, from.ID); err != nil { // first, because nodes that leave together may be the majority
 		return done{}, err
@@ -87,7 +87,7 @@ func (n *node) handleState(ctx context.Context, from peer.Identity, _ nodeapi.No
 		st = &cib.NodeState{ID: from.ID}
 	}
 	expected, voters := st.Expected, n.leadership.Voters()
-	if slices.Contains(voters, from.ID) && !coordinator.Lingers(c, st, len(voters), coordinator.IsVoteNeeded(c, view, voters, from.ID), time.Now()).IsZero() {
+	if slices.Contains(voters, from.ID) && !coordinator.Lingers(c, st, len(voters), n.isVoteNeeded(from.ID), time.Now()).IsZero() {
 		expected = "member" // keeps a node that is shutting down waiting
 	}
 	return &cib.NodeState{

@@ -16,9 +16,7 @@ func TestAShutdownKeepsTheQuorum(t *testing.T) {
 					time.Sleep(5 * time.Second)
 					ids := w.coordinator().current().leadership.Voters()
 					voters := slices.DeleteFunc(slices.Clone(w.nodes), func(n *wholeNode) bool { return !slices.Contains(ids, n.daemon().current().id.ID) })
-					w.mu.Lock()
-					w.device, w.calm, w.over = "refuses", false, true // a fencing is in order, and still no agent fails
-					w.mu.Unlock()
+					w.refuseFencing()
 					voters[len(voters)-1].off(true, "its power is cut")
 					time.Sleep(4 * time.Second)
 					for _, n := range slices.Delete(voters[:len(voters)-1], stays, stays+1) {
@@ -37,4 +35,26 @@ func TestAShutdownKeepsTheQuorum(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAWitnessStaysUntilADeadVoterIsFenced(t *testing.T) {
+	tellWithWitness(t, func(w *whole) {
+		w.refuseFencing()
+		w.kill(w.nodes[1])
+		time.Sleep(4 * time.Second)
+		go w.nodes[2].leave()
+		if time.Sleep(20 * time.Second); w.coordinator() == nil {
+			w.violate("the quorum is lost")
+		}
+		w.setDevice("")
+		time.Sleep(30 * time.Second)
+		w.votersBecome("n1")
+	})
+}
+
+// refuseFencing makes the device fail. A fencing is then in order, and still no agent fails.
+func (w *whole) refuseFencing() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.device, w.calm, w.over = "refuses", false, true
 }

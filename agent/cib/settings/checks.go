@@ -49,7 +49,7 @@ func Digest(d fencing.Device) string {
 func Checks(c *cib.CIB) []Check {
 	var members []string
 	for _, st := range c.Status.Nodes {
-		if Online(st) && st.RemoteNode == "" {
+		if Online(st) {
 			members = append(members, st.Uname)
 		}
 	}

@@ -13,11 +13,5 @@ const PowerOnWindow = 30 * time.Minute
 // WantsPowerOn reports whether a power-on still applies to a node; st may be nil. It does not once the node has rejoined, except to the
 // other power supplies of a node that is running.
 func WantsPowerOn(st *cib.NodeState, p facts.PendingOn) bool {
-	switch {
-	case st == nil || len(p.Devices) == 0:
-		return false
-	case Online(st):
-		return p.Shared
-	}
-	return st.Fenced != "" || st.RemoteNode != ""
+	return st != nil && len(p.Devices) > 0 && (st.Fenced != "" && !Online(st) || p.Shared && InMembership(st))
 }

@@ -78,7 +78,7 @@ func (f *Fencer) commitAgents(methods map[string]string) bool {
 	text := cib.FenceAgentsText(methods)
 	var batch []cib.Change
 	for _, st := range f.state().Status.Nodes {
-		if settings.Online(st) && st.RemoteNode == "" {
+		if settings.Online(st) {
 			batch = append(batch, facts.FenceAgents.Update(st, text)...)
 		}
 	}

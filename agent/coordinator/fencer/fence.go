@@ -243,13 +243,21 @@ func (f *Fencer) stepFences(now time.Time) {
 		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
-		case f.Due(x.Target) && f.Link(x.Target).Up && f.node(x.Target) != nil && !f.QuorateWithout(f.node(x.Target)) &&
-			f.anyRuns(func(other string) bool { return f.Link(other).Reachable }):
-			x.Detail = "waiting for another fencing, whose result cannot be committed without this node"
+		case f.costsQuorum(now, x):
+			x.Detail = "waiting until the cluster has a majority without this node"
 		default:
 			f.startFence(now, x)
 		}
 	}
+}
+
+// costsQuorum reports whether a fencing has to wait because the majority needs its target, so that no result could be committed. The survivor
+// of two voters needs none. An operator's request waits for the fencing timeout at most.
+func (f *Fencer) costsQuorum(now time.Time, x *fence) bool {
+	c, st := f.Cluster(), f.node(x.Target)
+	return !x.unfences() && f.Link(x.Target).Up && st != nil && !f.QuorateWithout(st) &&
+		(f.anyRuns(func(other string) bool { return f.Link(other).Reachable }) ||
+			(c.Voters > 2 || c.Regrouping) && (!x.manual || f.Before(now, x.Since.Add(settings.FencingTimeout(c.CIB)))))
 }
 
 func (f *Fencer) startFence(now time.Time, x *fence) {

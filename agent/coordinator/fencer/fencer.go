@@ -48,6 +48,7 @@ type Cluster struct {
 
 	Ready      bool // planning has begun
 	Replanning bool
+	Regrouping bool // the voter set is changing
 	Transition bool // one is running
 	Committing bool
 	Waiting    bool // for an unreachable node

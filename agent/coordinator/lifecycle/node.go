@@ -56,7 +56,7 @@ func (c *Cluster) Read(state *cib.CIB) {
 	for _, st := range state.Status.Nodes {
 		if settings.InMembership(st) {
 			c.Grace = max(c.Grace, facts.Grace.Of(st).Bound)
-		} else if st.RemoteNode == "" && st.Expected == "member" {
+		} else if st.Expected == "member" {
 			c.Recovering = true
 		}
 	}
