@@ -139,10 +139,10 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	}
 }
 
-// lostItsTarget reports whether a stop began a move to a node that was then fenced, because an operation had failed there.
+// lostItsTarget reports whether the plan of a stop had an instance on a node that was then fenced, because an operation had failed there.
 func (w *world) lostItsTarget(x *leaf, stop change) bool {
-	return w.fenced && x.single() && slices.ContainsFunc(scheduler.Plan(stop.input, time.Now()).Placements, func(p scheduler.Placement) bool {
-		return p.Resource == x.ID && slices.ContainsFunc(w.episode, func(c change) bool {
+	return w.fenced && slices.ContainsFunc(scheduler.Plan(stop.input, time.Now()).Placements, func(p scheduler.Placement) bool {
+		return cib.BaseID(p.Resource) == x.ID && slices.ContainsFunc(w.episode, func(c change) bool {
 			return c.on.name == p.Node && *c.failure != "" && (c.on.boots != c.boot || !c.on.powered)
 		})
 	})

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	facts "paceline/agent/cib/instance"
+	history "paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/scheduler"
 	"paceline/agent/transition"
@@ -82,7 +83,7 @@ func (w *world) runsInsideDependent(l *layout) bool {
 
 // checkMonitorOrder demands that a recurring monitor follows the probe of its stale instance, whose answer would be a failure to it.
 func (w *world) checkMonitorOrder(c *cib.CIB, g *transition.Graph, a *transition.Action) {
-	if a.Operation != resources.Monitor || a.IntervalMS == 0 || !facts.On(c.NodeState(a.Node), cib.BaseID(a.Resource)).Stale {
+	if a.Operation != resources.Monitor || a.IntervalMS == 0 || !history.On(c.NodeState(a.Node), cib.BaseID(a.Resource)).Stale {
 		return
 	}
 	for _, b := range g.Actions {
@@ -119,6 +120,9 @@ func predecessors(g *transition.Graph, a *transition.Action) map[int]bool {
 // notePlan traces a transition that begins.
 func (w *world) notePlan(p coordinator.Planned) {
 	w.transitions++
+	if w.lastInput != nil && isRestarting(w.lastInput) && !isRestarting(p.CIB) {
+		w.noteCause() // the second half of the command, which a new coordinator may carry out
+	}
 	w.lastInput = p.CIB
 	if w.options.Detail == NoTrace {
 		return
@@ -134,4 +138,8 @@ func (w *world) notePlan(p coordinator.Planned) {
 		}
 	}
 	w.logf("  plan @%d (%s): %s", p.Revision, p.Cause, strings.Join(labels, "; "))
+}
+
+func isRestarting(c *cib.CIB) bool {
+	return len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0
 }
