@@ -118,6 +118,8 @@ type RecordOp struct {
 	Record   OpRecord `json:"record"`
 	// Drop lists IDs of records of the same resource that the new one supersedes (a stop ends recurring monitors).
 	Drop []string `json:"drop,omitempty"`
+	// Amends is set if Record only adds to an existing record. The writer of the log drops the change if that is gone.
+	Amends bool `json:"-"`
 }
 
 // ForgetOps deletes history. Resource "" means all resources of the node; Operation "" all operations of the resource,

@@ -220,7 +220,7 @@ func (w *world) definitionUpdates() (changes []cib.Change) {
 				refs = w.activeRefs()
 			}
 			if next = r.merged(old, next, refs); !next.Equal(old) && op.ID == r.nameOn(n)+"_last_0" {
-				update := &cib.RecordOp{NodeID: n.stat.ID, Resource: r.nameOn(n), Record: *op}
+				update := &cib.RecordOp{NodeID: n.stat.ID, Resource: r.nameOn(n), Record: *op, Amends: true}
 				next.Store(&update.Record)
 				changes = append(changes, cib.Change{RecordOp: update})
 			}

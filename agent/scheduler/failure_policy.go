@@ -24,7 +24,7 @@ func (w *world) limitPolicy(k *record, configured onFail) onFail {
 		}
 	}
 	if name := k.rsc.nameOn(k.node); configured < failFence && !k.node.lost() && strings.HasPrefix(k.op.ID, name+"_last_") {
-		update := &cib.RecordOp{NodeID: k.node.stat.ID, Resource: name, Record: *k.op}
+		update := &cib.RecordOp{NodeID: k.node.stat.ID, Resource: name, Record: *k.op, Amends: true}
 		update.Record.Extra = append(slices.Clip(k.op.Extra), cib.Attr{Name: policyAttribute, Value: policyNames[configured]})
 		w.policies = append(w.policies, cib.Change{RecordOp: update})
 	}

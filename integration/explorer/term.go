@@ -12,6 +12,7 @@ import (
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/executor"
 	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store/quorum"
 )
 
@@ -190,7 +191,7 @@ func (t *term) applyAll(batch []coordinator.Commit) bool {
 		for _, c := range batch {
 			all.Batch = append(all.Batch, c.Change)
 		}
-		if s, err := t.w.apply(all, 0); err == nil {
+		if s, err := t.apply(all, 0); err == nil {
 			for _, c := range batch {
 				t.notify(coordinator.Committed{Seq: c.Seq, Snapshot: s})
 			}
@@ -199,7 +200,7 @@ func (t *term) applyAll(batch []coordinator.Commit) bool {
 	}
 	accepted := true
 	for _, c := range batch {
-		s, err := t.w.apply(c.Change, c.Base)
+		s, err := t.apply(c.Change, c.Base)
 		accepted = accepted && err == nil
 		t.notify(coordinator.Committed{Seq: c.Seq, Snapshot: s, Err: err})
 	}
@@ -223,4 +224,11 @@ func (w *world) progress() coordinator.Progress {
 	p := w.term.core.Progress()
 	p.Idle = p.Idle && len(w.term.inbox) == 0
 	return p
+}
+
+func (t *term) apply(change cib.Change, base uint64) (coordinator.Snapshot, error) {
+	if batch := outcome.Applicable(t.w.state(), change); batch != nil {
+		return t.w.apply(cib.Change{Batch: batch}, base)
+	}
+	return t.w.snapshot(), nil
 }

@@ -32,10 +32,10 @@ func (e *environment) Apply(ctx context.Context, ch cib.Change, base uint64) (co
 		return coordinator.Snapshot{}, err
 	}
 	defer release()
-	if _, err := e.m.c.Store.Apply(ctx, store.Command{Change: ch, BaseRevision: base, User: "coordinator", Term: e.term}); err != nil {
-		return coordinator.Snapshot{}, err
+	if ch = (cib.Change{Batch: outcome.Applicable(e.m.snapshot().CIB, ch)}); ch.Batch != nil {
+		_, err = e.m.c.Store.Apply(ctx, store.Command{Change: ch, BaseRevision: base, User: "coordinator", Term: e.term})
 	}
-	return e.m.snapshot(), nil
+	return e.m.snapshot(), err
 }
 
 func (e *environment) Views(ctx context.Context) <-chan membership.View {

@@ -111,3 +111,19 @@ func stopsRemoved(c *cib.CIB, st *cib.NodeState) bool {
 	return s.OptionTrue("stop-removed-resources", true) && !s.Maintenance() && !nodeInMaintenance(c, st) &&
 		s.Managed(&cib.Resource{Kind: cib.KindPrimitive}, nil)
 }
+
+// Applicable flattens changes, and drops the amendments of records that a cleanup or a refresh has replaced since the plan was made.
+func Applicable(c *cib.CIB, changes ...cib.Change) (out []cib.Change) {
+	for _, ch := range changes {
+		if ch.Batch != nil {
+			out = append(out, Applicable(c, ch.Batch...)...)
+		} else if r := ch.RecordOp; r == nil || !r.Amends || hasRecord(instance.History(c.NodeState(r.NodeID), r.Resource), r.Record) {
+			out = append(out, ch)
+		}
+	}
+	return out
+}
+
+func hasRecord(h *cib.ResourceHistory, r cib.OpRecord) bool {
+	return h != nil && slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool { return op.ID == r.ID && op.CallID == r.CallID && op.RC == r.RC })
+}

@@ -288,3 +288,16 @@ func TestAStricterPolicyLeavesAnOldFailureAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEarlierPlanDoesNotUndoACleanup(t *testing.T) {
+	c := withWeb(t, "batch-limit=1", webPrimitive, started)
+	c = answered(t, answered(t, c, transition.Result{Operation: "start", RC: 5}), transition.Result{Operation: "stop"})
+	updates := scheduler.Plan(c, at).DefinitionUpdates()
+	if len(Applicable(c, updates...)) == 0 {
+		t.Fatal("the policy of the failure is not recorded")
+	}
+	c = refreshed(t, c)
+	if f := web(after(t, c, Applicable(c, cib.Change{Batch: updates}))); f.Failure != nil {
+		t.Errorf("the failure is back: %+v", f.Failure)
+	}
+}
