@@ -147,7 +147,13 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 	if c.snap.CIB.NodeByName(r.Name) == nil {
 		batch = append(batch, cib.Change{PutNode: &cib.PutNode{ID: r.ID, Uname: r.Name, Type: cib.NodeRemote}})
 	}
-	if st != nil && st.Boot != "" && st.Boot != s.Boot {
+	if st == nil || st.Boot == "" { // the members that tried before it was set up may connect, too
+		for _, member := range c.snap.CIB.Status.Nodes {
+			if f := instance.On(member, r.Name); f.Recovered && f.Failure.RC == "5" {
+				batch = append(batch, outcome.Expire(member, r.Name)...)
+			}
+		}
+	} else if st.Boot != s.Boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
 		cause, fresh = "connected after a reboot", len(st.Resources) == 0
 	}

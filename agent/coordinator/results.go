@@ -138,8 +138,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 	}
 	if action != nil { // of a node that does not repeat them
 		r.StopTimeoutMS, r.DemoteTimeoutMS, r.Definition = action.StopTimeoutMS, action.DemoteTimeoutMS, action.Definition
-		// A node of an earlier release does not say so. Without a start, it had no other parameters than those of the order.
-		r.Masked = r.Masked || r.Unstarted && action.HasMasks()
+
 	}
 	c.noteArrival(r)
 	good, premature := outcome.Succeeded(r), c.isPremature(st, r)

@@ -119,7 +119,6 @@ func TestResultsOfAWipedNodeCount(t *testing.T) {
 	}
 }
 
-// A remote node of an earlier release does not report that its agent had masks.
 func TestFailedStopWithMasksIsRecordedAsSuch(t *testing.T) {
 	for _, password := range []string{cib.Mask, "Passw0rd"} {
 		w := newWorld(t, "a", "b")
@@ -127,7 +126,7 @@ func TestFailedStopWithMasksIsRecordedAsSuch(t *testing.T) {
 		stop.Params = map[string]string{"password": password}
 		w.next(stop)
 		w.step(Reported{Result: transition.Result{
-			Numbers: w.sent[len(w.sent)-1].Order.Numbers, Node: "b", Resource: "web", Operation: "stop", CallID: 9, RC: 1, Unstarted: true,
+			Numbers: w.sent[len(w.sent)-1].Order.Numbers, Node: "b", Resource: "web", Operation: "stop", CallID: 9, RC: 1, Unstarted: true, Masked: password == cib.Mask,
 		}})
 		record := w.state("b").Resources[0].Ops[0]
 		if masked := slices.Contains(record.Extra, cib.Attr{Name: cib.MaskedAttribute, Value: "true"}); masked != (password == cib.Mask) {

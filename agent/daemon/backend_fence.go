@@ -3,9 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -130,7 +128,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 		select {
 		case <-kick:
 		case <-ctx.Done():
-			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or the daemon is restarting", action, limit).
+			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or was dropped by a restart of the daemon", action, limit).
 				WithHint("check `paceline status`: a cluster that has lost quorum cannot record the result, even if the device has acted")
 		}
 	}
@@ -152,9 +150,7 @@ func (n *node) fenceRecorder() func(context.Context, cib.FenceEvent) error {
 	})
 	return func(ctx context.Context, ev cib.FenceEvent) error {
 		_, err := askRecordFence.Ask(ctx, n, ev)
-		if r, ok := errors.AsType[*nodeapi.Refusal](err); ok && r.Status != http.StatusServiceUnavailable {
-			return nil // the coordinator is of an older release
-		}
+
 		return err
 	}
 }

@@ -90,3 +90,25 @@ func TestRemoteNodeDeliversItsLastStop(t *testing.T) {
 		}
 	})
 }
+
+// All members but one have failed to connect before the machine was set up.
+func TestRemoteNodeThatJoinedLateSurvivesItsMember(t *testing.T) {
+	tell(t, 4, 1, func(w *whole) {
+		far, last := w.remote("far"), w.nodes[3]
+		standby := func(value *string) {
+			w.apply("standby", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: last.name, Name: "standby", Value: value}})
+		}
+		standby(new("on"))
+		w.connect(far, "web")
+		time.Sleep(10 * time.Second)
+		far.on()
+		standby(nil)
+		if !w.must(time.Minute, "run web on the remote node", w.runsOn("web", "far")) {
+			return
+		}
+		time.Sleep(5 * time.Second)
+		if failures := status.Failures(w.coordinator().current().State()); len(failures) > 0 {
+			w.violate("members cannot take the connection over: %+v", failures)
+		}
+	})
+}

@@ -104,7 +104,8 @@ func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int) {
 		}
 		for _, h := range st.Resources {
 			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) {
-				if active, lost := connected(h); active {
+				far := c.NodeState(out[i].ID) // once fenced, it does not join through a lost member, or it would be fenced again
+				if active, lost := connected(h); active && (InMembership(st) || far == nil || far.Fenced == "") {
 					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost && !instance.Of(h).Recovered
 				}
 			}

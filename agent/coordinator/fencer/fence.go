@@ -244,7 +244,7 @@ func (f *Fencer) stepFences(now time.Time) {
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
 		case f.costsQuorum(now, x):
-			x.Detail = "waiting until the cluster has a majority without this node"
+			x.Detail = "waiting for a majority without this node; bring back or remove the unreachable voters"
 		default:
 			f.startFence(now, x)
 		}

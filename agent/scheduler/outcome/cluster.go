@@ -59,9 +59,14 @@ func ClusterChanges(st *cib.NodeState, a *transition.Action, now time.Time) (cha
 			ID: st.ID, Uname: st.Uname, Join: "down", Expected: "down", CRMD: "offline", Since: now.UnixMilli(), Cause: "left gracefully",
 		}}, facts.PresumedDead.Clear(st.ID)}, true
 	case "clear_failcount":
-		return append(clearFailures(st, a.Resource), clearRecord(st, inHistory(st, a.Resource))...), true
+		return Expire(st, a.Resource), true
 	case "lrm_delete":
 		return remove(st, inHistory(st, a.Resource)), true
 	}
 	return nil, false
+}
+
+// Expire returns the changes that delete the failure and the fail counts of a resource on a node.
+func Expire(st *cib.NodeState, resource string) []cib.Change {
+	return append(clearFailures(st, resource), clearRecord(st, inHistory(st, resource))...)
 }

@@ -98,12 +98,12 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	if res := r.spawn(ctx); res.Code != resources.OK {
 		return res
 	}
-	native.Doing(ctx, "waiting for the coordinator to admit this node to the DLM; a coordinator of an older release cannot")
+	native.Doing(ctx, "waiting for the coordinator to admit this node to the DLM")
 	var st lockspace.Status
 	err := r.socket.Watch(ctx, func(now lockspace.Status) bool { st = now; return !st.Ready && st.Fault == "" })
 	switch {
 	case ctx.Err() != nil:
-		return resources.Errorf(resources.GenericError, "the coordinator has not admitted this node to the DLM; upgrade it if it runs an older release")
+		return resources.Errorf(resources.GenericError, "the coordinator has not admitted this node to the DLM")
 	case err != nil:
 		return supervisor.Result(err)
 	case st.Fault != "":
