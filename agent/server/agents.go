@@ -26,7 +26,7 @@ func (s *handler) agents(ctx context.Context, q *request) (any, error) {
 func (s *handler) agent(ctx context.Context, q *request) (any, error) {
 	asked := q.URL.Query().Get("agent")
 	if asked == "" {
-		return nil, api.Errorf(api.CodeUsage, q.what, "no agent specified")
+		return nil, q.usageError("no agent specified")
 	}
 	a, err := s.describe(ctx, q, asked)
 	if errors.Is(err, &api.Error{Code: api.CodeNotFound}) && strings.Count(asked, ":") < 2 { // may be a short name

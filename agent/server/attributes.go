@@ -26,7 +26,7 @@ func (s *handler) setAttributes(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if len(r.Changes) == 0 || len(r.Changes) > api.AttributesMax {
-		return nil, api.Errorf(api.CodeUsage, q.what, "%d changes in one request: expected 1 to %d", len(r.Changes), api.AttributesMax)
+		return nil, q.usageError("%d changes in one request: expected 1 to %d", len(r.Changes), api.AttributesMax)
 	}
 	for _, c := range r.Changes {
 		if err := checkScope(q, c.Scope); err != nil {
@@ -40,7 +40,7 @@ func (s *handler) setAttributes(ctx context.Context, q *request) (any, error) {
 		}
 	}
 	if len(r.Origin) > api.AttributeNameMax {
-		return nil, api.Errorf(api.CodeUsage, q.what, "the origin is %d bytes long, and the limit is %d", len(r.Origin), api.AttributeNameMax)
+		return nil, q.usageError("the origin is %d bytes long, and the limit is %d", len(r.Origin), api.AttributeNameMax)
 	}
 	r.RemoteNode = q.who.remoteNode
 	if err := s.mayEndMaintenance(ctx, q, r.Changes); err != nil {
@@ -57,7 +57,7 @@ func checkScope(q *request, scope string) error {
 	case api.ScopeTransient, api.ScopePermanent, api.ScopeOption, api.ScopePrivate:
 		return nil
 	}
-	return api.Errorf(api.CodeUsage, q.what, "expected attribute kind %s, %s or %s, or scope %s, but got %q", api.ScopeTransient,
+	return q.usageError("expected attribute kind %s, %s or %s, or scope %s, but got %q", api.ScopeTransient,
 		api.ScopePermanent, api.ScopePrivate, api.ScopeOption, scope)
 }
 

@@ -34,7 +34,7 @@ func (s *handler) backup(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if err := passphrase.Check(r.Passphrase); err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "%v", err)
+		return nil, q.usageError("%v", err)
 	}
 	live, err := s.daemon.Live(ctx)
 	if err != nil {

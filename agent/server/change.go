@@ -66,7 +66,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 			snap.ConfigRevision, e.base).WithHint("review what changed with `paceline configure commit-history`, then retry")
 	}
 	if len(e.message) > api.MessageMax {
-		return nil, api.Errorf(api.CodeUsage, q.what, "the message has %d bytes, and the limit is %d", len(e.message), api.MessageMax)
+		return nil, q.usageError("the message has %d bytes, and the limit is %d", len(e.message), api.MessageMax)
 	}
 	if nothing(e.change) {
 		return s.unchanged(ctx, q, snap, e)

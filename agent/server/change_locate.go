@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
@@ -99,7 +98,7 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required
 				continue
 			}
 			if answered = false; required(a.Resource, a.Node) {
-				failure = api.Errorf(api.CodeRefused, q.what, "%s may have been started by hand on %s, where its probe has not answered within %v", a.Resource, a.Node, locateWait).
+				failure = q.refusal("%s may have been started by hand on %s, where its probe has not answered within %v", a.Resource, a.Node, locateWait).
 					WithHint("try again when the node is idle, or change fewer resources at once; outside maintenance, --yes accepts the risk")
 				break
 			}

@@ -22,14 +22,14 @@ func (s *handler) disks(ctx context.Context, q *request) (any, error) {
 		}
 	case api.DisksMessage:
 		if r.Kind != "test" && r.Kind != "reset" && r.Kind != "off" {
-			return nil, api.Errorf(api.CodeUsage, q.what, "invalid message %q", r.Kind).WithHint("use test, reset or off")
+			return nil, q.usageError("invalid message %q", r.Kind).WithHint("use test, reset or off")
 		}
 		if r.Kind != "test" && !r.Yes {
 			return nil, api.Errorf(api.CodeConfirm, q.what, "%s goes down immediately, bypassing the cluster", r.Node).
 				WithHint("`paceline node fence %s` fences it through the cluster", r.Node)
 		}
 	default:
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid shared disk action %q", r.Action)
+		return nil, q.usageError("invalid shared disk action %q", r.Action)
 	}
 	reply, err := s.daemon.Disks(ctx, r)
 	if err != nil {

@@ -181,7 +181,7 @@ func (s *handler) configuration(ctx context.Context, q *request) (any, error) {
 	}
 	rev, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid revision %q", text).WithHint("`paceline configure commit-history` lists the revisions")
+		return nil, q.usageError("invalid revision %q", text).WithHint("`paceline configure commit-history` lists the revisions")
 	}
 	c, err := s.State.At(ctx, rev)
 	if err != nil {
@@ -208,7 +208,7 @@ func (s *handler) change(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if (r.Change == nil) == (r.Configuration == nil) {
-		return nil, api.Errorf(api.CodeUsage, q.what, "a request must contain either one change or one configuration")
+		return nil, q.usageError("a request must contain either one change or one configuration")
 	}
 	e := edit{base: r.BaseRevision, message: r.Message, dryRun: r.DryRun, yes: r.Yes, wait: time.Duration(r.Wait)}
 	if r.Configuration != nil {
@@ -239,7 +239,7 @@ func (s *handler) initCluster(ctx context.Context, q *request) (any, error) {
 	switch r.Profile {
 	case "", "lan", "fast", "wan":
 	default:
-		return nil, api.Errorf(api.CodeUsage, q.what, "unknown timing profile %q", r.Profile).WithHint("use lan, fast or wan")
+		return nil, q.usageError("unknown timing profile %q", r.Profile).WithHint("use lan, fast or wan")
 	}
 	reply, err := s.daemon.Init(ctx, r)
 	reply.Schema = api.Schema
@@ -252,7 +252,7 @@ func (s *handler) join(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if r.Token == "" {
-		return nil, api.Errorf(api.CodeUsage, q.what, "no token specified").WithHint("run `paceline cluster token` on a cluster node to get one")
+		return nil, q.usageError("no token specified").WithHint("run `paceline cluster token` on a cluster node to get one")
 	}
 	if err := checkName("node", r.Node); err != nil {
 		return nil, err
@@ -269,7 +269,7 @@ func (q *request) tokenRequest() (api.TokenRequest, error) {
 		return r, err
 	}
 	if r.TTL < 0 {
-		return r, api.Errorf(api.CodeUsage, q.what, "invalid token lifetime: it would have expired %v ago", time.Duration(-r.TTL))
+		return r, q.usageError("invalid token lifetime: it would have expired %v ago", time.Duration(-r.TTL))
 	}
 	if r.TTL == 0 {
 		r.TTL = api.Duration(api.TokenTTL)
@@ -330,7 +330,7 @@ func (s *handler) forceQuorum(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if l.Coordinator != "" && l.Quorum.Quorate {
-		return nil, api.Errorf(api.CodeRefused, q.what, "the cluster has quorum, and %s is the coordinator", l.Coordinator).
+		return nil, q.refusal("the cluster has quorum, and %s is the coordinator", l.Coordinator).
 			WithHint("there is no need to force quorum; `paceline cluster status` shows the voters")
 	}
 	var others []string
@@ -339,7 +339,7 @@ func (s *handler) forceQuorum(ctx context.Context, q *request) (any, error) {
 			continue
 		}
 		if m.State == status.MemberAlive {
-			return nil, api.Errorf(api.CodeRefused, q.what, "%s is still running: it may yet form a quorum with this node", m.Name).
+			return nil, q.refusal("%s is still running: it may yet form a quorum with this node", m.Name).
 				WithHint("to exclude it, stop pacelined on %s first", m.Name)
 		}
 		others = append(others, m.Name)

@@ -4,14 +4,13 @@ import (
 	"context"
 	"time"
 
-	"paceline/agent/api"
 	"paceline/agent/server/status"
 )
 
 func (s *handler) explain(ctx context.Context, q *request) (any, error) {
 	id, node := q.URL.Query().Get("resource"), q.URL.Query().Get("node")
 	if id == "" {
-		return nil, api.Errorf(api.CodeUsage, q.what, "no resource specified")
+		return nil, q.usageError("no resource specified")
 	}
 	snap, err := s.State.Snapshot(ctx)
 	if err != nil {

@@ -61,13 +61,13 @@ func checkAttributesIn(q *request, change cib.Change) error {
 func checkAttribute(q *request, name string, value *string) error {
 	switch {
 	case name == "":
-		return api.Errorf(api.CodeUsage, q.what, "an attribute has no name")
+		return q.usageError("an attribute has no name")
 	case value == nil:
 		return nil
 	case len(name) > api.AttributeNameMax:
-		return api.Errorf(api.CodeUsage, q.what, "an attribute name is %d bytes long, and the limit is %d", len(name), api.AttributeNameMax)
+		return q.usageError("an attribute name is %d bytes long, and the limit is %d", len(name), api.AttributeNameMax)
 	case len(*value) > api.AttributeValueMax:
-		return api.Errorf(api.CodeUsage, q.what, "attribute %s: the value is %d bytes long, and the limit is %d", name, len(*value), api.AttributeValueMax)
+		return q.usageError("attribute %s: the value is %d bytes long, and the limit is %d", name, len(*value), api.AttributeValueMax)
 	}
 	return checkText(q, name, *value)
 }

@@ -80,7 +80,7 @@ func parseLogQuery(q *request) (api.LogQuery, error) {
 	if text := v.Get("lines"); text != "" {
 		var err error
 		if query.Lines, err = strconv.Atoi(text); err != nil || query.Lines < 1 || query.Lines > api.LogLinesMax {
-			return query, api.Errorf(api.CodeUsage, q.what, "invalid number of lines %q: expected 1 to %d", text, api.LogLinesMax)
+			return query, q.usageError("invalid number of lines %q: expected 1 to %d", text, api.LogLinesMax)
 		}
 	}
 	return query, nil

@@ -39,7 +39,7 @@ func (s *handler) targetRole(ctx context.Context, q *request, role string) (any,
 		}
 	}
 	if !clone.Promotable() {
-		return nil, api.Errorf(api.CodeRefused, q.what, "%s has no promoted role: it is not a promotable clone", t.Resource.ID).
+		return nil, q.refusal("%s has no promoted role: it is not a promotable clone", t.Resource.ID).
 			WithHint("create one with `paceline configure clone ID %s meta promotable=true`", t.Resource.ID)
 	}
 	e := resourceEdit(q, r, setMetaThroughout(clone, "target-role", role))
@@ -110,7 +110,7 @@ func (s *handler) ban(ctx context.Context, q *request) (any, error) {
 	if r.Node == "" {
 		m.from = m.where(s.planOf(ctx, snap, time.Now()).Active)
 		if m.from == "" {
-			return nil, api.Errorf(api.CodeRefused, q.what, "%s is not running: specify the node to ban it from", m.resource.ID)
+			return nil, q.refusal("%s is not running: specify the node to ban it from", m.resource.ID)
 		}
 	} else if _, err := s.findNode(ctx, snap.CIB, r.Node); err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (s *handler) resourceValue(ctx context.Context, q *request) (any, error) {
 	case r.Section == api.SectionUtilization:
 		next, err = snap.CIB.Configuration.WithValue(t.Resource.ID, cib.SectionUtilization, r.Name, r.Value)
 	default:
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid kind of resource value %q", r.Section).
+		return nil, q.usageError("invalid kind of resource value %q", r.Section).
 			WithHint("use %s, %s or %s", api.SectionParam, api.SectionMeta, api.SectionUtilization)
 	}
 	if err != nil {
@@ -202,7 +202,7 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if r.Name == "" {
-		return nil, api.Errorf(api.CodeUsage, q.what, "the attribute has no name")
+		return nil, q.usageError("the attribute has no name")
 	}
 	if err := q.requireReadableValue(r.Name, "node "+node.Uname, func(c *cib.CIB) []cib.NVSet {
 		return nodeSets(c, node.ID, r.Transient && r.Section != api.SectionUtilization)
@@ -217,7 +217,7 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 		}
 		return s.commit(ctx, q, valueEdit(r, valueText(r, r.Section, node.Uname), cib.Change{Configure: &cib.Configure{Configuration: *next}}))
 	case r.Section != "" && r.Section != "attribute":
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid kind of node value %q", r.Section).
+		return nil, q.usageError("invalid kind of node value %q", r.Section).
 			WithHint("use attribute or utilization")
 	case !r.Transient:
 		set := &cib.SetNodeAttr{Node: node.Uname, Name: r.Name, Value: r.Value}
@@ -225,7 +225,7 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 	}
 	ns := snap.CIB.NodeState(node.ID)
 	if ns == nil {
-		return nil, api.Errorf(api.CodeRefused, q.what, "%s has never joined, and a transient attribute exists only while its node is up", node.Uname).
+		return nil, q.refusal("%s has never joined, and a transient attribute exists only while its node is up", node.Uname).
 			WithHint("without --until-reboot the attribute is permanent: `paceline node attribute %s set %s VALUE`", cib.ShellWord(node.Uname), cib.ShellWord(r.Name))
 	}
 	var text string
@@ -299,10 +299,10 @@ func (s *handler) ticket(ctx context.Context, q *request) (any, error) {
 		next.Standby = "false"
 	case "delete":
 		if settings.True(next.Granted, false) {
-			return nil, api.Errorf(api.CodeRefused, q.what, "the ticket is granted here").WithHint("revoke it first: paceline ticket revoke %s", cib.ShellWord(id))
+			return nil, q.refusal("the ticket is granted here").WithHint("revoke it first: paceline ticket revoke %s", cib.ShellWord(id))
 		}
 	default:
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid ticket action %q", r.Action).
+		return nil, q.usageError("invalid ticket action %q", r.Action).
 			WithHint("use grant, revoke, standby, activate or delete")
 	}
 	set := &cib.SetTicket{ID: id, State: &next}

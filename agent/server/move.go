@@ -30,7 +30,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 	}
 	m.r.Message = cmp.Or(r.Message, m.what)
 	if m.resource.Kind == cib.KindClone && !m.resource.Promotable() {
-		return nil, api.Errorf(api.CodeRefused, q.what, "%s is a clone: it already runs on multiple nodes", m.resource.ID).
+		return nil, q.refusal("%s is a clone: it already runs on multiple nodes", m.resource.ID).
 			WithHint("keep it off a node with a location constraint, or use `paceline node standby NODE`")
 	}
 	if m.resource.Promotable() {
@@ -49,7 +49,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 			return reply, nil
 		}
 	} else if m.from == "" {
-		return nil, api.Errorf(api.CodeRefused, q.what, "%s is not running, so it cannot be moved away", m.resource.ID).
+		return nil, q.refusal("%s is not running, so it cannot be moved away", m.resource.ID).
 			WithHint("`paceline explain %s` shows why it is not running", m.resource.ID)
 	}
 	e := resourceEdit(m.q, m.r, m.change(m.end(time.Now())))

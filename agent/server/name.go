@@ -23,7 +23,7 @@ func (s *handler) name(ctx context.Context, q *request) (any, error) {
 	if text := v.Get("from"); text != "" {
 		var err error
 		if from, err = netip.ParseAddr(text); err != nil {
-			return nil, api.Errorf(api.CodeUsage, q.what, "invalid client address %q", text)
+			return nil, q.usageError("invalid client address %q", text)
 		}
 	}
 	st, err := s.currentStatus(ctx, q.who)
@@ -52,7 +52,7 @@ func (s *handler) name(ctx context.Context, q *request) (any, error) {
 		out.Silent = append(out.Silent, strings.TrimSpace(at.Node+" "+at.Address)+": "+err.Error())
 	}
 	if len(out.Silent) == 0 {
-		return nil, api.Errorf(api.CodeRefused, q.what, "no node serves %s", zone.Zone).WithHint("`paceline explain %s` shows why", zone.Resource)
+		return nil, q.refusal("no node serves %s", zone.Zone).WithHint("`paceline explain %s` shows why", zone.Resource)
 	}
 	return nil, api.Errorf(api.CodeUnreachable, q.what, "no node responded: %s", strings.Join(out.Silent, "; ")).
 		WithHint("`paceline explain %s` shows how the zone is served", zone.Resource)

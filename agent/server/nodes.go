@@ -110,21 +110,21 @@ func (s *handler) fence(ctx context.Context, q *request) (any, error) {
 	case "test":
 		r.Yes, r.Confirmed, r.Wait = true, false, 0
 	default:
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid fencing action %q", r.Action).WithHint("use off, reboot, on or test")
+		return nil, q.usageError("invalid fencing action %q", r.Action).WithHint("use off, reboot, on or test")
 	}
 	if r.Confirmed {
 		for _, m := range live.Members {
 			if m.Name == node.Uname && m.State == status.MemberAlive {
-				return nil, api.Errorf(api.CodeRefused, q.what, "%s responds at %s: it is not off", node.Uname, m.Address).
+				return nil, q.refusal("%s responds at %s: it is not off", node.Uname, m.Address).
 					WithHint("--confirmed states that the node is powered off; omit it to use a fence device")
 			}
 		}
 		if far, is := settings.RemoteNodeByName(snap.CIB, node.Uname); is && s.answers(ctx, q.who, far.Name) {
-			return nil, api.Errorf(api.CodeRefused, q.what, "remote node %s responds at %s: it is not off", far.Name, far.Address).
+			return nil, q.refusal("remote node %s responds at %s: it is not off", far.Name, far.Address).
 				WithHint("--confirmed states that the node is powered off; omit it to use a fence device")
 		}
 	} else if len(settings.DeviceIDs(&snap.CIB.Configuration)) == 0 && !settings.WatchdogFencing(snap.CIB) {
-		return nil, api.Errorf(api.CodeRefused, q.what, "no fence device is configured").
+		return nil, q.refusal("no fence device is configured").
 			WithHint("power off the node manually, then confirm it with `paceline node fence --confirmed %s`", node.Uname)
 	}
 	var guard error

@@ -26,7 +26,7 @@ func (s *handler) purge(ctx context.Context, q *request) (any, error) {
 	}
 	path, err := purge.Parse(r.Path)
 	if err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "%v", err).WithHint("use /news/1.html for one page, /news/ for everything below a path, or / for everything")
+		return nil, q.usageError("%v", err).WithHint("use /news/1.html for one page, /news/ for everything below a path, or / for everything")
 	}
 	s.purging.Lock() // orders are numbered sequentially
 	unlock := sync.OnceFunc(s.purging.Unlock)
@@ -41,7 +41,7 @@ func (s *handler) purge(ctx context.Context, q *request) (any, error) {
 	}
 	caches := purges.Caches(&snap.CIB.Configuration, id)
 	if len(caches) == 0 {
-		return nil, api.Errorf(api.CodeRefused, q.what, "it has no cache").
+		return nil, q.refusal("it has no cache").
 			WithHint("to purge pages, add an ocf:paceline:cache primitive before nginx in its group: `paceline ra info ocf:paceline:cache`")
 	}
 	for _, cache := range caches {

@@ -284,14 +284,14 @@ func checkAccess(q *request, r *api.AccessRequest, c *cib.Configuration) error {
 	}
 	switch {
 	case r.User == "":
-		return api.Errorf(api.CodeUsage, q.what, "no user specified").WithHint("--user sets the token's user name, which appears in the audit log and the history")
+		return q.usageError("no user specified").WithHint("--user sets the token's user name, which appears in the audit log and the history")
 	case r.TTL < 0 || time.Duration(r.TTL) > api.AccessTTLMax:
-		return api.Errorf(api.CodeUsage, q.what, "the maximum token lifetime is %v", api.AccessTTLMax)
+		return q.usageError("the maximum token lifetime is %v", api.AccessTTLMax)
 	case (r.Scope == "") == (len(r.Roles) == 0):
-		return api.Errorf(api.CodeUsage, q.what, "a token needs either roles or a scope").
+		return q.usageError("a token needs either roles or a scope").
 			WithHint("use --role ROLE, or --scope with metrics, read or write")
 	case r.Scope != "" && r.Scope != access.ScopeRead && r.Scope != access.ScopeWrite && r.Scope != access.ScopeMetrics:
-		return api.Errorf(api.CodeUsage, q.what, "invalid scope %q", r.Scope).WithHint("use metrics, read or write")
+		return q.usageError("invalid scope %q", r.Scope).WithHint("use metrics, read or write")
 	}
 	var names []string
 	for _, role := range c.ACLs.Roles {

@@ -85,7 +85,7 @@ func (s *handler) stop(ctx context.Context, q *request) (any, error) {
 		return p.Node != r.Node && p.Role != "Stopped" && slices.Contains(t.Members, status.BaseID(p.Resource))
 	})
 	if elsewhere || r.Instance != "" || r.Until != 0 {
-		return nil, api.Errorf(api.CodeUsage, q.what, "a stop cannot be limited with node, instance or until").
+		return nil, q.usageError("a stop cannot be limited with node, instance or until").
 			WithHint("use ban to keep a resource off one node")
 	}
 	e := resourceEdit(q, r, setMetaThroughout(t.Resource, "target-role", "Stopped"))

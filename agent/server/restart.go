@@ -27,17 +27,17 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 			id = t.Top().ID
 		}
 		if _, busy := s.restarting.LoadOrStore(id, true); busy {
-			return nil, api.Errorf(api.CodeRefused, q.what, "another restart of %s is in progress", id).WithHint("`paceline status` shows what it waits for")
+			return nil, q.refusal("another restart of %s is in progress", id).WithHint("`paceline status` shows what it waits for")
 		}
 		defer s.restarting.Delete(id)
 	}
 	if why := status.KeptStopped(&snap.CIB.Configuration, t); why != "" {
-		return nil, api.Errorf(api.CodeRefused, q.what, "it is disabled: %s", why).
+		return nil, q.refusal("it is disabled: %s", why).
 			WithHint("`paceline resource start %s` starts it", t.Resource.ID)
 	}
 	wait := cmp.Or(time.Duration(r.Wait), api.WaitDefault)
 	if r.Node != "" && t.Top().Kind == cib.KindBundle {
-		return nil, api.Errorf(api.CodeRefused, q.what, "a bundle cannot be restarted on a single node").
+		return nil, q.refusal("a bundle cannot be restarted on a single node").
 			WithHint("omit the node to restart all replicas")
 	}
 	if t.Top().Kind == cib.KindClone {

@@ -16,12 +16,12 @@ import (
 // no coordinator is left to remove them.
 func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snapshot, clone *cib.Resource, node string, wait time.Duration) (restartStep, error) {
 	if clone.Kind != cib.KindClone {
-		return restartStep{}, api.Errorf(api.CodeRefused, q.what, "%s is not a clone, so it has no instances for a rolling restart",
+		return restartStep{}, q.refusal("%s is not a clone, so it has no instances for a rolling restart",
 			clone.ID).WithHint("omit --rolling")
 	}
 	members, unmanaged := status.Primitives(clone), settings.Unmanaged(snap.CIB, node)
 	if slices.ContainsFunc(members, func(id string) bool { return slices.Contains(unmanaged, id) }) {
-		return restartStep{}, api.Errorf(api.CodeRefused, q.what, "%s is not managed on %s", clone.ID, node).WithHint("`paceline explain %s` shows why", clone.ID)
+		return restartStep{}, q.refusal("%s is not managed on %s", clone.ID, node).WithHint("`paceline explain %s` shows why", clone.ID)
 	}
 	var hidden *access.Mask
 	if q.may.limited {
@@ -45,7 +45,7 @@ func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snaps
 		}
 	}
 	if !active {
-		return restartStep{}, api.Errorf(api.CodeRefused, q.what, "%s is not running on %s", clone.ID, node).WithHint("`paceline status` shows where it is running")
+		return restartStep{}, q.refusal("%s is not running on %s", clone.ID, node).WithHint("`paceline status` shows where it is running")
 	}
 	ban := func(id, operation, role string) *cib.Location {
 		return &cib.Location{ID: id, Resource: clone.ID, Rules: []*cib.Rule{{ID: id + "-rule", Score: "-INFINITY", BooleanOp: "and", Role: role, Expressions: []cib.Expression{

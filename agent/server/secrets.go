@@ -52,14 +52,14 @@ func (s *handler) setSecret(ctx context.Context, q *request) (any, error) {
 	}
 	name := q.PathValue("secret")
 	if err := cib.CheckSecretName(name); err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "%v", err)
+		return nil, q.usageError("%v", err)
 	}
 	if len(r.Value) > api.SecretMax {
-		return nil, api.Errorf(api.CodeUsage, q.what, "the value is longer than %d bytes", api.SecretMax).
+		return nil, q.usageError("the value is longer than %d bytes", api.SecretMax).
 			WithHint("keep it in a file on each node, and refer to that with secret:file:/path")
 	}
 	if err := secret.Check(r.Value); err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "the value %v", err)
+		return nil, q.usageError("the value %v", err)
 	}
 	live, err := s.daemon.Live(ctx)
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *handler) removeSecret(ctx context.Context, q *request) (any, error) {
 		return nil, api.Errorf(api.CodeNotFound, q.what, "no such secret").WithHint("`paceline secret list` lists the secrets")
 	}
 	if users := snap.CIB.Configuration.SecretUsers()[name]; len(users) > 0 {
-		return nil, api.Errorf(api.CodeRefused, q.what, "it is used by %s", status.List(users)).
+		return nil, q.refusal("it is used by %s", status.List(users)).
 			WithHint("remove the references to %s from the configuration first", cib.SecretReference(name))
 	}
 	if err := s.Secrets.RemoveSecret(ctx, name, q.who.user, snap.ConfigRevision); err != nil {

@@ -153,7 +153,7 @@ func (q *request) decode(v any) error {
 	d := json.NewDecoder(bytes.NewReader(q.body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return api.Errorf(api.CodeUsage, q.what, "invalid request for this version of paceline: %v", err)
+		return q.usageError("invalid request for this version of paceline: %v", err)
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (q *request) rejectDryRun() error {
 	if err := q.decode(&r); err != nil || !r.DryRun {
 		return err
 	}
-	return api.Errorf(api.CodeUsage, q.what, "this route has no dry run, so nothing was done")
+	return q.usageError("this route has no dry run, so nothing was done")
 }
 
 // decodeWithSnapshot reads the request's body into v, and returns the state that the request applies to.
@@ -207,9 +207,9 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 	if err != nil {
 		var big *http.MaxBytesError
 		if errors.As(err, &big) {
-			return api.Errorf(api.CodeUsage, q.what, "the request is larger than %d MiB", api.BodyMax>>20)
+			return q.usageError("the request is larger than %d MiB", api.BodyMax>>20)
 		}
-		return api.Errorf(api.CodeUsage, q.what, "read the request: %v", err)
+		return q.usageError("read the request: %v", err)
 	}
 	q.body = body
 	if s.through != nil && e.path != "/v1/health" && (e.path != "/v1/cluster/join" || !q.who.Super) { // roles cannot be checked here
@@ -325,4 +325,12 @@ func (s *Server) node(ctx context.Context) string {
 		return ""
 	}
 	return l.Node
+}
+
+func (q *request) usageError(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeUsage, q.what, format, args...)
+}
+
+func (q *request) refusal(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeRefused, q.what, format, args...)
 }

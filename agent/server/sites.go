@@ -51,7 +51,7 @@ func (s *handler) sites(ctx context.Context, q *request) (any, error) {
 func (s *handler) sitesReply(ctx context.Context, q *request, part Sites) (any, error) {
 	x := part.Sites(ctx)
 	if x == nil {
-		return nil, api.Errorf(api.CodeRefused, q.what, "this cluster is not a site yet").
+		return nil, q.refusal("this cluster is not a site yet").
 			WithHint("create the first site with `paceline site init NAME`, or join with a token from another site: `paceline site join NAME TOKEN`")
 	}
 	return &api.SitesReply{Schema: api.Schema, Sites: *x}, nil
@@ -75,22 +75,22 @@ func (s *handler) becomeSite(ctx context.Context, q *request) (any, error) {
 	}
 	for i, a := range r.Addresses {
 		if r.Addresses[i], err = siteAddress(a); err != nil {
-			return nil, api.Errorf(api.CodeUsage, q.what, "%v", err)
+			return nil, q.usageError("%v", err)
 		}
 	}
 	switch {
 	case r.Arbitrator && s.Cluster != nil:
-		return nil, api.Errorf(api.CodeRefused, q.what, "this machine is part of a cluster, so it cannot be an arbitrator").
+		return nil, q.refusal("this machine is part of a cluster, so it cannot be an arbitrator").
 			WithHint("omit --arbitrator to join the cluster as a site; an arbitrator is a small standalone machine in a third location")
 	case !r.Arbitrator && s.Cluster == nil:
 		return nil, api.Errorf(api.CodeUnconfigured, q.what, "a site must be a cluster, and this machine is not part of one").
 			WithHint("create a cluster with `paceline cluster init`, or add --arbitrator to make this machine an arbitrator")
 	case !r.Arbitrator && r.Name == "":
-		return nil, api.Errorf(api.CodeUsage, q.what, "no site name specified").WithHint("name the site after its location, for example: `paceline site init east`")
+		return nil, q.usageError("no site name specified").WithHint("name the site after its location, for example: `paceline site init east`")
 	case r.Port < 0 || r.Port > 65535:
-		return nil, api.Errorf(api.CodeUsage, q.what, "invalid port %d", r.Port)
+		return nil, q.usageError("invalid port %d", r.Port)
 	case r.Token != "" && (r.Lease != 0 || r.Quiet != 0):
-		return nil, api.Errorf(api.CodeUsage, q.what, "a joining site cannot set timings: it uses those of the existing sites")
+		return nil, q.usageError("a joining site cannot set timings: it uses those of the existing sites")
 	}
 	if err := part.BecomeSite(ctx, r); err != nil {
 		return nil, refusedBySites(q, err)
@@ -191,7 +191,7 @@ func refusedBySites(q *request, err error) error {
 		return e
 	}
 	why, hint, _ := strings.Cut(err.Error(), " (hint: ")
-	e := api.Errorf(api.CodeRefused, q.what, "%s", why)
+	e := q.refusal("%s", why)
 	e.Hint = strings.TrimSuffix(hint, ")")
 	return e
 }
@@ -209,7 +209,7 @@ func checkManualTicket(q *request, c *cib.CIB, id, action string) error {
 	if hint == "" {
 		return nil
 	}
-	return api.Errorf(api.CodeRefused, q.what,
+	return q.refusal(
 		"ticket %s is managed automatically by the sites: a manual change could leave two sites holding it", id).WithHint(hint, id)
 }
 
@@ -241,7 +241,7 @@ func checkTicketDependencies(q *request, before, after *cib.CIB, now status.Plan
 			continue
 		}
 		if startable[h.Resource] || slices.ContainsFunc(now.Active, func(p status.Placement) bool { return h.Covers(p.Resource, p.Role) }) {
-			return api.Errorf(api.CodeRefused, q.what, "%s would no longer depend on ticket %s, and could be active at two sites at once", h.Resource, h.Ticket).
+			return q.refusal("%s would no longer depend on ticket %s, and could be active at two sites at once", h.Resource, h.Ticket).
 				WithHint("stop it first (`paceline resource stop %s --wait`), then repeat the change; start it again only if no other site can run it",
 					cmp.Or(bundleOf[h.Resource], h.Resource))
 		}

@@ -181,7 +181,7 @@ func (s *handler) gather(ctx context.Context, q *request, uri string, into func(
 func (s *handler) transitionHere(ctx context.Context, q *request) (any, error) {
 	id, err := timeline.ParseID(q.URL.Query().Get("id"))
 	if err != nil {
-		return nil, api.Errorf(api.CodeUsage, q.what, "%v", err).WithHint("`paceline history` lists the transitions")
+		return nil, q.usageError("%v", err).WithHint("`paceline history` lists the transitions")
 	}
 	in, err := s.Past.Input(ctx, id)
 	if err != nil {
@@ -235,7 +235,7 @@ func parseLimit(q *request, otherwise int) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return 0, api.Errorf(api.CodeUsage, q.what, "invalid number of entries %q", text)
+		return 0, q.usageError("invalid number of entries %q", text)
 	}
 	return n, nil
 }

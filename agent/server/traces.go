@@ -14,7 +14,7 @@ func (s *handler) traces(ctx context.Context, q *request) (any, error) {
 	}
 	v := q.URL.Query()
 	if v.Get("resource") == "" {
-		return nil, api.Errorf(api.CodeUsage, q.what, "no resource specified")
+		return nil, q.usageError("no resource specified")
 	}
 	files, err := s.Diagnostics.Traces(ctx, v.Get("resource"), v.Get("file"))
 	if err != nil {

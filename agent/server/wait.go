@@ -20,7 +20,7 @@ func (s *handler) waitEndpoint(ctx context.Context, q *request) (any, error) {
 	if text := q.URL.Query().Get("revision"); text != "" {
 		v, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return nil, api.Errorf(api.CodeUsage, q.what, "invalid revision %q", text)
+			return nil, q.usageError("invalid revision %q", text)
 		}
 		rev = v
 	}
