@@ -99,6 +99,10 @@ func TestRemoteNodeThatJoinedLateSurvivesItsMember(t *testing.T) {
 			w.apply("standby", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: last.name, Name: "standby", Value: value}})
 		}
 		standby(new("on"))
+		machine := &plug{w: w.wires, ips: []string{far.ip}}
+		if _, err := machine.Listen(context.Background(), far.ip+":22"); err != nil { // it refuses connections to other ports
+			w.violate("%v", err)
+		}
 		w.connect(far, "web")
 		time.Sleep(10 * time.Second)
 		far.on()
