@@ -97,7 +97,8 @@ func Rules() []Rule {
 		{"S9 one commander per term", "each term has at most one leader", oneCommander},
 		{"S9 orders of the newest term only", "an executor accepts no session or request from a term older than the newest it has seen", newestTermOnly},
 		{"S10 committed changes are never lost", "no node ever has a different entry in place of one that another node considers committed", committedForEver},
-		{"S15 order", "an ordered resource starts only after its predecessor has started, and stops before its predecessor stops; unmanaged resources count as started", orderKept},
+		{"S15 order", "an ordered resource starts only after its predecessor has started, and stops before its predecessor stops; unmanaged resources count as started, " +
+			"and an order does not bind an earlier plan", orderKept},
 		{"S16 colocation and location", "once the cluster has settled, resources satisfy their colocation, anti-colocation and location constraints", placedAsAsked},
 		{"S17 groups", "a resource in a group starts only on the node where the preceding resource was started", groupsArePrefixes},
 		{"S17 clones within bounds", "no more clone instances are active, in total and per node, than the configuration allows; instances on nodes that are not members are not counted", clonesWithinBounds},
