@@ -30,9 +30,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 	n.leadership.Tell(coordinator.Stopping{})
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if n.file.Witness {
-		_ = n.awaitSpareVote(ctx) // a shutdown cannot be refused
-	} else if !n.depart(ctx).shutDown(ctx) {
+	if !n.file.Witness && !n.depart(ctx).shutDown(ctx) {
 		return
 	}
 	n.guard.Release()
@@ -101,6 +99,9 @@ func (n *node) goodbye(ctx context.Context) {
 		for n.Voter() && voteless.Err() == nil {
 			clock.Sleep(voteless, 20*time.Millisecond)
 		}
+	}
+	if n.file.Witness {
+		_ = n.awaitSpareVote(ctx) // a shutdown cannot be refused
 	}
 	if err := n.members.Leave(ctx); err != nil {
 		n.log.Warn("some nodes may not have been notified that this node is leaving", "err", err)
@@ -208,7 +209,10 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 // isLast reports whether this node is the only voter, and no configured node is left that could take over, or has yet to leave.
 func (n *node) isLast() bool {
 	return len(n.leadership.Voters()) == 1 && n.Leads() &&
-		!slices.ContainsFunc(n.othersAlive(), func(m membership.Member) bool { return n.State().NodeByID(m.ID) != nil })
+		!slices.ContainsFunc(n.othersAlive(), func(m membership.Member) bool {
+			st := n.State().NodeState(m.ID) // gossip may not have noticed a fencing yet
+			return n.State().NodeByID(m.ID) != nil && (st == nil || st.Fenced == "")
+		})
 }
 
 // refuseUnmanaged refuses to remove this node while an unmanaged resource may be active on it: the record of that would go with the node, and
