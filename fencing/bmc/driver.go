@@ -34,6 +34,9 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	}
 	c := s.connect()
 	defer c.close()
+	if err := checkKnownIdentity(ctx, c, dev, target); err != nil {
+		return fmt.Errorf("BMC %s: %w", s.address, err)
+	}
 	switch action {
 	case fencing.Off, fencing.Reboot:
 		err = d.fence(ctx, c, s, fencing.Command(dev, action), target)

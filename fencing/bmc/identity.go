@@ -1,10 +1,13 @@
 package bmc
 
 import (
+	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -91,4 +94,18 @@ func compare(controlled, own Identity, target string) error {
 		return fmt.Errorf(wrong, "serial number", theirs[0], target, ours[0])
 	}
 	return fmt.Errorf("there is no UUID or serial number that both it and %s report; %w", target, fencing.ErrUnidentified)
+}
+
+// knownIdentity finds the target's identity in an error of compare.
+var knownIdentity = regexp.MustCompile(`has UUID "[^"]*", but \S+ has "([^"]*)"|, but \S+ has "([^"]*)"`)
+
+// checkKnownIdentity rejects a device that was corrected to another wrong address while its target cannot report its identity.
+func checkKnownIdentity(ctx context.Context, c controller, dev fencing.Device, target string) error {
+	if own := knownIdentity.FindStringSubmatch(dev.Verdicts); own != nil && dev.Params[fencing.IdentifyParameter] == "" {
+		controlled, _ := c.identity(ctx) // an empty one is inconclusive
+		if err := compare(controlled, Identity{own[1], own[2:]}, target); !errors.Is(err, fencing.ErrUnidentified) {
+			return err
+		}
+	}
+	return nil
 }

@@ -309,6 +309,15 @@ func identifies(t *testing.T, dev fencing.Device) {
 	}
 	other := Identity{UUID: strings.Replace(uuid, "3432", "3433", 1)}
 	must(t, ask(other, nil)) // only a rehearsal compares
+	corrected := func(own Identity, action string) error {
+		d, before := dev, Identity{strings.Replace(uuid, "3432", "3434", 1), []string{"SN-1"}}
+		d.Verdicts = compare(before, own, "node2").Error()
+		return Driver{}.Do(t.Context(), d, action, "node2")
+	}
+	must(t, corrected(Identity{UUID: uuid}, fencing.Status))
+	must(t, corrected(Identity{Serials: []string{serial}}, fencing.Status))
+	fails(t, corrected(other, fencing.Off), "controls another machine")
+	fails(t, corrected(Identity{Serials: []string{"SN-4712"}}, fencing.Off), "controls another machine")
 	dev.Params[fencing.IdentifyParameter] = "true"
 	must(t, ask(Identity{UUID: uuid}, nil))
 	must(t, ask(Identity{Serials: []string{serial}}, nil))

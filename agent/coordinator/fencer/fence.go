@@ -66,6 +66,7 @@ type fence struct {
 	cause        string        // why the plan wants it
 	delay        time.Duration // priority-fencing-delay, as planned
 	notBefore    time.Time
+	epoch        int64 // of the configuration of the last attempt
 	waited       bool  // for an order that unfences the target
 	staysOff     bool  // see keepOff
 	offAsked     int64 // facts.OffAsked, which may not be committed yet
@@ -240,7 +241,7 @@ func (f *Fencer) stepFences(now time.Time) {
 		case x.manual && !f.Cluster().Ready && f.Before(now, x.Since.Add(RetryMin)): // a new coordinator has no sessions yet
 		case x.manual && f.Link(x.Target).Committing: // the order must name the boot that is joining
 		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
-		case f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
+		case (x.Blocked == "" || x.epoch == f.state().Header.Epoch) && f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
 		case f.costsQuorum(now, x):
@@ -262,6 +263,7 @@ func (f *Fencer) costsQuorum(now time.Time, x *fence) bool {
 
 func (f *Fencer) startFence(now time.Time, x *fence) {
 	st := f.node(x.Target)
+	x.epoch = f.state().Header.Epoch
 	devices := f.devices(now, x, st)
 	if until := unfencedUntil(now, f.state(), x.Target, devices); !x.unfences() && !x.waited && f.Before(now, until) {
 		x.waited, x.notBefore, x.Detail = true, until, "waiting until an earlier unfencing of the node can no longer take effect"
