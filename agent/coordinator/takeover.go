@@ -76,6 +76,7 @@ type pairFence struct {
 	held    time.Time // until when it is delayed in favor of the peer
 	poll    fencer.Poll
 	release release
+	turn    func(time.Time) time.Duration // see turns
 }
 
 func (f *pairFence) running() bool { return f != nil && f.machine != nil }
@@ -204,7 +205,9 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 		t.trackOrder(now, e.Ordered)
 	case FenceReported:
 		if f := t.fence; f.running() && f.number == e.Result.Fence {
-			f.release, f.out = release{}, false
+			if f.release, f.out = (release{}), false; e.Result.OK {
+				f.poll.Answered = now
+			}
 			t.step(now, e.Result)
 		} else {
 			t.tasks.Handle(now, e.Result)
@@ -379,7 +382,7 @@ func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration, turn f
 	if !takesTurns(t.snap) {
 		req.Rand = t.rng
 	}
-	f.machine, f.number, f.held, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), fencer.Poll{}
+	f.machine, f.number, f.held, f.turn, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), turn, fencer.Poll{Answered: t.poll.Answered}
 	t.step(now, nil)
 }
 
@@ -392,8 +395,7 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 				t.fence = nil
 				return
 			}
-			t.sendFence(now, e)
-			f.release, f.out = releaseOf(now, e.Order), true
+			t.sendWhenReachable(now, f, e)
 		case fencing.Done:
 			f.machine = nil
 			t.ended(now, f, e)

@@ -60,7 +60,7 @@ func powerWith(name, value string) *cib.CIB {
 func TestAPeerWithoutPowerIsNotWaitedFor(t *testing.T) {
 	p := newPair(t, powerWith("pcmk_delay_base", "2s")).trusts().follows()
 	p.loses()
-	if len(p.fences) != 1 || p.fences[0].Order.Delay != 2*time.Second+switchTime || len(p.asked) != 1 || p.asked[0].Budget != switchTime {
+	if len(p.fences) != 0 || len(p.asked) != 1 {
 		t.Fatalf("orders %+v, questions %+v", p.fences, p.asked)
 	}
 	p.answer(saysOff)
@@ -82,15 +82,26 @@ func TestTheWaitForThePeerStays(t *testing.T) {
 	for name, story := range map[string]func(*pair){
 		"it has power":           func(p *pair) { p.answer(saysOn) },
 		"the device cannot tell": func(p *pair) { p.answer(saysNothing) },
-		"the order is under way": func(p *pair) { p.now = p.now.Add(switchTime); p.answer(saysOff) },
-		"it is heard again":      func(p *pair) { p.peer(membership.Alive); p.answer(saysOff) },
-		"it has led since":       func(p *pair) { p.leader("id-b"); p.leader(""); p.answer(saysOff) },
 	} {
 		p := newPair(t, device(&cib.CIB{})).trusts().follows()
 		p.loses()
 		story(p)
 		if len(p.asked) != 1 || len(p.fences) != 1 || p.fences[0].Order.Delay != switchTime {
 			t.Errorf("%s: orders %+v, questions %+v", name, p.fences, p.asked)
+		}
+	}
+}
+
+func TestNoOrderFollowsAQueryThatOutlastsTheOutage(t *testing.T) {
+	for name, story := range map[string]func(*pair){
+		"it is heard again":   func(p *pair) { p.peer(membership.Alive); p.answer(saysOff) },
+		"it leads again":      func(p *pair) { p.leader("id-b"); p.answer(saysOn) },
+		"the query times out": func(p *pair) { p.now = p.now.Add(switchTime); p.answer(saysNothing) },
+	} {
+		p := newPair(t, device(&cib.CIB{})).trusts().follows()
+		p.loses()
+		if story(p); len(p.fences) != 0 {
+			t.Errorf("%s: orders %+v", name, p.fences)
 		}
 	}
 }
@@ -116,7 +127,7 @@ func TestALateOffEndsTheWaitForThePeer(t *testing.T) {
 	}
 }
 
-func TestDevicesWithoutPowerStateAreNotQueried(t *testing.T) {
+func TestDevicesWithoutPowerStateEndNoWait(t *testing.T) {
 	supplies, pill, other := device(&cib.CIB{}), device(&cib.CIB{}), device(&cib.CIB{})
 	second := *supplies.Configuration.Resources[0]
 	second.ID = "second"
@@ -127,6 +138,9 @@ func TestDevicesWithoutPowerStateAreNotQueried(t *testing.T) {
 	for name, c := range map[string]*cib.CIB{"one of two supplies": supplies, "a pill": pill, "another node's": other} {
 		p := newPair(t, c).trusts().follows()
 		if p.loses(); len(p.asked) != 0 {
+			p.answer(saysOff)
+		}
+		if p.m.peer.IsOff() {
 			t.Errorf("%s: %+v", name, p.asked)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -21,6 +23,7 @@ type duel struct {
 	sides   [2]*duelist
 	broken  time.Duration // until then orders fail
 	failure time.Duration // how long that takes
+	hangs   bool          // the network to the devices is down, and a waiting order gets through when it returns
 	trace   []string
 }
 
@@ -69,6 +72,11 @@ func (d *duel) release(side int, o fencing.Order) {
 	switch s := d.sides[side]; {
 	case s.off || o.Delay > 0 && s.Due() != o.Fence:
 		answer(false)
+	case d.hangs && d.now < d.broken && d.broken+time.Second < d.now+min(d.failure, o.Budget):
+		o.Delay = 0
+		d.after(d.broken-d.now+d.within(time.Second), func() { d.release(side, o) })
+	case o.Action == fencing.Status && d.now >= d.broken:
+		d.after(d.within(2*time.Second), func() { answer(true) })
 	case d.now < d.broken:
 		d.note(s.self + " fails")
 		d.after(min(d.failure, o.Budget), func() { answer(false) })
@@ -120,6 +128,17 @@ func playDuel(seed uint64) *duel {
 	d := &duel{Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
 	d.broken, d.failure = d.within(time.Minute)-15*time.Second, d.within(time.Second<<d.IntN(5))
 	state := LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, CIB: d.drawState(), Committed: true, Contact: 1, Term: 1}
+	if d.hangs = d.IntN(3) == 0; d.hangs {
+		d.note(fmt.Sprint("verified devices, unreachable for ", d.broken))
+		d.failure += 3 * time.Second
+		var digests []string
+		for _, dev := range settings.Devices(state.CIB) {
+			digests = append(digests, settings.Digest(dev))
+		}
+		for _, id := range state.Voters {
+			state.CIB, _ = cib.Apply(state.CIB, facts.Trusted.Set(id, digests)) // both nodes exist
+		}
+	}
 	members := []membership.Member{member("a", "1", "1"), member("b", "1", "1")}
 	for side, m := range members {
 		d.sides[side] = &duelist{Takeover: NewTakeover(m.Name, m.ID, "1", time.Second, 3*time.Second, d.Rand)}

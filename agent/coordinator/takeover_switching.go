@@ -1,9 +1,12 @@
 package coordinator
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
@@ -14,6 +17,9 @@ import (
 // An order that has reached a device cannot be canceled, and a BMC takes seconds. Meanwhile the pair may reunite, and be partitioned again.
 // If the target then fenced its peer, both nodes would lose power. So a node announces such an order in gossip (quorum.Switching), and a
 // node whose lost peer last announced one waits until that order must have ended.
+
+// pollQuick is how soon a failed query must end to count as a response.
+const pollQuick = time.Second
 
 // release tracks whether the takeover's latest order has reached the device.
 type release struct {
@@ -27,6 +33,34 @@ func releaseOf(now time.Time, o fencing.Order) release {
 		return release{}
 	}
 	return release{number: o.Fence, at: now.Add(o.Delay)}
+}
+
+// sendWhenReachable sends an order once its device is known to respond. In a network outage, the orders of both sides would wait for their
+// connections, and arrive together when it ends. A device that was never verified may not support queries.
+func (t *Takeover) sendWhenReachable(asked time.Time, f *pairFence, ask fencing.Ask) {
+	o := &ask.Order
+	send := func(now time.Time) {
+		t.sendFence(now, ask)
+		f.release, f.out = releaseOf(now, *o), true
+	}
+	if f.turn == nil || t.peer.IsOff() || f.poll.Answered.After(t.met) && asked.Sub(f.poll.Answered) < switchTime ||
+		!slices.Contains(facts.Trusted.Of(t.peer.Record), settings.Digest(o.Device)) {
+		send(asked)
+		return
+	}
+	t.tasks.QueryPower(asked, &f.poll, t.snap, &t.peer, t.self, *o, func(now time.Time, r fencing.Result) {
+		if t.fence != f || !f.running() || f.number != o.Fence {
+			return
+		}
+		took := now.Sub(asked)
+		delay := max(o.Delay-took, 0)
+		delay += f.turn(now.Add(delay))
+		if o.Delay, o.Budget = delay, o.Delay+o.Budget-took-delay; o.Budget > 0 && t.Due() != 0 && (r.OK || took < pollQuick) {
+			send(now)
+		} else {
+			t.step(now, fencing.Result{Fence: o.Fence, Step: o.Step, Node: t.self, Detail: cmp.Or(r.Detail, "it responded too late")})
+		}
+	})
 }
 
 func (t *Takeover) trackRelease(now time.Time) {

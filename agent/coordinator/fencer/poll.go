@@ -16,6 +16,8 @@ type Poll struct {
 	query   *task
 	next    time.Time
 	queries int
+	// Answered is when a device last responded.
+	Answered time.Time
 }
 
 // Poll queries the trusted devices of a node in turn, from the live nodes, and reports an "off" to its life cycle. A query ends with the
@@ -30,7 +32,7 @@ func (t *Tasks) Poll(now, until time.Time, p *Poll, c *cib.CIB, n *lifecycle.Nod
 	case now.Before(p.next):
 		return p.next
 	}
-	target, incarnation, trusted := n.Record.Uname, n.Gossip.Incarnation, facts.Trusted.Of(n.Record)
+	target, trusted := n.Record.Uname, facts.Trusted.Of(n.Record)
 	if trusted == nil {
 		return again
 	}
@@ -42,18 +44,31 @@ func (t *Tasks) Poll(now, until time.Time, p *Poll, c *cib.CIB, n *lifecycle.Nod
 	}
 	d, pause := devices[p.queries%len(devices)], backoff(pollPauseMin, pollPauseMax, p.queries)
 	p.queries++
-	p.query = t.query(now, checkers(settings.Check{Device: d, Target: target}, live())[0], powerQuery(d, target, min(until.Sub(now), PowerTime)),
+	t.QueryPower(now, p, c, n, checkers(settings.Check{Device: d, Target: target}, live())[0], powerQuery(d, target, min(until.Sub(now), PowerTime)),
 		func(now time.Time, r fencing.Result) {
-			if r.PowerOff() {
-				n.PoweredOff(now, incarnation)
-			} else if !r.OK { // failed logins get BMC accounts locked
+			if !r.OK { // failed logins get BMC accounts locked
 				pause *= 4
 			}
-			if r.Detail != nodeLost {
-				p.next = now.Add(pause)
+			if p.next = now.Add(pause); r.Detail == nodeLost {
+				p.next = now
 			}
 		})
 	return again
+}
+
+// QueryPower has a node send a power query in place of an order. The result is OK if the device has responded.
+func (t *Tasks) QueryPower(now time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node, by string, o fencing.Order, then func(time.Time, fencing.Result)) {
+	incarnation := n.Gossip.Incarnation
+	p.query = t.query(now, by, powerQuery(o.Device, o.Target, o.Delay+o.Budget), func(now time.Time, r fencing.Result) {
+		if r.PowerOff() && reportsPower(c, o.Device, o.Target) {
+			n.PoweredOff(now, incarnation)
+		}
+		if r.OK = r.OK || r.PowerOff(); r.OK {
+			p.Answered = now
+		}
+		p.next = now.Add(pollPauseMin)
+		then(now, r)
+	})
 }
 
 // AskPowered queries all devices of a member, trusted or not, and calls on for each that reports power. A member that is recorded as
