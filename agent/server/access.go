@@ -89,22 +89,22 @@ func permit(r *authorizer, e endpoint, q *request) error {
 		if e.right == rightMetrics {
 			return nil
 		}
-		return api.Errorf(api.CodeForbidden, q.what, "the token of user %s is for metrics only", r.who.Name).
+		return q.forbidden("the token of user %s is for metrics only", r.who.Name).
 			WithHint("create a token with another scope on a cluster node: `paceline access token create`")
 	}
 	if none := r.None(); none != "" && e.right != rightOpen {
-		return r.who.withRoleHint(api.Errorf(api.CodeForbidden, q.what, "user %s may not read or change anything: %s", r.who.Name, none))
+		return r.who.withRoleHint(q.forbidden("user %s may not read or change anything: %s", r.who.Name, none))
 	}
 	switch e.right {
 	case rightReadAll, rightMetrics:
 		if r.limited {
-			return api.Errorf(api.CodeForbidden, q.what,
+			return q.forbidden(
 				"user %s does not have full read access, and this response cannot be filtered by permission", r.who.Name).
 				WithHint("this requires a role with read permission for the xpath /cib and no deny rules")
 		}
 	case rightWriteAll, rightLocal:
 		if e.right == rightLocal && r.who.Token != "" {
-			return api.Errorf(api.CodeForbidden, q.what,
+			return q.forbidden(
 				"user %s is using an access token, but this operation is only allowed locally on a cluster node", r.who.Name)
 		}
 		if r.cib == nil {
@@ -114,7 +114,7 @@ func permit(r *authorizer, e endpoint, q *request) error {
 			return forbidden(q, err)
 		}
 		if !e.despiteExceptions && !r.WritesAll(r.cib) {
-			return api.Errorf(api.CodeForbidden, q.what, "user %s does not have full write access, and this operation cannot be limited by permission", r.who.Name).
+			return q.forbidden("user %s does not have full write access, and this operation cannot be limited by permission", r.who.Name).
 				WithHint("this requires write permission for the xpath /cib, and no deny or read rules for anything inside it")
 		}
 	}
@@ -136,7 +136,7 @@ func forbidden(q *request, err error) error {
 		}
 		no = &shown
 	}
-	return q.who.withRoleHint(api.Errorf(api.CodeForbidden, q.what, "%v", no))
+	return q.who.withRoleHint(q.forbidden("%v", no))
 }
 
 // withRoleHint adds to a refusal how the caller gets another role. The roles of a token are fixed when it is created.

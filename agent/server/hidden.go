@@ -33,7 +33,7 @@ func checkFormerlyHidden(q *request, before, after *cib.CIB) error {
 	}
 	if slices.ContainsFunc(access.Hidden(before, after), func(name string) bool { return slices.Contains(names, name) }) ||
 		slices.ContainsFunc(access.Values(before, after), func(value string) bool { return slices.Contains(values, value) }) {
-		return api.Errorf(api.CodeForbidden, q.what, "it would remove something that user %s may not read in earlier revisions", q.may.who.Name).
+		return q.forbidden("it would remove something that user %s may not read in earlier revisions", q.may.who.Name).
 			WithHint("ask an administrator with full read access to make this change")
 	}
 	return nil

@@ -55,7 +55,7 @@ func (s *handler) logs(ctx context.Context, q *request) (any, error) {
 	r := diagnostics.LogRequest{Resource: at.Instance, Agent: own.Agent(at.Primitive), Params: own.Params(at.Primitive), Query: output.Query{Lines: query.Lines}}
 	// The file outlasts reboots and definitions, and may move or be shared, while a node masks only what it has handed out since its boot.
 	if r.Agent.Type == "process" && r.Params["log_file"] != "" && permit(q.may, endpoint{right: rightWriteAll}, q) != nil {
-		return nil, api.Errorf(api.CodeForbidden, q.what, "the log_file of a process can hold secrets that %s does not know, and so cannot mask", at.Node).
+		return nil, q.forbidden("the log_file of a process can hold secrets that %s does not know, and so cannot mask", at.Node).
 			WithHint("this requires full write access; without log_file, paceline masks the output before it stores it")
 	}
 	if node, cursor, _ := strings.Cut(query.Cursor, " "); node == at.Node { // a cursor is valid only on the node that issued it

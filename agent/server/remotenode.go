@@ -108,12 +108,12 @@ func scopeToRemoteNode(q *request, node string, host func() attributeHost) error
 			c.Scope = api.ScopeTransient
 		}
 		if isControlAttribute(c.Name) && (c.Node != node || !strings.HasPrefix(c.Name, "#health")) {
-			return api.Errorf(api.CodeForbidden, q.what, "%s is a remote node and may not change %s, which controls how the cluster treats a node", node, c.Name).
+			return q.forbidden("%s is a remote node and may not change %s, which controls how the cluster treats a node", node, c.Name).
 				WithHint("run the command on a full cluster node")
 		}
 		// The attributes that it may change again are recorded as a list of words: "x rack" would add an operator's rack to it.
 		if c.Value != nil && strings.ContainsFunc(c.Name, unicode.IsSpace) {
-			return api.Errorf(api.CodeForbidden, q.what, "%s is a remote node and may not set %q, because the name contains whitespace", node, c.Name).
+			return q.forbidden("%s is a remote node and may not set %q, because the name contains whitespace", node, c.Name).
 				WithHint("choose a name without whitespace")
 		}
 		var on attributeHost
@@ -121,11 +121,11 @@ func scopeToRemoteNode(q *request, node string, host func() attributeHost) error
 			on = host()
 		}
 		if c.Node != node && c.Node != on.name || c.Scope == api.ScopeOption {
-			return api.Errorf(api.CodeForbidden, q.what, "%s is a remote node and can set only its own attributes", node).
+			return q.forbidden("%s is a remote node and can set only its own attributes", node).
 				WithHint("run the command on a full cluster node")
 		}
 		if c.Node != node && on.reserves(c.Name) {
-			return api.Errorf(api.CodeForbidden, q.what,
+			return q.forbidden(
 				"%s is a container and may not change %s on its host, because it controls a resource outside the bundle", node, c.Name).
 				WithHint("run the command on a full cluster node")
 		}

@@ -37,7 +37,7 @@ func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snaps
 			continue
 		}
 		if hidden != nil && hidden.Names(p.Node) { // the client could neither restart that instance nor wait for it
-			return restartStep{}, api.Errorf(api.CodeForbidden, q.what, "%s runs on a node that user %s may not read", clone.ID, q.may.who.Name).
+			return restartStep{}, q.forbidden("%s runs on a node that user %s may not read", clone.ID, q.may.who.Name).
 				WithHint("a rolling restart needs read permission for the nodes of all instances")
 		}
 		if p.Node == node {

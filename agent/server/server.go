@@ -334,3 +334,7 @@ func (q *request) usageError(format string, args ...any) *api.Error {
 func (q *request) refusal(format string, args ...any) *api.Error {
 	return api.Errorf(api.CodeRefused, q.what, format, args...)
 }
+
+func (q *request) forbidden(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeForbidden, q.what, format, args...)
+}

@@ -20,7 +20,7 @@ type alertsReply struct {
 
 var alertListCommand = command{
 	path: "alert list", short: "list alert recipients and their delivery status", run: runAlertList,
-	flags: []flag{flagJSON}, examples: []string{"paceline alert list"},
+	flags: onlyJSON, examples: []string{"paceline alert list"},
 }
 
 func runAlertList(in *invocation) error {
@@ -46,7 +46,7 @@ var alertTestCommand = command{
 	path: "alert test", short: "send a test notification to the recipients of an alert", run: runAlertTest,
 	long:     "The coordinator sends the notification, as it does for real events. Exits with status 1 if delivery to any recipient fails.",
 	args:     []arg{{name: "ALERT", kind: argObject}},
-	flags:    []flag{flagJSON},
+	flags:    onlyJSON,
 	examples: []string{"paceline alert test ops"},
 }
 

@@ -19,7 +19,7 @@ var auditCommand = command{
 		"recovery before fencing is confirmed, one coordinator per term, order constraints respected, and others. Reports which\n" +
 		"rules were exercised, which cannot be checked on a live cluster, and which nodes could not be read. Other sites are\n" +
 		"asked when they used the tickets they share with this one. Exits with status 1 if a rule was violated.",
-	flags:    []flag{flagJSON},
+	flags:    onlyJSON,
 	examples: []string{"paceline audit", "paceline audit --json | jq .violations"},
 }
 

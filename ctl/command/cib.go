@@ -158,7 +158,7 @@ type shadowEntry struct {
 	Broken   string    `json:"broken,omitempty"`
 }
 
-var cibListCommand = command{path: "cib list", short: "list shadow copies", run: runCIBList, flags: []flag{flagJSON}, examples: []string{"paceline cib list"}}
+var cibListCommand = command{path: "cib list", short: "list shadow copies", run: runCIBList, flags: onlyJSON, examples: []string{"paceline cib list"}}
 
 func runCIBList(in *invocation) error {
 	d, err := in.shadows()
@@ -225,7 +225,7 @@ func (in *invocation) chosenShadow() (string, shadows, *draft.Session, error) {
 
 var cibDiffCommand = command{
 	path: "cib diff", short: "show the changes in a shadow copy", run: runCIBDiff,
-	args: []arg{{name: "NAME", optional: true}}, flags: []flag{flagJSON}, examples: []string{"paceline cib diff winter"},
+	args: []arg{{name: "NAME", optional: true}}, flags: onlyJSON, examples: []string{"paceline cib diff winter"},
 }
 
 func runCIBDiff(in *invocation) error {

@@ -119,7 +119,7 @@ var clusterRenewKeyCommand = command{
 	path: "cluster renew-key", short: "fetch the current cluster key for a node that missed a key rotation", run: runRenewKey,
 	long:     "Create the token with `paceline cluster token` on another cluster node. Use '-' to read it from standard input.",
 	args:     []arg{{name: "TOKEN"}},
-	flags:    []flag{flagJSON},
+	flags:    onlyJSON,
 	examples: []string{"ssh node1 paceline cluster token | paceline cluster renew-key -"},
 }
 
@@ -187,14 +187,14 @@ var clusterLeaveCommand = command{
 	path: "cluster leave", short: "permanently remove a node from the cluster", run: runLeave,
 	long: "Without NODE, this node leaves: its resources move away, it gives up its vote, and it discards its cluster state. With\n" +
 		"NODE, removes another node, which must not be online.",
-	args: []arg{{name: "NODE", kind: argNode, optional: true}}, flags: []flag{flagDryRun, flagYes, flagJSON},
+	args: []arg{optionalNodeArg}, flags: []flag{flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline cluster leave", "paceline cluster leave node3"},
 }
 
 var clusterRemoveCommand = command{
 	path: "cluster remove", short: "remove an offline node from the cluster (same as 'cluster leave NODE')", run: runLeave,
 	long: "To remove an online node, run 'cluster leave' on that node. Its resources move away first.",
-	args: []arg{{name: "NODE", kind: argNode}}, flags: []flag{flagDryRun, flagYes, flagJSON},
+	args: []arg{nodeArg}, flags: []flag{flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline cluster remove node3"},
 }
 
@@ -222,14 +222,14 @@ func runForceQuorum(in *invocation) error {
 
 var clusterStatusCommand = command{
 	path: "cluster status", short: "show cluster membership, votes and connections", run: runClusterStatus,
-	flags: []flag{flagJSON}, examples: []string{"paceline cluster status"},
+	flags: onlyJSON, examples: []string{"paceline cluster status"},
 }
 
 var corosyncStatusCommand = command{
 	path: "corosync status", short: "show cluster membership, votes and connections (same as 'cluster status')", run: runClusterStatus,
 	long:  "paceline does not use corosync: membership and quorum are built into the daemon.",
 	args:  []arg{{name: "TOPIC", kind: argChoice, values: []string{"ring", "quorum", "qdevice", "qnetd", "cpg"}, optional: true}},
-	flags: []flag{flagJSON}, examples: []string{"paceline corosync status"},
+	flags: onlyJSON, examples: []string{"paceline corosync status"},
 }
 
 func runClusterStatus(in *invocation) error {

@@ -25,7 +25,7 @@ var clusterBackupCommand = command{
 		"key and paceline.json. It lacks access tokens, site membership and the files of remote nodes. It is encrypted with a\n" +
 		"passphrase of at least 12 characters, from standard input or a prompt. The passphrase is stored nowhere, and the\n" +
 		"backup cannot be restored without it. FILE must not exist, and gets mode 0600. Run the command on a cluster node.",
-	args:     []arg{{name: "FILE", kind: argFile}},
+	args:     []arg{fileArg},
 	examples: []string{"paceline cluster backup shop.backup", "paceline cluster backup shop.backup < passphrase.txt"},
 }
 
@@ -34,7 +34,7 @@ var clusterRestoreCommand = command{
 	long: "Restores the secrets, then the files of each node that has the same name as in the backup, then the configuration.\n" +
 		"Services start immediately. Existing secrets and files are kept. A cluster that already has resources needs --yes,\n" +
 		"because its configuration is replaced. The passphrase is read from standard input or a prompt.",
-	args: []arg{{name: "FILE", kind: argFile}}, flags: []flag{flagWaiting, flagDryRun, {name: "yes", alias: "y", usage: "replace the configuration even if it has resources"}, flagMessage, flagReplaceState},
+	args: []arg{fileArg}, flags: []flag{flagWaiting, flagDryRun, {name: "yes", alias: "y", usage: "replace the configuration even if it has resources"}, flagMessage, flagReplaceState},
 	examples: []string{"paceline cluster restore shop.backup --dry-run", "paceline cluster restore shop.backup --wait"},
 }
 

@@ -40,6 +40,19 @@ type arg struct {
 	values   []string // with argChoice: the words that may stand here; the command itself refuses others
 }
 
+// Arguments and flags that many commands have.
+var (
+	resourceArg         = arg{name: "RESOURCE", kind: argResource}
+	optionalResourceArg = arg{name: "RESOURCE", kind: argResource, optional: true}
+	resourcesArg        = arg{name: "RESOURCE", kind: argResource, repeat: true}
+	nodeArg             = arg{name: "NODE", kind: argNode}
+	optionalNodeArg     = arg{name: "NODE", kind: argNode, optional: true}
+	anyNodesArg         = arg{name: "NODE", kind: argNode, optional: true, repeat: true}
+	fileArg             = arg{name: "FILE", kind: argFile}
+	optionalFileArg     = arg{name: "FILE", kind: argFile, optional: true}
+	onlyJSON            = []flag{flagJSON}
+)
+
 // argKind says what an argument names, for completion.
 type argKind int
 

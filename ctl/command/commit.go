@@ -151,7 +151,7 @@ var configureApplyCommand = command{
 		"With --dry-run, exit status 2 means that changes are pending. With --base, the file is treated as an edited copy of that\n" +
 		"revision, and changes committed by others since then are kept. On a conflict, both versions are shown and nothing is\n" +
 		"committed.",
-	args: []arg{{name: "FILE", kind: argFile}}, flags: append([]flag{{name: "base", kind: flagNumber, usage: "`REVISION` that the file is based on"}, flagReplaceState}, writes...),
+	args: []arg{fileArg}, flags: append([]flag{{name: "base", kind: flagNumber, usage: "`REVISION` that the file is based on"}, flagReplaceState}, writes...),
 	examples: []string{"paceline configure apply cluster.crm --dry-run", "paceline configure apply cluster.crm -m 'from the repository' --wait"},
 }
 
@@ -296,7 +296,7 @@ type blamed struct {
 var configureBlameCommand = command{
 	path: "configure blame", short: "show who changed an object, when and why", run: runBlame,
 	long: "Lists the commits that changed the object, newest first, with the changes that each one made.",
-	args: []arg{{name: "OBJECT", kind: argObject}}, flags: []flag{flagJSON},
+	args: []arg{{name: "OBJECT", kind: argObject}}, flags: onlyJSON,
 	examples: []string{"paceline configure blame web"},
 }
 
@@ -334,7 +334,7 @@ var configureDiffCommand = command{
 	path: "configure diff", short: "show configuration differences, object by object", run: runDiff,
 	long: "In the shell or a shadow copy, shows the uncommitted changes. With FILE, shows what applying the file would change. With\n" +
 		"--from and --to, shows the changes between two revisions.",
-	args: []arg{{name: "FILE", kind: argFile, optional: true}},
+	args: []arg{optionalFileArg},
 	flags: []flag{
 		{name: "from", kind: flagNumber, def: "the current revision", usage: "the earlier `REVISION`"},
 		{name: "to", kind: flagNumber, def: "the current revision", usage: "the later `REVISION`"},

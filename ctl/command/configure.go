@@ -20,7 +20,7 @@ var configureLoadCommand = command{
 	long: "The file can be in the crm language, or a CIB in XML or JSON; the format is detected automatically. 'update' (the\n" +
 		"default) adds new objects and replaces those with the same ID. 'replace' makes the configuration match the file exactly,\n" +
 		"but never removes a cluster node; 'push' is an alias for it. The change is atomic: a file with an error changes nothing.",
-	args: []arg{{name: "METHOD", kind: argChoice, values: []string{"update", "replace", "push"}, optional: true}, {name: "FILE", kind: argFile}}, flags: writes,
+	args: []arg{{name: "METHOD", kind: argChoice, values: []string{"update", "replace", "push"}, optional: true}, fileArg}, flags: writes,
 	examples: []string{
 		"paceline configure load update web.crm", "paceline configure load replace cib.xml --dry-run",
 		"echo 'property maintenance-mode=true' | paceline configure load update -",

@@ -146,7 +146,7 @@ func (in *invocation) files() []string {
 var configureLintCommand = command{
 	path: "configure lint", short: "check configuration files offline", run: runLint,
 	long: "Reports errors by line and column, and warns about questionable settings. Exits with status 1 on errors, but not on warnings.",
-	args: []arg{{name: "FILE", kind: argFile, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: []arg{{name: "FILE", kind: argFile, optional: true, repeat: true}}, flags: onlyJSON,
 	examples: []string{"paceline configure lint web.crm"},
 }
 

@@ -96,7 +96,7 @@ func writeCheckup(w io.Writer, paint render.Painter, checks []api.Check, found i
 var healthCommand = command{
 	path: "health", short: "check whether this node's daemon is healthy", run: runHealth,
 	long:  "A fast, local check for health probes: it does not contact other nodes. Exits with status 1 if the daemon is unhealthy.\nUse 'doctor' to check the whole cluster.",
-	flags: []flag{flagJSON}, examples: []string{"paceline health"},
+	flags: onlyJSON, examples: []string{"paceline health"},
 }
 
 // runHealth says whether this node's daemon does its work, for probes that run often: it asks nobody else.

@@ -13,8 +13,8 @@ var explainCommand = command{
 	long: "For a resource, lists the reasons for and against running on each node, the constraint, failure or fencing operation\n" +
 		"responsible and since when, and the commands that would change the outcome. For a node, shows its state, the cause and\n" +
 		"the consequences.",
-	args:     []arg{{name: "RESOURCE", kind: argResource}, {name: "NODE", kind: argNode, optional: true}},
-	flags:    []flag{flagJSON},
+	args:     []arg{resourceArg, optionalNodeArg},
+	flags:    onlyJSON,
 	examples: []string{"paceline explain web", "paceline explain web node2", "paceline explain node2"},
 }
 

@@ -10,7 +10,7 @@ var fenceTestCommand = command{
 		"responds, knows the node and reports its power state correctly. With SBD, the node is asked to answer a test message.\n" +
 		"With --for-real the node is fenced as if it had failed, and its resources fail over. Both kinds of test are recorded in\n" +
 		"the cluster history: `status` shows the age of the last test, and `doctor` warns when one is due.",
-	args: []arg{{name: "NODE", kind: argNode}},
+	args: []arg{nodeArg},
 	flags: []flag{
 		{name: "for-real", usage: "actually fence the node (cuts its power)"},
 		flagWaiting, flagDryRun, flagYes, flagJSON,

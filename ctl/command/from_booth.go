@@ -9,7 +9,7 @@ import (
 var siteFromBoothCommand = command{
 	path: "site from-booth", short: "convert a booth.conf into commands that create its sites and tickets", run: runSiteFromBooth,
 	long:     "Does not need or change a cluster. Unsupported settings are reported on standard error. Use '-' to read standard input.",
-	args:     []arg{{name: "FILE", kind: argFile}},
+	args:     []arg{fileArg},
 	examples: []string{"paceline site from-booth /etc/booth/booth.conf"},
 }
 

@@ -13,7 +13,7 @@ var nodeClearstateCommand = command{
 	path: "node clearstate", short: "confirm that a node is powered off, so that its resources can be recovered", run: runClearState,
 	long: "The crm shell's name for 'node fence --confirmed'. If the node is still running, services run twice and data is lost, so\n" +
 		"the command asks for confirmation unless you pass --yes.",
-	args: []arg{{name: "NODE", kind: argNode}}, flags: []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
+	args: []arg{nodeArg}, flags: []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline node clearstate node3"},
 }
 
@@ -32,7 +32,7 @@ func runClearState(in *invocation) error {
 
 var nodeDeleteCommand = command{
 	path: "node delete", aliases: []string{"remove"}, short: "remove an offline node from the cluster", run: runNodeDelete,
-	args: []arg{{name: "NODE", kind: argNode}}, flags: []flag{flagDryRun, flagYes, flagJSON},
+	args: []arg{nodeArg}, flags: []flag{flagDryRun, flagYes, flagJSON},
 	examples: []string{"paceline node delete node3"},
 }
 
@@ -60,7 +60,7 @@ func (in *invocation) leaveCluster(done string) error {
 }
 
 var nodeListCommand = command{
-	path: "node list", short: "list node names", run: runNodeList, flags: []flag{flagJSON},
+	path: "node list", short: "list node names", run: runNodeList, flags: onlyJSON,
 	examples: []string{"paceline node list"},
 }
 
@@ -80,7 +80,7 @@ func runNodeList(in *invocation) error {
 
 var nodeServerCommand = command{
 	path: "node server", short: "show node addresses", run: runNodeServer,
-	args: []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: []arg{anyNodesArg}, flags: onlyJSON,
 	examples: []string{"paceline node server"},
 }
 

@@ -14,7 +14,7 @@ import (
 func nodeCommand(mode, short, long string) command {
 	return command{
 		path: "node " + mode, short: short, run: runNodeMode(mode), long: long,
-		args:     []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}},
+		args:     []arg{anyNodesArg},
 		flags:    append([]flag{{name: "all", usage: "apply to all nodes"}}, writes...),
 		examples: []string{"paceline node " + mode + " node2 --wait"},
 	}
@@ -43,7 +43,7 @@ var nodeFenceCommand = command{
 	path: "node fence", short: "fence a node, or confirm that it is powered off", run: runFence,
 	long: "Returns when the fence devices have confirmed the action. With --confirmed, no device is used: you confirm that the node\n" +
 		"is powered off, and recovery of its resources begins. If it is still running, data may be lost.",
-	args: []arg{{name: "NODE", kind: argNode}},
+	args: []arg{nodeArg},
 	flags: []flag{
 		{name: "confirmed", usage: "confirm that you have verified that the node is powered off"},
 		{name: "action", kind: flagText, def: "the cluster's fencing-action", usage: "fencing `ACTION`: off, reboot or on"},
@@ -118,7 +118,7 @@ type nodeDetail struct {
 
 var nodeShowCommand = command{
 	path: "node show", aliases: []string{"status"}, short: "show nodes and their attributes", run: runNodeShow,
-	args: []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: []arg{anyNodesArg}, flags: onlyJSON,
 	examples: []string{"paceline node show", "paceline node show node2 --json"},
 }
 

@@ -30,7 +30,7 @@ var patchFlags = []flag{
 var nodePatchCommand = command{
 	path: "node patch", short: "drain a node, wait for its reboot or run a command, and return it to service", run: runPatch,
 	long: "The same as 'cluster patch' for one node. Continue an interrupted run with `paceline cluster patch --resume`.",
-	args: []arg{{name: "NODE", kind: argNode}}, flags: patchFlags,
+	args: []arg{nodeArg}, flags: patchFlags,
 	examples: []string{"paceline node patch node2", "paceline node patch node2 --exec 'ssh $PACELINE_NODE apt-get -y upgrade'"},
 }
 
@@ -42,7 +42,7 @@ var clusterPatchCommand = command{
 		"The run stops at the first failure, fencing or timeout. Its progress is stored in the cluster, so --resume continues it\n" +
 		"from any node. Only one run can exist at a time. The command is not stored, and runs with your own rights. With\n" +
 		"--reboot, its exit status 255 (ssh lost the connection) is not a failure, if the node goes down within a minute.",
-	args: []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}},
+	args: []arg{anyNodesArg},
 	flags: append([]flag{
 		{name: "resume", usage: "continue the unfinished run; pass the same --exec again"},
 		{name: "abort", usage: "end the unfinished run; a drained node remains in standby"},

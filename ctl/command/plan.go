@@ -38,7 +38,7 @@ var configurePlanCommand = command{
 		"downtime of each resource. Expected downtime is based on past operation times, and maximum downtime on the timeouts.\n" +
 		"Plans for the shell session, a shadow copy, or FILE as the desired state; with none of these, shows the actions already\n" +
 		"pending. Exit status 2 means that changes are pending.",
-	args: []arg{{name: "FILE", kind: argFile, optional: true}}, flags: []flag{flagJSON},
+	args: []arg{optionalFileArg}, flags: onlyJSON,
 	examples: []string{"paceline configure plan web.crm"},
 }
 

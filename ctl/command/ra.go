@@ -26,7 +26,7 @@ func agentName(name string) (class, provider, kind string) {
 }
 
 var raClassesCommand = command{
-	path: "ra classes", short: "list agent classes and OCF providers", run: runClasses, flags: []flag{flagJSON},
+	path: "ra classes", short: "list agent classes and OCF providers", run: runClasses, flags: onlyJSON,
 	examples: []string{"paceline ra classes"},
 }
 
@@ -73,7 +73,7 @@ func runClasses(in *invocation) error {
 var raListCommand = command{
 	path: "ra list", short: "list the agents of a class or provider", run: runAgents,
 	args:  []arg{{name: "CLASS", kind: argClass}, {name: "PROVIDER", optional: true}},
-	flags: []flag{flagJSON}, examples: []string{"paceline ra list ocf heartbeat", "paceline ra list stonith"},
+	flags: onlyJSON, examples: []string{"paceline ra list ocf heartbeat", "paceline ra list stonith"},
 }
 
 func runAgents(in *invocation) error {
@@ -117,7 +117,7 @@ func runAgents(in *invocation) error {
 var raProvidersCommand = command{
 	path: "ra providers", short: "list the providers of an agent type", run: runProviders,
 	args:  []arg{{name: "TYPE"}, {name: "CLASS", kind: argClass, optional: true}},
-	flags: []flag{flagJSON}, examples: []string{"paceline ra providers Dummy"},
+	flags: onlyJSON, examples: []string{"paceline ra providers Dummy"},
 }
 
 func runProviders(in *invocation) error {
@@ -153,7 +153,7 @@ func runProviders(in *invocation) error {
 var raInfoCommand = command{
 	path: "ra info", aliases: []string{"meta"}, short: "show an agent's description, parameters and recommended timeouts", run: runAgentInfo,
 	long: "The agent name can be abbreviated: IPaddr2, heartbeat:IPaddr2, stonith:fence_ipmilan. Required parameters are listed\nfirst and marked with *.",
-	args: []arg{{name: "AGENT", kind: argAgent}}, flags: []flag{flagJSON},
+	args: []arg{{name: "AGENT", kind: argAgent}}, flags: onlyJSON,
 	examples: []string{"paceline ra info IPaddr2", "paceline ra info stonith:fence_ipmilan"},
 }
 
@@ -231,7 +231,7 @@ func rank(p api.AgentParameter) int {
 var raValidateCommand = command{
 	path: "ra validate", short: "validate parameters for an agent", run: runAgentValidate,
 	long: "Checks names, required parameters, numbers, booleans and allowed values against the agent's metadata. Does not run the agent.",
-	args: []arg{{name: "AGENT", kind: argAgent}, {name: "NAME=VALUE", optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: []arg{{name: "AGENT", kind: argAgent}, {name: "NAME=VALUE", optional: true, repeat: true}}, flags: onlyJSON,
 	examples: []string{"paceline ra validate IPaddr2 ip=10.0.0.100 cidr_netmask=24"},
 }
 

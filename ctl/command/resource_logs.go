@@ -13,7 +13,7 @@ var resourceLogsCommand = command{
 	long: "Prints the journal of a systemd unit, the output of an ocf:paceline:process resource, or the log of an\n" +
 		"ocf:paceline:postgres server, with secrets masked. It reads from the node where the resource runs, or else where it last\n" +
 		"failed or ran. With --follow and without --node, it follows the resource to other nodes. Requires full read access.",
-	args: []arg{{name: "RESOURCE", kind: argResource}},
+	args: []arg{resourceArg},
 	flags: []flag{
 		{name: "follow", alias: "f", usage: "keep printing new lines until interrupted; with --json, one object per line"},
 		{name: "node", kind: flagText, usage: "read the log on `NODE`"},

@@ -106,7 +106,7 @@ func runBan(in *invocation) error {
 
 var resourceMaintenanceCommand = command{
 	path: "resource maintenance", short: "put a resource in maintenance mode: no monitoring or recovery", run: runMaintenance,
-	args:     []arg{{name: "RESOURCE", kind: argResource}, {name: "STATE", kind: argChoice, values: []string{"on", "off"}, optional: true}},
+	args:     []arg{resourceArg, {name: "STATE", kind: argChoice, values: []string{"on", "off"}, optional: true}},
 	flags:    writes,
 	examples: []string{"paceline resource maintenance web", "paceline resource maintenance web off"},
 }
@@ -146,14 +146,14 @@ func (in *invocation) maintain(id string, off bool) error {
 var maintenanceOnCommand = command{
 	path: "maintenance on", short: "put a resource or the whole cluster in maintenance mode", run: runMaintenanceAll("on"),
 	long:     "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
-	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}},
+	args:     []arg{optionalResourceArg},
 	flags:    append([]flag{{name: "network", usage: "also suspend self-fencing, and wait until a network outage resets no node"}}, writes...),
 	examples: []string{"paceline maintenance on", "paceline maintenance on --network", "paceline maintenance on web"},
 }
 
 var maintenanceOffCommand = command{
 	path: "maintenance off", short: "end maintenance mode for a resource or the whole cluster", run: runMaintenanceAll("off"),
-	args: []arg{{name: "RESOURCE", kind: argResource, optional: true}}, flags: writes,
+	args: []arg{optionalResourceArg}, flags: writes,
 	examples: []string{"paceline maintenance off"},
 }
 
@@ -220,7 +220,7 @@ func runRefresh(in *invocation) error { return in.reprobe(in.api.Refresh) }
 
 var resourceConstraintsCommand = command{
 	path: "resource constraints", short: "print the constraints that apply to a resource", run: runConstraints,
-	args: []arg{{name: "RESOURCE", kind: argResource}}, flags: []flag{flagJSON},
+	args: []arg{resourceArg}, flags: onlyJSON,
 	examples: []string{"paceline resource constraints web"},
 }
 
@@ -305,7 +305,7 @@ func namedBy(k *cib.Constraint) []string {
 
 var resourceListCommand = command{
 	path: "resource list", aliases: []string{"show", "status"}, short: "list resources and where they run", run: runResourceList,
-	args: anyResources, flags: []flag{flagJSON},
+	args: anyResources, flags: onlyJSON,
 	examples: []string{"paceline resource status", "paceline resource list web --json"},
 }
 

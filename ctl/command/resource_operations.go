@@ -79,8 +79,8 @@ func opStatus(number string) string {
 
 var resourceOperationsCommand = command{
 	path: "resource operations", short: "show the last known results of operations", run: runOperations,
-	args:     []arg{{name: "RESOURCE", kind: argResource, optional: true}, {name: "NODE", kind: argNode, optional: true}},
-	flags:    []flag{flagJSON},
+	args:     []arg{optionalResourceArg, optionalNodeArg},
+	flags:    onlyJSON,
 	examples: []string{"paceline resource operations", "paceline resource operations web node2"},
 }
 
@@ -209,8 +209,8 @@ func failcountsOf(c *cib.CIB, resources []string, node string) []failcount {
 var resourceFailcountCommand = command{
 	path: "resource failcount", short: "show, set or delete the fail counts of a resource", run: runFailcount,
 	long: "Usage: failcount RESOURCE show [NODE], set NODE VALUE [OPERATION [INTERVAL]], or delete [NODE [OPERATION]].",
-	args: []arg{{name: "RESOURCE", kind: argResource}, {name: "ACTION", kind: argChoice, values: []string{"show", "set", "delete"}, optional: true},
-		{name: "NODE", kind: argNode, optional: true}, {name: "VALUE", optional: true}, {name: "OPERATION", optional: true}, {name: "INTERVAL", optional: true}},
+	args: []arg{resourceArg, {name: "ACTION", kind: argChoice, values: []string{"show", "set", "delete"}, optional: true},
+		optionalNodeArg, {name: "VALUE", optional: true}, {name: "OPERATION", optional: true}, {name: "INTERVAL", optional: true}},
 	flags:    writes,
 	examples: []string{"paceline resource failcount web show node2", "paceline resource failcount web delete node2", "paceline resource failcount web set node2 3"},
 }

@@ -14,7 +14,7 @@ import (
 var resourceScoresCommand = command{
 	path: "resource scores", short: "show the placement scores of resources on each node", run: runScores,
 	long: "Use 'explain' to see the reasons behind the scores.",
-	args: anyResources, flags: []flag{flagJSON},
+	args: anyResources, flags: onlyJSON,
 	examples: []string{"paceline resource scores web"},
 }
 

@@ -19,14 +19,14 @@ func (in *invocation) resourceRequest(yes bool) api.ResourceRequest {
 
 var resourceClearCommand = command{
 	path: "resource clear", aliases: []string{"unmove", "unmigrate", "unban"}, short: "remove the constraints created by move and ban",
-	run: runResource("clear"), args: []arg{{name: "RESOURCE", kind: argResource, repeat: true}}, flags: writes,
+	run: runResource("clear"), args: []arg{resourcesArg}, flags: writes,
 	examples: []string{"paceline resource clear web"},
 }
 
 func resourceCommand(verb, short, long string) command {
 	return command{
 		path: "resource " + verb, short: short, long: long, run: runResource(verb),
-		args: []arg{{name: "RESOURCE", kind: argResource, repeat: true}}, flags: writes,
+		args: []arg{resourcesArg}, flags: writes,
 		examples: []string{"paceline resource " + verb + " web"},
 	}
 }
@@ -201,8 +201,8 @@ func runMove(in *invocation) error {
 // The arguments of move and ban, and those of cleanup and refresh.
 var (
 	forceArg      = arg{name: "force", kind: argChoice, values: []string{"force"}, optional: true}
-	placementArgs = []arg{{name: "RESOURCE", kind: argResource}, {name: "NODE", kind: argNode, optional: true}, {name: "LIFETIME", optional: true}, forceArg}
-	reprobeArgs   = []arg{{name: "RESOURCE", kind: argResource, optional: true}, {name: "NODE", kind: argNode, optional: true}, forceArg}
+	placementArgs = []arg{resourceArg, optionalNodeArg, {name: "LIFETIME", optional: true}, forceArg}
+	reprobeArgs   = []arg{optionalResourceArg, optionalNodeArg, forceArg}
 )
 
 var resourceCleanupCommand = command{
@@ -244,7 +244,7 @@ type location struct {
 
 var resourceLocateCommand = command{
 	path: "resource locate", short: "show where resources are running", run: runLocate,
-	args: anyResources, flags: []flag{flagJSON},
+	args: anyResources, flags: onlyJSON,
 	examples: []string{"paceline resource locate web"},
 }
 

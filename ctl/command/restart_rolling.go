@@ -16,7 +16,7 @@ var resourceRestartCommand = command{
 	long: "Returns when the resource is running again. Resources that depend on it also restart.\n" +
 		"With --rolling, the instances of a clone restart one at a time, each after the previous one is back. The primary\n" +
 		"restarts in place and last, or first if its pending settings require that. The restart stops at the first failure.",
-	args:     []arg{{name: "RESOURCE", kind: argResource, repeat: true}},
+	args:     []arg{resourcesArg},
 	flags:    append([]flag{{name: "rolling", usage: "restart the instances of a clone one at a time"}}, writes...),
 	examples: []string{"paceline resource restart web"},
 }

@@ -23,7 +23,7 @@ var resourceRestoreCommand = command{
 	long: "Run this as root on the node that will become the primary. It stops the database, renames this node's data directory to\n" +
 		"DATADIR.before-restore-TIME, restores the backup, recovers it and starts the database. The other nodes discard their\n" +
 		"later writes and follow the new primary.",
-	args: []arg{{name: "RESOURCE", kind: argResource}},
+	args: []arg{resourceArg},
 	flags: []flag{
 		{name: "pgbackrest", kind: flagText, usage: "restore this pgBackRest `STANZA`"},
 		{name: "base-backup", kind: flagText, usage: "restore the `DIRECTORY` that pg_basebackup wrote, in plain or tar format"},

@@ -27,7 +27,7 @@ var secretCommands = []command{
 		examples: []string{"paceline secret set ipmi", "paceline secret set tsig < tsig.key"},
 	},
 	{
-		path: "secret list", short: "list the secrets and what uses them", run: runSecretList, flags: []flag{flagJSON},
+		path: "secret list", short: "list the secrets and what uses them", run: runSecretList, flags: onlyJSON,
 		examples: []string{"paceline secret list"},
 	},
 	{

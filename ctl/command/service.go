@@ -39,7 +39,7 @@ func serviceCommand(verb, short, long string) command {
 	c := command{
 		path: "cluster " + verb, short: short, run: runService(verb),
 		long: strings.TrimSpace(long + "\nRuns systemctl " + verb + " pacelined. If NODE is given, it must be this node."),
-		args: []arg{{name: "NODE", kind: argNode, optional: true, repeat: true}}, examples: []string{"paceline cluster " + verb},
+		args: []arg{anyNodesArg}, examples: []string{"paceline cluster " + verb},
 	}
 	switch verb {
 	case "start", "restart":
@@ -176,7 +176,7 @@ func (in *invocation) awaitMember(verb string, reply *serviceReply) error {
 
 var clusterWaitForStartupCommand = command{
 	path: "cluster wait_for_startup", aliases: []string{"wait-for-startup"}, short: "wait until this node has joined the cluster and the cluster has settled", run: runWaitForStartup,
-	args: []arg{{name: "SECONDS", optional: true}}, flags: []flag{flagJSON}, examples: []string{"paceline cluster wait_for_startup 60"},
+	args: []arg{{name: "SECONDS", optional: true}}, flags: onlyJSON, examples: []string{"paceline cluster wait_for_startup 60"},
 }
 
 // runWaitForStartup waits for this node, SECONDS long or as long as waits are by themselves.

@@ -16,12 +16,12 @@ var serviceArg = []arg{{name: "SERVICE", kind: argResource}}
 
 var (
 	serviceListCommand = command{
-		path: "service list", short: "list the services, their health and their nodes", run: runServices, flags: []flag{flagJSON},
+		path: "service list", short: "list the services, their health and their nodes", run: runServices, flags: onlyJSON,
 		long: "A service is a top-level resource other than a fence device.", examples: []string{"paceline service list"},
 	}
 	serviceShowCommand = command{
 		path: "service show", short: "show the health and the configuration of a service", run: runServices,
-		args: serviceArg, flags: []flag{flagJSON}, examples: []string{"paceline service show web"},
+		args: serviceArg, flags: onlyJSON, examples: []string{"paceline service show web"},
 	}
 	serviceSetCommand = command{
 		path: templates.Settings.Command, short: "change the virtual IP or the health check of a service", run: runServiceSet,

@@ -13,7 +13,7 @@ import (
 var siteStatusCommand = command{
 	path: "site status", short: "show sites, their connectivity and ticket ownership", run: runSiteStatus,
 	long:  "Also works on an arbitrator, which does not report connectivity to the others.",
-	flags: []flag{flagJSON}, examples: []string{"paceline site status"},
+	flags: onlyJSON, examples: []string{"paceline site status"},
 }
 
 func runSiteStatus(in *invocation) error {
@@ -178,7 +178,7 @@ func runSiteLeave(in *invocation) error {
 var siteRemoveCommand = command{
 	path: "site remove", short: "remove a permanently lost site or arbitrator", run: runSiteRemove,
 	long: "All remaining sites and arbitrators must be reachable. A site that still holds a ticket cannot be removed until an\noperator grants the ticket elsewhere.",
-	args: []arg{{name: "SITE"}}, flags: []flag{flagJSON}, examples: []string{"paceline site remove west"},
+	args: []arg{{name: "SITE"}}, flags: onlyJSON, examples: []string{"paceline site remove west"},
 }
 
 func runSiteRemove(in *invocation) error {

@@ -52,7 +52,7 @@ func ticketsOf(c *cib.CIB) []ticketView {
 
 var ticketShowCommand = command{
 	path: "ticket show", aliases: []string{"list"}, short: "show the tickets of this site", run: runTicketShow,
-	args: []arg{{name: "TICKET", kind: argTicket, optional: true, repeat: true}}, flags: []flag{flagJSON},
+	args: []arg{{name: "TICKET", kind: argTicket, optional: true, repeat: true}}, flags: onlyJSON,
 	examples: []string{"paceline ticket show"},
 }
 
@@ -165,7 +165,7 @@ var ticketMoveCommand = command{
 	path: "ticket move", short: "move a ticket from this site to another (site switchover)", run: runTicketMove,
 	long: "Dependent resources stop at this site before they start at the other, so there is some downtime but they are never\n" +
 		"active at both. Only for tickets granted with --auto. Run the command at the site that holds the ticket.",
-	args: []arg{{name: "TICKET", kind: argTicket}, {name: "SITE"}}, flags: []flag{flagJSON},
+	args: []arg{{name: "TICKET", kind: argTicket}, {name: "SITE"}}, flags: onlyJSON,
 	examples: []string{"paceline ticket move shop west"},
 }
 

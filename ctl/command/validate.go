@@ -35,7 +35,7 @@ func (in *invocation) primitiveNamed(what, id string) (*cib.Configuration, *cib.
 var configureValidateAllCommand = command{
 	path: "configure validate-all", short: "validate the parameters of a primitive against its agent's metadata", run: runValidateAll,
 	long: "Like 'configure verify' for one primitive: checks names, required parameters, numbers, allowed values and timeouts. Does\nnot run the agent; use 'rsctest' for that.",
-	args: []arg{{name: "PRIMITIVE", kind: argResource}}, flags: []flag{flagJSON},
+	args: []arg{{name: "PRIMITIVE", kind: argResource}}, flags: onlyJSON,
 	examples: []string{"paceline configure validate-all web"},
 }
 

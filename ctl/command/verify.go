@@ -21,13 +21,13 @@ import (
 var configureVerifyCommand = command{
 	path: "configure verify", short: "check the configuration", run: runVerify,
 	long: "Checks structure, references, names and fencing, and checks parameters and timeouts against the agents on this node.\nExits with status 1 on errors, but not on warnings.",
-	args: []arg{{name: "FILE", kind: argFile, optional: true}}, flags: []flag{flagJSON},
+	args: []arg{optionalFileArg}, flags: onlyJSON,
 	examples: []string{"paceline configure verify", "paceline configure verify web.crm"},
 }
 
 var verifyCommand = command{
 	path: "verify", short: "check the configuration (same as 'configure verify')", run: runVerify,
-	args: []arg{{name: "FILE", kind: argFile, optional: true}}, flags: []flag{flagJSON, flagShadow},
+	args: []arg{optionalFileArg}, flags: []flag{flagJSON, flagShadow},
 	examples: []string{"paceline verify"},
 }
 

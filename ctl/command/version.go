@@ -11,7 +11,7 @@ import (
 var Version = "devel"
 
 var versionCommand = command{
-	path: "version", short: "print the version", run: runVersion, flags: []flag{flagJSON},
+	path: "version", short: "print the version", run: runVersion, flags: onlyJSON,
 }
 
 func runVersion(in *invocation) error {
