@@ -106,6 +106,8 @@ func (r *Rehearsal) answered(res Result) {
 	case !res.OK && !res.PowerOff():
 		r.failed(res.Detail)
 		return
+	case !r.up && NativeBMC(c.dev.Agent):
+		r.notes = append(r.notes, c.dev.ID+": the node is not online, so this test does not show that the address is right")
 	}
 	if c.action == Status {
 		r.good = append(r.good, c.dev.ID)
