@@ -120,7 +120,7 @@ func (s *handler) restoreFiles(ctx context.Context, q *request) (any, error) {
 	}
 	node := q.PathValue("node")
 	if !isAlive(live, node) {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "it is offline, or not a member of this cluster")
+		return nil, q.notFound("it is offline, or not a member of this cluster")
 	}
 	reply, err := s.Files.RestoreFiles(ctx, node, r.Files)
 	q.objects = append(q.objects, reply.Written...)

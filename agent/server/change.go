@@ -275,7 +275,7 @@ func (s *handler) settle(ctx context.Context, reply *api.ChangeReply, e edit) (*
 func outcomeOf(q *request, before *cib.CIB, change cib.Change, live status.Live) (*cib.CIB, []api.Problem, error) {
 	next, err := cib.Apply(before, change)
 	if err != nil {
-		return nil, nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
+		return nil, nil, q.invalid("%v", err)
 	}
 	if err := mayWrite(q, before, next); err != nil {
 		return nil, nil, err

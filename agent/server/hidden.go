@@ -3,7 +3,6 @@ package server
 import (
 	"slices"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/access"
 )
@@ -14,7 +13,7 @@ func (e *edit) restoreHidden(q *request, c *cib.CIB) error {
 		return nil
 	}
 	if _, err := cib.Apply(c, e.change); err != nil { // a malformed one, with a null for an object
-		return api.Errorf(api.CodeInvalid, q.what, "%v", err)
+		return q.invalid("%v", err)
 	}
 	whole, err := q.may.Restore(c, e.change.Configure.Configuration)
 	if err != nil {

@@ -19,7 +19,7 @@ func checkText(q *request, texts ...string) error {
 }
 
 func invalidTextError(q *request, text string) error {
-	return api.Errorf(api.CodeInvalid, q.what, "%.80q contains a character that is not allowed in XML", text).
+	return q.invalid("%.80q contains a character that is not allowed in XML", text).
 		WithHint("remove it and repeat the command; color codes in the output of a program are a common cause")
 }
 
@@ -36,7 +36,7 @@ func checkInput(q *request, before, after *cib.CIB, change cib.Change) error {
 		return err
 	}
 	if size := storedSize(after); size > api.ConfigurationMax && size > storedSize(before) {
-		return api.Errorf(api.CodeInvalid, q.what, "the configuration would have %d KiB, and the limit is %d KiB", size>>10, api.ConfigurationMax>>10).
+		return q.invalid("the configuration would have %d KiB, and the limit is %d KiB", size>>10, api.ConfigurationMax>>10).
 			WithHint("delete objects or attributes that are no longer needed")
 	}
 	return nil

@@ -30,7 +30,7 @@ func (s *handler) findJob(ctx context.Context, q *request) (*api.JobReply, error
 	}
 	reply, ok := status.JobHistory(snap.CIB, st, q.PathValue("job"))
 	if !ok || seen.Resource(reply.Job.ID) == nil {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "no such job").
+		return nil, q.notFound("no such job").
 			WithHint("`paceline job list` lists the jobs; a job is an ocf:paceline:job resource")
 	}
 	return reply, nil

@@ -148,10 +148,7 @@ func (s *handler) nodeLog(ctx context.Context, q *request, c *cib.CIB, node stri
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read
 	if resp.StatusCode != http.StatusOK {
-		if e := api.ReadError(resp.StatusCode, resp.Body); e.Code != api.CodeRefused && !api.UnknownRoute(e) {
-			return page, e
-		}
-		return page, api.LogsUnsupported(r.Resource, node) // a remote node refuses only routes that it does not have
+		return page, api.ReadError(resp.StatusCode, resp.Body)
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 8*output.PageMax)).Decode(&page); err != nil {
 		return page, err

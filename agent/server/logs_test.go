@@ -62,9 +62,9 @@ func TestLogsOfOtherNodes(t *testing.T) {
 		{"node=node2", peer(t, far), `"lines":["` + cib.Mask + ` on :80",`},
 		{"node=node2&cursor=node2+1", peer(t, far), `"lines":["GET /"],"cursor":"node2 11"`},
 		{"node=node2&cursor=node1+1", peer(t, far), `"cursor":"node2 1"`},
-		{"node=node2", refusing(http.StatusNotFound, unknownRoute), "node2 runs an older version of paceline"},
+		{"node=node2", refusing(http.StatusNotFound, unknownRoute), "no such endpoint"},
 		{"node=far", handlerTransport{server.RecordsHandler("far", far)}, `"lines":["` + cib.Mask + ` on :80",`},
-		{"node=far", refusing(api.CodeRefused.HTTPStatus(), refusedRoute), "far runs an older version of paceline"},
+		{"node=far", refusing(api.CodeRefused.HTTPStatus(), refusedRoute), "only full cluster nodes"},
 		{"node=node9", nil, "node9"},
 		{"lines=1001", nil, "expected 1 to 1000"},
 	} {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 )
 
@@ -14,7 +13,7 @@ func checkMasks(q *request, before, after *cib.Configuration) error {
 	stored, next := maskedCredentials(before), maskedCredentials(after)
 	for _, name := range slices.Sorted(maps.Keys(next)) {
 		if next[name] > stored[name] {
-			return api.Errorf(api.CodeInvalid, q.what, "%s contains a masked credential (%s), as in a report or a remote node's copy of the configuration", name, cib.Mask).
+			return q.invalid("%s contains a masked credential (%s), as in a report or a remote node's copy of the configuration", name, cib.Mask).
 				WithHint("nothing was changed; replace the mask with the real value, or export the configuration as root on a cluster node")
 		}
 	}

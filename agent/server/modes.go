@@ -185,7 +185,7 @@ func (s *handler) resourceValue(ctx context.Context, q *request) (any, error) {
 			WithHint("use %s, %s or %s", api.SectionParam, api.SectionMeta, api.SectionUtilization)
 	}
 	if err != nil {
-		return nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
+		return nil, q.invalid("%v", err)
 	}
 	return s.commit(ctx, q, valueEdit(r, what, cib.Change{Configure: &cib.Configure{Configuration: *next}}))
 }
@@ -213,7 +213,7 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 	case r.Section == api.SectionUtilization:
 		next, err := snap.CIB.Configuration.WithNodeUtilization(node.Uname, r.Name, r.Value)
 		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
+			return nil, q.invalid("%v", err)
 		}
 		return s.commit(ctx, q, valueEdit(r, valueText(r, r.Section, node.Uname), cib.Change{Configure: &cib.Configure{Configuration: *next}}))
 	case r.Section != "" && r.Section != "attribute":

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
 )
@@ -13,11 +12,11 @@ func (e *edit) preserve(q *request, snap status.Snapshot, live status.Live) ([]s
 	}
 	next, err := cib.Apply(snap.CIB, e.change)
 	if err != nil {
-		return nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
+		return nil, q.invalid("%v", err)
 	}
 	kept, notes, err := live.Parameters.Preserve(&snap.CIB.Configuration, &next.Configuration)
 	if err != nil {
-		return nil, api.Errorf(api.CodeInvalid, q.what, "%v", err)
+		return nil, q.invalid("%v", err)
 	}
 	if len(notes) > 0 { // only the configuration is changed by requests that can concern a machine's parameters
 		e.change = cib.Change{Configure: &cib.Configure{Configuration: *kept}}

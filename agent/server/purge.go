@@ -37,7 +37,7 @@ func (s *handler) purge(ctx context.Context, q *request) (any, error) {
 	}
 	id := q.PathValue("resource")
 	if snap.CIB.Configuration.Resource(id) == nil {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "no such resource")
+		return nil, q.notFound("no such resource")
 	}
 	caches := purges.Caches(&snap.CIB.Configuration, id)
 	if len(caches) == 0 {

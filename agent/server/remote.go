@@ -299,7 +299,7 @@ func checkAccess(q *request, r *api.AccessRequest, c *cib.Configuration) error {
 	}
 	for _, role := range r.Roles {
 		if !slices.Contains(names, role) {
-			return api.Errorf(api.CodeNotFound, q.what, "there is no role %q", role).WithHint("known roles: %s", cmp.Or(status.List(names), "none yet: paceline configure role NAME ..."))
+			return q.notFound("there is no role %q", role).WithHint("known roles: %s", cmp.Or(status.List(names), "none yet: paceline configure role NAME ..."))
 		}
 	}
 	return nil
@@ -315,7 +315,7 @@ func (s *handler) accessRevoke(ctx context.Context, q *request) (any, error) {
 	}
 	i := slices.IndexFunc(snap.CIB.Status.Access, func(t *cib.AccessToken) bool { return t.ID == q.PathValue("token") })
 	if i < 0 {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "no such access token").WithHint("`paceline access token list` lists the tokens")
+		return nil, q.notFound("no such access token").WithHint("`paceline access token list` lists the tokens")
 	}
 	t := snap.CIB.Status.Access[i]
 	if err := s.setAccess(ctx, q, t, nil); err != nil {

@@ -83,7 +83,7 @@ func (s *handler) removeSecret(ctx context.Context, q *request) (any, error) {
 	}
 	name := q.PathValue("secret")
 	if !s.hasSecret(name) {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "no such secret").WithHint("`paceline secret list` lists the secrets")
+		return nil, q.notFound("no such secret").WithHint("`paceline secret list` lists the secrets")
 	}
 	if users := snap.CIB.Configuration.SecretUsers()[name]; len(users) > 0 {
 		return nil, q.refusal("it is used by %s", status.List(users)).

@@ -338,3 +338,11 @@ func (q *request) refusal(format string, args ...any) *api.Error {
 func (q *request) forbidden(format string, args ...any) *api.Error {
 	return api.Errorf(api.CodeForbidden, q.what, format, args...)
 }
+
+func (q *request) invalid(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeInvalid, q.what, format, args...)
+}
+
+func (q *request) notFound(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeNotFound, q.what, format, args...)
+}

@@ -178,7 +178,7 @@ func (s *handler) siteTicket(ctx context.Context, q *request) (any, error) {
 }
 
 func noTicket(q *request, id string, known []string) error {
-	e := api.Errorf(api.CodeNotFound, q.what, "there is no ticket %q: no rsc_ticket constraint refers to it", id)
+	e := q.notFound("there is no ticket %q: no rsc_ticket constraint refers to it", id)
 	if near := cib.Near(id, known); near != "" {
 		e = e.WithHint("did you mean %s?", near)
 	}

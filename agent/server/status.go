@@ -15,7 +15,7 @@ func (s *handler) status(ctx context.Context, q *request) (any, error) {
 
 func (s *handler) serveMetrics(_ context.Context, q *request) (any, error) {
 	if s.metrics == nil {
-		return nil, api.Errorf(api.CodeNotFound, q.what, "not available from this daemon")
+		return nil, q.notFound("not available from this daemon")
 	}
 	s.metrics.ServeHTTP(q.w, q.Request)
 	return nil, nil

@@ -209,7 +209,7 @@ func (s *handler) transition(ctx context.Context, q *request) (any, error) {
 		})
 	}
 	if reply == nil {
-		e := api.Errorf(api.CodeNotFound, q.what, "no reachable node has the input of transition %s", q.URL.Query().Get("id"))
+		e := q.notFound("no reachable node has the input of transition %s", q.URL.Query().Get("id"))
 		if len(notes) > 0 {
 			e.Why += ": " + strings.Join(notes, "; ")
 		}

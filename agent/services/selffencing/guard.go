@@ -17,8 +17,8 @@ import (
 	"paceline/fencing/watchdog"
 )
 
-// ConfigureWatchdog sets a new member's watchdog, if device is not empty, and checks that it can be opened.
-func ConfigureWatchdog(f *config.File, device string, timeout int) error {
+// configureWatchdog sets a new member's watchdog, if device is not empty, and checks that it can be opened.
+func configureWatchdog(f *config.File, device string, timeout int) error {
 	if device == "" {
 		return nil
 	}

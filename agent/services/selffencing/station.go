@@ -17,11 +17,11 @@ func media(devices []string) []sbd.Medium {
 	return out
 }
 
-// ConfigureDisks sets a new member's SBD disks, if any, and checks their headers. A joining node does not know the cluster's profile yet,
+// Configure sets a new member's watchdog and SBD disks, if any, and checks them. A joining node does not know the cluster's profile yet,
 // so they are checked again when it starts.
-func ConfigureDisks(ctx context.Context, f *config.File, devices []string) error {
-	if len(devices) == 0 {
-		return nil
+func Configure(ctx context.Context, f *config.File, watchdog string, timeout int, devices []string) error {
+	if err := configureWatchdog(f, watchdog, timeout); err != nil || len(devices) == 0 {
+		return err
 	}
 	f.SBD = &config.SBD{Devices: devices}
 	if err := f.Validate(); err != nil {
