@@ -19,6 +19,7 @@ const (
 	allManaged outlook = iota // maintenance has ended, and nothing else has changed
 	firstStops                // the plan has stopped only what has no active dependent
 	begun                     // the plan has run its stops, but not those of the voluntary changes
+	overtaking                // the plan has run its stops, but not those of what it displaces to a worse node
 	halfway                   // the plan has run its stops, and none of its starts
 	finished                  // the plan has run
 )
@@ -51,6 +52,8 @@ func (w *world) learnFromOutlooks(known int) {
 		maps.Copy(w.pinned, promotions)
 	}
 }
+
+func (r *rsc) isDisplaced() bool { return r.assigned != nil && r.at(r.assigned) < r.at(r.current()) }
 
 // losesAppeal reports whether an optional move restarts what draws r to its target, so that r goes elsewhere in an outlook.
 func (r *rsc) losesAppeal(then *rsc) bool {
@@ -98,7 +101,8 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 				return c.score >= infinity && needsAny(c.pri, taskStop, n) && !slices.ContainsFunc(c.pri.turns, stays)
 			}
 			runs := func(c *colocation) bool { return c.dep.active(false) }
-			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || o == begun && w.voluntary(r) || !needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
+			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || (o == begun || o == overtaking && r.isDisplaced()) && w.voluntary(r) ||
+				!needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false
