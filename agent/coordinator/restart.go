@@ -16,7 +16,7 @@ import (
 // refused of a boot and incarnation that is not the member that is known: what it says holds for no other.
 func Announce(c *cib.CIB, id, boot, incarnation string) (cib.Change, error) {
 	switch st := c.NodeState(id); {
-	case st == nil || !settings.Online(st) || st.Expected == "down" || st.Fenced != "":
+	case !settings.Online(st) || st.Expected == "down" || st.Fenced != "":
 		return cib.Change{}, errors.New("the node is not currently a member")
 	case boot == "" || incarnation == "" || st.Boot != boot || st.Incarnation != incarnation:
 		return cib.Change{}, fmt.Errorf("the cluster knows this node as incarnation %s, not %s", st.Incarnation, incarnation)

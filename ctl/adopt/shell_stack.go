@@ -142,7 +142,7 @@ func pacemakerIdle(ctx context.Context) error {
 		want := "S_NOT_DC"
 		if st := stateOf(c, n.Uname); n.ID == dc.ID {
 			want = "S_IDLE"
-		} else if n.Type == cib.NodeRemote || st == nil || !settings.Online(st) {
+		} else if n.Type == cib.NodeRemote || !settings.Online(st) {
 			continue
 		}
 		if out, err := tool(ctx, "", "crmadmin", "--status", n.Uname, "--timeout=2s"); err != nil || !bytes.Contains(out, []byte(want)) {
@@ -163,7 +163,7 @@ func setMaintenance(ctx context.Context, on bool) error {
 		if err != nil {
 			return err
 		}
-		if st := stateOf(c, name); st == nil || !settings.Online(st) || !settings.True(c.Header.HaveQuorum, false) {
+		if st := stateOf(c, name); !settings.Online(st) || !settings.True(c.Header.HaveQuorum, false) {
 			return errors.New("this node has not joined a quorate partition of Pacemaker")
 		}
 		if inMaintenance(c) == on {

@@ -238,7 +238,7 @@ func frozenSource(ctx context.Context) (*Source, error) {
 		return nil, final{errors.New("maintenance mode was ended in Pacemaker during the hand-over")}
 	}
 	for _, name := range s.Names() {
-		if st := stateOf(s.CIB, name); st == nil || !settings.Online(st) {
+		if st := stateOf(s.CIB, name); !settings.Online(st) {
 			return nil, fmt.Errorf("node %s is not online in Pacemaker", name)
 		}
 	}

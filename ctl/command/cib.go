@@ -22,7 +22,7 @@ var cibNewCommand = command{
 	path: "cib new", short: "create a shadow copy of the configuration and switch to it", run: runCIBNew,
 	long: "Until 'cib commit' or 'cib use live', configure commands change the shadow copy and do not affect the cluster. Shadow\n" +
 		"copies are private to your user (stored under XDG_STATE_HOME or ~/.local/state). The limit is 50.",
-	args:     []arg{{name: "NAME"}},
+	args:     []arg{nameArg},
 	flags:    []flag{{name: "empty", usage: "start from an empty configuration, which replaces the whole configuration on commit"}},
 	examples: []string{"paceline cib new winter"},
 }
@@ -66,7 +66,7 @@ var cibImportCommand = command{
 	path: "cib import", short: "create a shadow copy from a saved state and switch to it", run: runCIBImport,
 	long: "FILE is a CIB in XML or JSON, a file in the crm language, or a Pacemaker scheduler input (pe-input-N.bz2). TRANSITION is\n" +
 		"a transition ID from 'history'. NAME defaults to the name of the file.",
-	args:     []arg{{name: "FILE|TRANSITION", kind: argFile}, {name: "NAME", optional: true}},
+	args:     []arg{{name: "FILE|TRANSITION", kind: argFile}, optionalNameArg},
 	examples: []string{"paceline cib import /tmp/pe-input-12.bz2 incident", "paceline cib import last before"},
 }
 
@@ -118,7 +118,7 @@ func runCIBImport(in *invocation) error {
 var cibUseCommand = command{
 	path: "cib use", short: "select the shadow copy that configure commands apply to", run: runCIBUse,
 	long:     "Without NAME, or with 'live', switches back to the cluster. Use --shadow NAME for a single command, or set\nPACELINE_SHADOW for a script.",
-	args:     []arg{{name: "NAME", optional: true}},
+	args:     []arg{optionalNameArg},
 	examples: []string{"paceline cib use winter", "paceline cib use live"},
 }
 
@@ -225,7 +225,7 @@ func (in *invocation) chosenShadow() (string, shadows, *draft.Session, error) {
 
 var cibDiffCommand = command{
 	path: "cib diff", short: "show the changes in a shadow copy", run: runCIBDiff,
-	args: []arg{{name: "NAME", optional: true}}, flags: onlyJSON, examples: []string{"paceline cib diff winter"},
+	args: []arg{optionalNameArg}, flags: onlyJSON, examples: []string{"paceline cib diff winter"},
 }
 
 func runCIBDiff(in *invocation) error {
@@ -249,7 +249,7 @@ var cibCommitCommand = command{
 	path: "cib commit", short: "commit a shadow copy to the cluster", run: runCIBCommit,
 	long: "Changes committed by others since the copy was created are merged. On a conflict, both versions are shown and nothing is\n" +
 		"committed. After the commit, configure commands apply to the live cluster again.",
-	args: []arg{{name: "NAME", optional: true}}, flags: append([]flag{flagUnknownAgent}, writes...), examples: []string{"paceline cib commit winter -m 'winter set-up'"},
+	args: []arg{optionalNameArg}, flags: append([]flag{flagUnknownAgent}, writes...), examples: []string{"paceline cib commit winter -m 'winter set-up'"},
 }
 
 func runCIBCommit(in *invocation) error {
@@ -283,7 +283,7 @@ func runCIBCommit(in *invocation) error {
 
 var cibResetCommand = command{
 	path: "cib reset", short: "reset a shadow copy to the cluster's current configuration", run: runCIBReset,
-	args: []arg{{name: "NAME", optional: true}}, examples: []string{"paceline cib reset winter"},
+	args: []arg{optionalNameArg}, examples: []string{"paceline cib reset winter"},
 }
 
 func runCIBReset(in *invocation) error {
@@ -316,7 +316,7 @@ func resetShadow(in *invocation, name string) error {
 
 var cibDeleteCommand = command{
 	path: "cib delete", short: "delete a shadow copy", run: runCIBDelete,
-	args: []arg{{name: "NAME"}}, examples: []string{"paceline cib delete winter"},
+	args: []arg{nameArg}, examples: []string{"paceline cib delete winter"},
 }
 
 func runCIBDelete(in *invocation) error {

@@ -50,6 +50,8 @@ var (
 	anyNodesArg         = arg{name: "NODE", kind: argNode, optional: true, repeat: true}
 	fileArg             = arg{name: "FILE", kind: argFile}
 	optionalFileArg     = arg{name: "FILE", kind: argFile, optional: true}
+	nameArg             = arg{name: "NAME"}
+	optionalNameArg     = arg{name: "NAME", optional: true}
 	onlyJSON            = []flag{flagJSON}
 )
 

@@ -206,7 +206,7 @@ func valuesCommand(path, object string, kind argKind, what string, run func(*inv
 		path: path, short: "show, set or delete " + what, run: run,
 		long: "Actions: show [NAME], set NAME VALUE, delete NAME.",
 		args: []arg{{name: object, kind: kind}, {name: "ACTION", kind: argChoice, values: []string{"show", "set", "delete"}, optional: true},
-			{name: "NAME", optional: true}, {name: "VALUE", optional: true}},
+			optionalNameArg, {name: "VALUE", optional: true}},
 		flags: writes, loose: true,
 		examples: []string{"paceline " + path + " " + example},
 	}

@@ -58,7 +58,7 @@ var nodeTokenCommand = command{
 		"key. The token works once, and only for this name. Pass it to `paceline cluster join` on the remote machine. The cluster\n" +
 		"connects to the node through a resource of the same name: `paceline configure primitive NAME ocf:pacemaker:remote params\n" +
 		"server=ADDRESS`.",
-	args:     []arg{{name: "NAME"}},
+	args:     []arg{nameArg},
 	flags:    []flag{flagExpires, flagJSON},
 	examples: []string{"paceline node token db-in", "paceline node token db-in --expires 1h"},
 }

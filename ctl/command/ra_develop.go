@@ -89,7 +89,7 @@ var raNewCommand = command{
 	path: "ra new", short: "generate the skeleton of a new agent, in Go or shell", run: runAgentNew,
 	long: "For Go, creates a directory NAME with a program that builds offline into one static executable. For shell, creates a\n" +
 		"file NAME. Both work unmodified and pass `ra test`. See docs/tutorials/writing-agents.md for what to change.",
-	args:     []arg{{name: "NAME"}},
+	args:     []arg{nameArg},
 	flags:    []flag{{name: "lang", kind: flagText, def: "go", usage: "`LANGUAGE` of the agent: go or sh"}},
 	examples: []string{"paceline ra new shop", "paceline ra new shop --lang sh"},
 }

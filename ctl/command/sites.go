@@ -74,7 +74,7 @@ var siteInitCommand = command{
 	path: "site init", short: "make this cluster the first site of a multi-site setup", run: runSiteInit,
 	long: "NAME is the name of this site. Other clusters join with a token, as do arbitrators: machines in other locations that\n" +
 		"only vote. Automatic ticket failover needs at least three sites or arbitrators in total.",
-	args: []arg{{name: "NAME"}},
+	args: []arg{nameArg},
 	flags: []flag{
 		{name: "lease", kind: flagDuration, def: api.SiteLease.String(),
 			usage: "ticket lease `TIME`; a site tolerates losing contact with the others for slightly less than this"},
@@ -137,7 +137,7 @@ var siteJoinCommand = command{
 	path: "site join", short: "join a multi-site setup as a site or an arbitrator", run: runSiteJoin,
 	long: "NAME is the name of this site or arbitrator. Create the token with `paceline site token`; use '-' to read it from\n" +
 		"standard input. Tickets that the sites already manage automatically are revoked here if they were granted manually.",
-	args: []arg{{name: "NAME"}, {name: "TOKEN"}},
+	args: []arg{nameArg, {name: "TOKEN"}},
 	flags: []flag{
 		{name: "arbitrator", usage: "join as an arbitrator: a machine outside any cluster that only votes on tickets"},
 		{name: "port", kind: flagNumber, def: "7947", usage: "TCP `PORT` of the arbitrator"},

@@ -126,7 +126,7 @@ func (in *invocation) checkTicketsHeld(what string, edited *cib.Configuration, i
 
 var configureSchemaCommand = command{
 	path: "configure schema", short: "print the name of the configuration's XML schema", run: runSchema,
-	args: []arg{{name: "NAME", optional: true}}, examples: []string{"paceline configure schema"},
+	args: []arg{optionalNameArg}, examples: []string{"paceline configure schema"},
 }
 
 func runSchema(in *invocation) error {

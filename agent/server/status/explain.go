@@ -40,7 +40,7 @@ func Explain(snap Snapshot, t Target, node string, p Plan, st *api.Status, commi
 	x.Summary = []string{x.whereabouts()}
 	for _, e := range extensions.All {
 		if e.Explain != nil {
-			x.Summary = append(x.Summary, e.Explain(st, mine)...)
+			x.say(e.Explain(st, mine)...)
 		}
 	}
 	x.causes(t)
@@ -173,7 +173,7 @@ func (x explainer) nodeState(n api.Node) string {
 func (x explainer) causes(t Target) {
 	st := x.status
 	if why := KeptStopped(&x.snap.CIB.Configuration, t); why != "" {
-		x.Summary = append(x.Summary, "It is disabled: "+why+".")
+		x.say("It is disabled: " + why + ".")
 		by := t.Resource.ID
 		for _, a := range t.Ancestors {
 			if Stopped(a.Meta) {
@@ -186,7 +186,7 @@ func (x explainer) causes(t Target) {
 	inside = func(r *cib.Resource) {
 		for _, c := range r.Children {
 			if Stopped(c.Meta) {
-				x.Summary = append(x.Summary, "Its resource "+c.ID+" is disabled: target-role of "+c.ID+" is Stopped.")
+				x.say("Its resource " + c.ID + " is disabled: target-role of " + c.ID + " is Stopped.")
 				x.would("paceline resource start " + c.ID)
 			}
 			inside(c)
@@ -194,28 +194,28 @@ func (x explainer) causes(t Target) {
 	}
 	inside(t.Resource)
 	if st.Maintenance {
-		x.Summary = append(x.Summary, "The cluster is in maintenance mode, so it takes no action.")
+		x.say("The cluster is in maintenance mode, so it takes no action.")
 	}
 	if !st.Quorum.Quorate {
-		x.Summary = append(x.Summary, "There is no quorum, so no resources are started: "+st.Quorum.Reason+".")
+		x.say("There is no quorum, so no resources are started: " + st.Quorum.Reason + ".")
 	}
 	for instance, why := range x.plan.Blocked {
 		if x.mine(instance) && !strings.Contains(strings.ToLower(strings.Join(x.Summary, "\n")), strings.ToLower(why)) {
-			x.Summary = append(x.Summary, why+".")
+			x.say(why + ".")
 		}
 	}
 	slices.Sort(x.Summary[min(1, len(x.Summary)):])
 	for _, b := range st.Fencing.Blocked {
-		x.Summary = append(x.Summary, b+".")
+		x.say(b + ".")
 	}
 	for _, r := range x.plan.Reasons {
 		if r.Node == "" && x.mine(r.Resource) && !slices.Contains(x.Summary, r.Text) {
-			x.Summary = append(x.Summary, r.Text)
+			x.say(r.Text)
 		}
 	}
 	for _, l := range st.Leftovers {
 		if l.Resource == t.Resource.ID || slices.ContainsFunc(t.Ancestors, func(a *cib.Resource) bool { return a.ID == l.Resource }) {
-			x.Summary = append(x.Summary, fmt.Sprintf("%s (%s).", l.Text, l.ID))
+			x.say(fmt.Sprintf("%s (%s).", l.Text, l.ID))
 			x.would("paceline resource clear " + l.Resource)
 		}
 	}
@@ -247,7 +247,7 @@ func (x explainer) sum(c api.Cause) {
 	case word == "it" || word == "constraint" || word == "ticket" || word == "there" || word == "the":
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	x.Summary = append(x.Summary, text+".")
+	x.say(text + ".")
 }
 
 // here lists what keeps the resource from a node, without what is said already.
@@ -300,3 +300,5 @@ func failureText(f api.Failure) string {
 	}
 	return text
 }
+
+func (x explainer) say(sentences ...string) { x.Summary = append(x.Summary, sentences...) }

@@ -30,17 +30,17 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 	if why != "" && n.State != api.NodeOnline {
 		text += ": " + why
 	}
-	x.Summary = append(x.Summary, text+".", stateMeaning[n.State])
+	x.say(text+".", stateMeaning[n.State])
 	if n.Role == api.RoleWitness {
-		x.Summary = append(x.Summary, "It is a witness: it votes but runs no resources.")
+		x.say("It is a witness: it votes but runs no resources.")
 	} else if !n.Session && n.Online {
-		x.Summary = append(x.Summary, "The coordinator has no session with it and cannot run operations on it.")
+		x.say("The coordinator has no session with it and cannot run operations on it.")
 	}
 	x.nodeFencing(*n, st)
 	if len(n.Resources) > 0 {
-		x.Summary = append(x.Summary, "Active resources: "+List(n.Resources)+".")
+		x.say("Active resources: " + List(n.Resources) + ".")
 	} else if n.Role != api.RoleWitness {
-		x.Summary = append(x.Summary, "It has no active resources.")
+		x.say("It has no active resources.")
 	}
 	e := api.NodeExplanation{Node: name, Verdict: string(n.State), Reasons: []string{}}
 	for _, r := range p.Reasons {
@@ -62,7 +62,7 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 func (x explainer) nodeFencing(n api.Node, st *api.Status) {
 	for _, f := range st.Fencing.Pending {
 		if f.Target == n.Name {
-			x.Summary = append(x.Summary, fmt.Sprintf("Fencing (%s) has been in progress since %s.", f.Action, stamp(f.Since)))
+			x.say(fmt.Sprintf("Fencing (%s) has been in progress since %s.", f.Action, stamp(f.Since)))
 		}
 	}
 	switch n.State {
@@ -72,7 +72,7 @@ func (x explainer) nodeFencing(n api.Node, st *api.Status) {
 		x.would("paceline node ready " + cib.ShellWord(n.Name))
 	case api.NodeUnclean:
 		for _, b := range st.Fencing.Blocked {
-			x.Summary = append(x.Summary, b+".")
+			x.say(b + ".")
 		}
 		x.would("paceline node fence " + cib.ShellWord(n.Name))
 		x.would("paceline node fence " + cib.ShellWord(n.Name) + " --confirmed")

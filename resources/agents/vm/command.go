@@ -31,12 +31,11 @@ type disk struct {
 
 // Files in a VM's run directory.
 const (
-	qmpSocket      = "qmp"      // for operations
-	eventsSocket   = "events"   // for Watch: each QMP socket serves one client
-	agentSocket    = "agent"    // of the guest agent
-	consoleSocket  = "console"  // the serial port
-	adminSocket    = "admin"    // QMP for operators and their tools
-	outgoingSocket = "outgoing" // of migrations by earlier releases
+	qmpSocket      = "qmp"     // for operations
+	eventsSocket   = "events"  // for Watch: each QMP socket serves one client
+	agentSocket    = "agent"   // of the guest agent
+	consoleSocket  = "console" // the serial port
+	adminSocket    = "admin"   // QMP for operators and their tools
 	incomingSocket = "incoming"
 	bootFile       = "boot.json"    // the parameters that it booted with
 	imageSuffix    = ".img"         // of the images built from seedDir and nodeDir

@@ -376,7 +376,7 @@ func (r *Runner) cleanUpAfterStop(req resources.Request, ended resources.Result)
 // removeRunFiles removes a VM's sockets, state files and the named files. Logs are kept for diagnosis.
 func removeRunFiles(dir string, more ...string) error {
 	errs := []error{os.RemoveAll(filepath.Join(dir, seedDir)), os.RemoveAll(filepath.Join(dir, nodeDir))}
-	for _, name := range append(more, commandFile, bootFile, seedDir+imageSuffix, nodeDir+imageSuffix, adminSocket, copyMark, outgoingMark, poweroffMark, outgoingSocket, incomingSocket, qmpSocket, eventsSocket, agentSocket, consoleSocket) {
+	for _, name := range append(more, commandFile, bootFile, seedDir+imageSuffix, nodeDir+imageSuffix, adminSocket, copyMark, outgoingMark, poweroffMark, incomingSocket, qmpSocket, eventsSocket, agentSocket, consoleSocket) {
 		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			errs = append(errs, err)
 		}
