@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/coordinator"
 	"paceline/agent/invariants"
+	"paceline/agent/scheduler/outcome"
 )
 
 // entry is one entry of the log: a change, a new voter set, or neither (a new leader's first).
@@ -419,8 +420,9 @@ func (w *world) commitNew(e *entry) {
 			e.change = &cib.Change{Batch: append(w.cleanup(), e.change.Batch...)}
 		}
 		var next *cib.CIB
-		if next, err = cib.Apply(s.CIB, *e.change); err == nil {
-			w.told(s.CIB, e.change)
+		written := cib.Change{Batch: append([]cib.Change{}, outcome.Applicable(s.CIB, *e.change)...)}
+		if next, err = cib.Apply(s.CIB, written); err == nil {
+			w.told(s.CIB, &written)
 			s.CIB = next
 			s.Revision++
 			if isConfiguration(e.change) {
