@@ -277,11 +277,7 @@ func (c *Core) commit(ch cib.Change, then func(now time.Time, err error)) { c.co
 
 // commitAll commits changes together.
 func (c *Core) commitAll(then func(time.Time, error), changes ...cib.Change) {
-	if len(changes) == 1 {
-		c.commit(changes[0], then)
-	} else {
-		c.commit(cib.Change{Batch: changes}, then)
-	}
+	c.commit(cib.Change{Batch: changes}, then)
 }
 
 // commitOnce commits changes, if there are any, unless a commit with that key is in flight.
