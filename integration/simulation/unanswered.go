@@ -20,7 +20,9 @@ func (w *world) noteAnswer(r fencing.Result) {
 	w.unanswered = slices.DeleteFunc(w.unanswered, func(o sentOrder) bool { return o.Term == r.Term && o.Fence == r.Fence && o.Step == r.Step })
 }
 
-// mayLosePower reports whether an unanswered order against a node has yet to expire.
+// mayLosePower reports whether an unanswered order against a node, also under its former name, has yet to expire.
 func (w *world) mayLosePower(n *node) bool {
-	return slices.ContainsFunc(w.unanswered, func(o sentOrder) bool { return o.Target == n.name && w.now < o.at+o.Delay+o.Budget+expiryGrace })
+	return slices.ContainsFunc(w.unanswered, func(o sentOrder) bool {
+		return (o.Target == n.name || o.Target+"-new" == n.name) && w.now < o.at+o.Delay+o.Budget+expiryGrace
+	})
 }
