@@ -23,6 +23,6 @@ func (w *world) noteAnswer(r fencing.Result) {
 // mayLosePower reports whether an unanswered order against a node, also under its former name, has yet to expire.
 func (w *world) mayLosePower(n *node) bool {
 	return slices.ContainsFunc(w.unanswered, func(o sentOrder) bool {
-		return (o.Target == n.name || o.Target+"-new" == n.name) && w.now < o.at+o.Delay+o.Budget+expiryGrace
+		return (o.Target == n.name || o.Target+renamedMark == n.name) && w.now < o.at+o.Delay+o.Budget+expiryGrace
 	})
 }
