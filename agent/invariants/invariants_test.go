@@ -165,7 +165,9 @@ func TestAnOrderDoesNotBindAnEarlierPlan(t *testing.T) {
 	for planned, want := range map[uint64]bool{0: true, 4: false, 5: true} {
 		a := New()
 		for _, revision := range []uint64{5, 6} {
-			a.See(Fact{Kind: Configure, Revision: revision, Config: &Config{Nodes: 2, After: map[string][]string{"b": {"a"}}}})
+			if err := a.See(Fact{Kind: Configure, Revision: revision, Config: &Config{Nodes: 2, After: map[string][]string{"b": {"a"}}}}); err != nil {
+				t.Fatal(err)
+			}
 		}
 		if found := a.See(Fact{Kind: Begin, Node: "n", Resource: "b", Operation: "start", Revision: planned}); (found != nil) != want {
 			t.Errorf("planned at %d: %v", planned, found)
