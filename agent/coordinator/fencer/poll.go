@@ -56,7 +56,7 @@ func (t *Tasks) Poll(now, until time.Time, p *Poll, c *cib.CIB, n *lifecycle.Nod
 	return again
 }
 
-// QueryPower has a node send a power query in place of an order. The result is OK if the device has responded.
+// QueryPower has a node query the device of an order, within the time of that order. The result is OK if the device has responded.
 func (t *Tasks) QueryPower(now time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node, by string, o fencing.Order, then func(time.Time, fencing.Result)) {
 	incarnation := n.Gossip.Incarnation
 	p.query = t.query(now, by, powerQuery(o.Device, o.Target, o.Delay+o.Budget), func(now time.Time, r fencing.Result) {

@@ -47,7 +47,7 @@ func heardWithout(id, self string, nodes []Candidate) int {
 // longest-stable first; voters that are Gone leave at once, so that a cluster shrinks with each confirmed death. A
 // voter that is merely silent stays (safety rule 4). self is the leader and never removed here. None is removed where a
 // majority of those that would be left is not heard: self leads by a majority, so one that is taken for gone is part of it,
-// and without its vote nobody could be elected. Its replacement is admitted first.
+// and without its vote no leader could be elected. Its replacement is admitted first.
 func Next(self string, nodes []Candidate) Step {
 	nodes = slices.Clone(nodes)
 	sort.Slice(nodes, func(i, j int) bool {
@@ -104,7 +104,7 @@ func Next(self string, nodes []Candidate) Step {
 			}
 		}
 	}
-	if voters > want && voters > 2 && !leaving { // even: let go of the youngest that is not the leader, alive (in good order) only
+	if voters > want && voters > 2 && !leaving { // an even number: demote the newest reachable voter that is not the leader
 		for _, n := range slices.Backward(nodes) {
 			if n.Voter && n.Alive && n.ID != self && !n.Witness {
 				return Step{Remove: n.ID}
