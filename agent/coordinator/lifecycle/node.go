@@ -111,6 +111,7 @@ type Node struct {
 	restarting           string // the incarnation that has announced a restart
 	announced, responded time.Time
 	silentSince          time.Time // the first failure report since its last session, so that flapping prolongs nothing
+	keptOut              time.Time // when it was last in the state Fencing
 	offIncarnation       string
 	offAt                time.Time
 }
@@ -168,6 +169,9 @@ func (n *Node) reported() time.Time { return Latest(n.Gossip.Since, n.Elected) }
 
 // Step takes in the current evidence, and sets the verdict. now must not go back.
 func (n *Node) Step(now time.Time, e Evidence) {
+	if n.State == Fencing {
+		n.keptOut = now
+	}
 	n.Evidence, n.Verdict = e, Verdict{}
 	n.Note(now, e.Record)
 	if n.Connected || !settings.InMembership(n.Record) {

@@ -108,9 +108,9 @@ var (
 	}
 	// Its session will show the new boot too, and what it ran is then known to be over.
 	Reboot = &Wait{
-		Delays: "its fencing", When: "It has rebooted, and has not joined yet.", Length: "one lease",
+		Delays: "its fencing", When: "It has rebooted, and has not joined yet.", Length: "one lease after any fence order has ended",
 		end: func(n *Node) (time.Time, bool) {
-			return n.reported().Add(n.NodeLease), n.alive() && n.Record.Boot != "" && n.Gossip.Boot != "" && n.Gossip.Boot != n.Record.Boot
+			return Latest(n.reported(), n.keptOut).Add(n.NodeLease), n.alive() && n.Record.Boot != "" && n.Gossip.Boot != "" && n.Gossip.Boot != n.Record.Boot
 		},
 	}
 	// A member that has power may have continued alone, behind a switch that is still booting.
