@@ -89,7 +89,7 @@ func (w *world) takesOverDefinition(r, old *rsc, n *node) bool {
 // duplicating lists the actions of r that would make a second copy of what old is on n. An anonymous clone may start on other nodes.
 func duplicating(r, old *rsc, n *node) []*action {
 	var out []*action
-	if !r.hasStarted() || r.activeTwice() {
+	if !r.hasStarted() || r.activeTwice() || r.spreads() && !r.isRunningOn(n) {
 		out = slices.DeleteFunc(r.acting(taskStart), func(a *action) bool { return r.spreads() && a.node != n })
 	}
 	if old.role == rolePromoted && r.role != rolePromoted {

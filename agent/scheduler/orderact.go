@@ -10,7 +10,7 @@ import (
 func (w *world) orderAll() {
 	gaps := map[*rsc][]*ordering{}
 	for _, o := range w.orderings {
-		if w.expandOrdering(o); o.inverse && o.mandatory && o.firstTask == taskStop && !o.first.active(false) {
+		if w.expandOrdering(o); o.inverse && o.mandatory && o.firstTask == taskStop && (!o.first.active(false) || !firstLeaf(o.first).managed) {
 			gaps[o.first] = append(gaps[o.first], o)
 		}
 	}
@@ -21,7 +21,7 @@ func (w *world) orderAll() {
 	}
 }
 
-// orderAcross continues a chain of stops through a resource that is not active. gaps has the stop orderings of all such resources.
+// orderAcross continues a chain of stops through a resource that is inactive or unmanaged. gaps has the stop orderings of all such resources.
 func (w *world) orderAcross(o *ordering, gap *rsc, gaps map[*rsc][]*ordering, seen map[*rsc]bool) {
 	seen[gap] = true
 	for _, next := range gaps[gap] {

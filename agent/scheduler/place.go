@@ -76,7 +76,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	switch {
 	case !r.managed:
 		w.keepUnmanaged(r)
-	case w.opts.stopAll:
+	case w.opts.stopAll && !w.sparesFencing(r):
 		w.assign(r, nil, "stop-all-resources is set")
 	case r.activeTwice() && r.recovery == multiStopOnly:
 		w.assign(r, nil, "it is active on multiple nodes, and stays stopped for an operator to inspect")

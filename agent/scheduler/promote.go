@@ -90,11 +90,11 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 		w.rate(r, k)
 		own[k], failed[k] = k.promoScore, w.failedPromotions(k)
 	}
+	order := slices.Clone(r.kids) // the order of placement follows the node scores
 	if scores == nil {
-		scores = r.scores
+		scores, order = r.scores, slices.Clone(r.turns)
 	}
 	w.rateTogether(r, scores, own)
-	order := slices.Clone(r.turns)
 	sort.SliceStable(order, func(i, j int) bool {
 		a, b := order[i], order[j]
 		if failed[a] != failed[b] {

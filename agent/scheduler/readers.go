@@ -6,10 +6,14 @@ import (
 )
 
 // withoutReaders returns the node scores of a clone with the preferences of its dependents, except those that want to be with an unpromoted
-// instance; nil if there are none. Their preference for a node is no reason to promote there: they would have to leave, their stickiness would
-// then favor the next node, and the roles would swap forever.
+// instance, or away from the promoted one; nil if there are none. Their preference for a node is no reason to promote there: they would have
+// to leave, their stickiness would then favor the next node, and the roles would swap forever.
 func (w *world) withoutReaders(r *rsc) []int {
-	reader := func(c *colocation) bool { return c.priRole == roleUnpromoted && c.score > 0 }
+	reader := func(c *colocation) bool {
+		return c.score > 0 && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
+			return k.pri == c.pri && k.priRole >= roleUnpromoted && (k.priRole == roleUnpromoted) == (k.score > 0)
+		})
+	}
 	if !r.clone.promotable || !slices.ContainsFunc(r.dependentList(), reader) {
 		return nil
 	}

@@ -208,7 +208,7 @@ func (w *world) connectionPlaced(r *rsc) {
 	if n == nil || n.conn != r {
 		return
 	}
-	needed := len(n.running) > 0 || n.unclean && !n.needsReset && !n.unseen // only the connection can spare it the fencing
+	needed := len(n.running) > 0 || w.sparesFencing(r)
 	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
 		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing
 		return
@@ -223,6 +223,12 @@ func (w *world) connectionPlaced(r *rsc) {
 	if lost && r.managed && r.target != roleStopped && n.kind == kindRemote && !n.fencedOnce && w.opts.fencing && !n.leaves() && !w.neverThere(r, n) {
 		w.mark(n, "no remaining node can connect to it")
 	}
+}
+
+// sparesFencing reports whether r is the connection to a remote node that is fenced unless it is connected again.
+func (w *world) sparesFencing(r *rsc) bool {
+	n := w.byName[r.id]
+	return n != nil && n.conn == r && n.unclean && !n.needsReset && !n.unseen
 }
 
 // retriesStart reports whether a connection is assigned to a node on which its start has failed. For a remote node, any member's failure

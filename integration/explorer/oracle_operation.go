@@ -187,7 +187,7 @@ func (w *world) checkFencing(m *machine) {
 		if justBooted = remoteBootGrace; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
 			return
 		}
-		if stopAll, _ := w.layout(c).Option("stop-all-resources"); stopAll == "true" && len(m.instances) > 0 || w.isCutOff(m) { // see docs/how-to/remote-nodes.md
+		if w.isCutOff(m) { // see docs/how-to/remote-nodes.md
 			return
 		}
 	}

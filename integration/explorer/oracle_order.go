@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/cib"
 	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
@@ -84,9 +85,9 @@ func (c *check) checkStopOrder(o ordering) {
 		for _, y := range c.w.running(k.service) {
 			// As in Pacemaker, what migrates keeps running, and so does what is on another node than a clone instance.
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
-			excused = excused || y.guest == c.m.name                                                                                    // what runs in a guest stops before its container
-			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
-			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                     // left running, like an unmanaged one
+			excused = excused || y.guest == c.m.name                                                                                                               // what runs in a guest stops before its container
+			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || y.on.isDetached(c.then) || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
+			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                                                // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			excused = excused || baseID(y) != k.ID && (y.on.member && y.on.executor == nil || !c.w.wasOrdered(baseID(y), o))
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
@@ -110,6 +111,12 @@ func (w *world) wasOrdered(name string, o ordering) bool {
 		}
 	}
 	return false
+}
+
+// isDetached reports whether a guest's connection was stopped for a migration. If that is abandoned, its resources end with the container:
+// docs/reference/configuration.md.
+func (m *machine) isDetached(c *cib.CIB) bool {
+	return m.w.migrated && len(settings.ActiveOn(c, m.name)) == 0
 }
 
 // containerFailed reports whether a guest's container has failed. Its stop may have to follow the operation that is checked.
