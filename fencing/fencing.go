@@ -52,8 +52,8 @@ type Device struct {
 	Actions []string `json:"actions,omitempty"`
 	// Unfencing says who gives the target back what the device took from it; empty for devices that switch power.
 	Unfencing Unfencing `json:"unfencing,omitempty"`
-	// Verdicts has the verdicts on the target's wrong devices, if this one is not verified. They may name the target's identity.
-	Verdicts string `json:"verdicts,omitempty"`
+	// Machine is the identity that the target last reported, if this device is not verified. A native BMC agent refuses another machine.
+	Machine string `json:"machine,omitempty"`
 	// Scope says how the agent selects a machine, if that is known. Like the fields below it is not sent with an order.
 	Scope Scope `json:"-"`
 	// Unsafe has, by target, why the device must not be used for it: it would act on another machine, or confirm what does not happen.

@@ -11,7 +11,6 @@ import (
 // way is one way to fence the target: a level of the topology, or a single device. All its tasks have to succeed but
 // the optional ones. Ways are tried in order until one succeeds.
 type way struct {
-	name  string // for people: "level 1", "device ipmi1"
 	tasks []task
 }
 
@@ -59,7 +58,7 @@ func (m *Machine) ways() (list []way, why, broken []string) {
 			why = append(why, fmt.Sprintf("%s does not support %q", d.ID, m.req.Action))
 			continue
 		}
-		w := way{name: "device " + d.ID, tasks: m.tasks([]Device{d})}
+		w := way{tasks: m.tasks([]Device{d})}
 		switch check {
 		case StaticList, NoCheck:
 			list = append(list, w)
@@ -80,7 +79,7 @@ func (m *Machine) unfences() bool {
 // unfencing makes the one way of giving access back: every device that could have taken it has to do it, whatever the
 // topology says of fencing. The way has no task where no device has the target.
 func (m *Machine) unfencing() (list []way, why, broken []string) {
-	w := way{name: "unfencing"}
+	var w way
 	for _, d := range m.req.Devices {
 		check := HostCheck(d)
 		if d.Unfencing == "" || check == StaticList && !lists(d, m.req.Target) {
@@ -140,7 +139,7 @@ func (m *Machine) levels() (list []way, broken []string) {
 			broken = append(broken, name+" cannot be used: "+strings.Join(missing, ", "))
 			continue
 		}
-		list = append(list, way{name: name, tasks: m.tasks(devs)})
+		list = append(list, way{tasks: m.tasks(devs)})
 	}
 	return list, broken
 }

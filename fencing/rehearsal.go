@@ -29,7 +29,6 @@ type Rehearsal struct {
 type check struct {
 	dev    Device
 	action string
-	wanted bool // by a topology, or a list of the device: that it does not reach the target is a failure
 }
 
 // NewRehearsal returns the rehearsal of a fencing; up says that the target is a member now. Nothing happens before the first Step.
@@ -46,9 +45,9 @@ func NewRehearsal(req Request, up bool) *Rehearsal {
 			}
 			seen = append(seen, t.dev.ID)
 			if asked {
-				r.checks = append(r.checks, check{t.dev, List, false})
+				r.checks = append(r.checks, check{t.dev, List})
 			}
-			r.checks = append(r.checks, check{t.dev, Status, !asked})
+			r.checks = append(r.checks, check{t.dev, Status})
 		}
 	}
 	r.bad = append(r.bad, broken...)
@@ -107,7 +106,7 @@ func (r *Rehearsal) answered(res Result) {
 		r.failed(res.Detail)
 		return
 	case !r.up && NativeBMC(c.dev.Agent):
-		r.notes = append(r.notes, c.dev.ID+": the node is not online, so this test does not show that the address is right")
+		r.notes = append(r.notes, c.dev.ID+": the node is not online, so this test may not show whether the address is right")
 	}
 	if c.action == Status {
 		r.good = append(r.good, c.dev.ID)

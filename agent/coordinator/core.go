@@ -157,7 +157,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.finishRestarts()
 		c.fencer.Step(now)
 		c.expireHandovers(now)
-		c.reconcileGraces()
+		c.reconcileFacts()
 		c.stepJobs(now)
 	}
 	return c.flush()

@@ -52,6 +52,7 @@ type SessionUp struct {
 	ID          string
 	Incarnation string
 	Boot        string
+	Machine     string // see facts.Machine
 	// Running are the resources of the operations that run or wait on the node now, one for each; recurring ones are left out.
 	Running []string
 	// FenceOrders are those on which the node's devices are working, whoever gave them.

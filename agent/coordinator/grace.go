@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
+	"paceline/agent/scheduler/outcome"
 )
 
 // A node-timeout may be longer than the node lease. The lease itself never changes, because watchdog and SBD times depend on it. Instead a
@@ -19,8 +20,8 @@ import (
 //
 // The record of a node without a session stays as it is.
 
-// reconcileGraces moves the record of each node one step towards the configuration.
-func (c *Core) reconcileGraces() {
+// reconcileFacts records the identity of each node, and moves its grace one step towards the configuration.
+func (c *Core) reconcileFacts() {
 	state := c.snap.CIB
 	common := c.wantedGrace()
 	for _, st := range state.Status.Nodes {
@@ -28,6 +29,7 @@ func (c *Core) reconcileGraces() {
 		if s == nil || !s.up || s.ID != st.ID || s.Incarnation != st.Incarnation || !settings.InMembership(st) {
 			continue
 		}
+		c.commitOnce("machine:"+st.ID, facts.Machine.Update(st, outcome.Bounded(s.Machine))...)
 		have := settings.GraceOf(st)
 		want := facts.GracePeriod{Granted: settings.GraceWithin(state, common, s.PresumedDead).Truncate(time.Millisecond)}
 		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !c.fencesByAccess() {

@@ -300,3 +300,16 @@ func TestATrustedDeviceIsVerifiedAgain(t *testing.T) {
 		t.Error("the device is usable")
 	}
 }
+
+func TestOnlyAnUnverifiedDeviceGetsTheTargetsIdentity(t *testing.T) {
+	for words, want := range map[string]string{saysOn: "", saysNothing: "serial=S3"} {
+		w := surveyed(t, words)
+		up := w.core.sessions["c"].SessionUp
+		up.Machine = "serial=S3"
+		w.step(up)
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || o.Device.Machine != want {
+			t.Errorf("after %q the order is %+v", words, o)
+		}
+	}
+}

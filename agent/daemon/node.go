@@ -45,6 +45,7 @@ import (
 	"paceline/agent/store"
 	"paceline/agent/sys/durable"
 	"paceline/agent/timeline"
+	"paceline/fencing/bmc"
 	"paceline/resources"
 	connection "paceline/resources/agents/remote"
 	"paceline/resources/builtin"
@@ -315,7 +316,7 @@ func (n *node) startExecutor() error {
 	}))
 	n.vitals = opt.vitals(n.file.Node, n.file.Addresses())
 	c, err := guard.Protect(executor.Config{
-		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot,
+		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot, Machine: bmc.LocalIdentity("/").Encode(),
 		Registry: n.registry, Dir: opt.DataDir, Fence: fencer.CarryOut, Uptime: opt.uptime, Logger: n.log,
 		Permits: opt.permitsPath(), Given: opt.givenPath(), Screen: n.screen, Attributes: n.sessionAttributes, Secrets: n.secrets.Lookup,
 	})

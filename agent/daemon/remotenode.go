@@ -21,6 +21,7 @@ import (
 	"paceline/agent/services/overview"
 	"paceline/agent/services/secrets"
 	"paceline/agent/services/units"
+	"paceline/fencing/bmc"
 	"paceline/resources"
 	"paceline/resources/builtin"
 )
@@ -129,7 +130,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	n.known = secrets.NewCache(ctx, n.opt.secretsPath(), n.askSecret, n.opt.Logger)
 	n.logs = diagnostics.NewLogs(registry, n.known.Lookup)
 	n.exec, err = executor.New(executor.Config{
-		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(), Given: n.opt.givenPath(),
+		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(), Given: n.opt.givenPath(), Machine: bmc.LocalIdentity("/").Encode(),
 		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
 	})
 	if err != nil {

@@ -61,6 +61,8 @@ type Config struct {
 	Secrets secret.Store
 	// Given is a file in memory that keeps the values to mask for the next daemon, encrypted with a key in Dir; it may be empty.
 	Given string
+	// Machine is Welcome.Machine.
+	Machine string
 	// Attributes returns Welcome.Attributes; it may be nil.
 	Attributes func() map[string]string
 	// Rand draws the phase of recurring monitors; nil means a source seeded by node and incarnation.

@@ -118,6 +118,8 @@ type Welcome struct {
 	Incarnation string `json:"incarnation"`
 	Boot        string `json:"boot"`
 	HighestTerm uint64 `json:"highest_term"` // before this session
+	// Machine is an encoded bmc.Identity. Release 852a561 reports none.
+	Machine string `json:"machine,omitempty"`
 	// Inventory lists what may be active here, in the order in which it was started.
 	Inventory []Item `json:"inventory"`
 	// Running lists operations in flight and waiting, of whatever term.

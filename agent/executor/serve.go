@@ -115,7 +115,10 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	case <-e.probed:
 	case <-time.After(min(probeWait, h.NodeLease/4)):
 	}
-	before := Welcome{Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Works: true, Tickets: true, Batches: true, Releases: true}
+	before := Welcome{
+		Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Machine: e.cfg.Machine,
+		Works: true, Tickets: true, Batches: true, Releases: true,
+	}
 	e.j.view(func(x *State) { before.HighestTerm = x.Term })
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()

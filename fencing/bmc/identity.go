@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -96,16 +96,22 @@ func compare(controlled, own Identity, target string) error {
 	return fmt.Errorf("there is no UUID or serial number that both it and %s report; %w", target, fencing.ErrUnidentified)
 }
 
-// knownIdentity finds the target's identity in an error of compare.
-var knownIdentity = regexp.MustCompile(`has UUID "[^"]*", but \S+ has "([^"]*)"|, but \S+ has "([^"]*)"`)
+// Encode returns the stored form, which is empty if nothing identifies the machine.
+func (id Identity) Encode() string {
+	return url.Values{"uuid": strings.Fields(normalizeID(id.UUID)), "serial": id.serials()}.Encode()
+}
 
-// checkKnownIdentity rejects a device that was corrected to another wrong address while its target cannot report its identity.
+// checkKnownIdentity rejects a device that has got a wrong address while its target cannot report its identity.
 func checkKnownIdentity(ctx context.Context, c controller, dev fencing.Device, target string) error {
-	if own := knownIdentity.FindStringSubmatch(dev.Verdicts); own != nil && dev.Params[fencing.IdentifyParameter] == "" {
-		controlled, _ := c.identity(ctx) // an empty one is inconclusive
-		if err := compare(controlled, Identity{own[1], own[2:]}, target); !errors.Is(err, fencing.ErrUnidentified) {
-			return err
-		}
+	own, _ := url.ParseQuery(dev.Machine)
+	if len(own) == 0 || !fencing.Identifies(fencing.Identifying(dev)) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, identifyTime)
+	defer cancel()
+	controlled, _ := c.identity(ctx) // an empty one is inconclusive
+	if err := compare(controlled, Identity{own.Get("uuid"), own["serial"]}, target); !errors.Is(err, fencing.ErrUnidentified) {
+		return err
 	}
 	return nil
 }

@@ -310,8 +310,8 @@ func identifies(t *testing.T, dev fencing.Device) {
 	other := Identity{UUID: strings.Replace(uuid, "3432", "3433", 1)}
 	must(t, ask(other, nil)) // only a rehearsal compares
 	corrected := func(own Identity, action string) error {
-		d, before := dev, Identity{strings.Replace(uuid, "3432", "3434", 1), []string{"SN-1"}}
-		d.Verdicts = compare(before, own, "node2").Error()
+		d := dev
+		d.Machine = own.Encode()
 		return Driver{}.Do(t.Context(), d, action, "node2")
 	}
 	must(t, corrected(Identity{UUID: uuid}, fencing.Status))

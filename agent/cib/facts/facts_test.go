@@ -26,6 +26,7 @@ func TestStoredFormats(t *testing.T) {
 	stores(t, KnownCall.For("db"), 17, "#known-call-db", "17")
 	stores(t, PresumedDead, 27*time.Second, "#presumed-dead-ms", "27000")
 	stores(t, Armed, true, "#watchdog-armed", "true")
+	stores(t, Machine, "serial=S3", "#machine", "serial=S3")
 	stores(t, Survivor, "b1", "#fence-survivor", "b1")
 	stores(t, OffAsked, 99000, "#off-asked", "99000")
 	stores(t, RequeryUntil.For("0a"), 99, "#requery-until:0a", "99")

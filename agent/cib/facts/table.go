@@ -74,6 +74,8 @@ var (
 	// Unfenced is when the node got its access to storage back, in Unix seconds.
 	Unfenced = Text("#node-unfenced")
 
+	// Machine is the encoded bmc.Identity that the node has reported.
+	Machine = Text("#machine")
 	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
 	Trusted = Fact[[]string]{"#power-seen", strings.Fields, func(digests []string) string { return join(digests...) }}
 

@@ -88,19 +88,15 @@ func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
 	return cutsPower(d, node) && !sharesLevel(c, d.ID, node)
 }
 
-// aimed tells the devices that send poison pills which boot of the target they are for, and unverified ones its verdicts. It changes its argument.
-func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Device {
+// aimed tells the devices that send poison pills which boot of the target they are for, and unverified ones its identity. It changes its argument.
+func aimed(list []fencing.Device, st *cib.NodeState) []fencing.Device {
 	for i, d := range list {
 		if isPill(d) && st != nil {
 			list[i].Params = maps.Clone(d.Params)
 			list[i].Params[fencing.BootParameter] = facts.Pill.Of(st).Boot
 		}
-	}
-	for wrong := range facts.WrongDevice.All(c) {
-		for i, d := range list {
-			if wrong.Node == st && !slices.Contains(facts.Trusted.Of(st), settings.Digest(d)) {
-				list[i].Verdicts += wrong.Value
-			}
+		if facts.Machine.Has(st) && !slices.Contains(facts.Trusted.Of(st), settings.Digest(d)) {
+			list[i].Machine = facts.Machine.Of(st)
 		}
 	}
 	return list

@@ -131,7 +131,7 @@ func (e *environment) open(ctx context.Context, conn net.Conn, name string, hell
 // sessionUpFrom converts a node's Welcome. Recurring monitors do not count as running: one that has not run yet can end without a result.
 func sessionUpFrom(w *executor.Welcome) coordinator.SessionUp {
 	up := coordinator.SessionUp{
-		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, PresumedDead: w.PresumedDead,
+		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, Machine: w.Machine, PresumedDead: w.PresumedDead,
 		Watchdog: w.Watchdog, Releases: w.Releases, PillWait: w.PillWait,
 		Batches: w.Batches, Unacked: w.Unacked, Attributes: w.Attributes, FenceOrders: w.FenceOrders,
 	}
