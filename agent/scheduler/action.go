@@ -133,6 +133,13 @@ func (w *world) actionVariant(r *rsc, task string, n *node, interval int64, vari
 	return a
 }
 
+// pseudoAction returns a mark that belongs to no resource.
+func (w *world) pseudoAction(key, variant string, minimum int) *action {
+	a := w.actionVariant(nil, key, nil, 0, variant)
+	a.pseudo, a.kind, a.key, a.minimum = true, transition.KindPseudo, key, minimum
+	return a
+}
+
 // existing returns an action that is not recurring, if it was made.
 func (w *world) existing(r *rsc, task string, n *node) *action {
 	return w.byKey[actionKey{r, task, n, 0, ""}]

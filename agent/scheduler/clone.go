@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sort"
 
@@ -50,7 +51,7 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 		if r.clone != nil && r.clone.withheld.has(n) && !slices.ContainsFunc(r.kids, func(k *rsc) bool { return currentOf(k) == n }) {
 			withheld++
 		}
-		if s := r.scores[n.idx]; s != absent && s >= 0 && n.usable() && w.guestReady(n) {
+		if r.at(n) >= 0 && n.usable() && w.guestReady(n) {
 			available++
 		}
 	}
@@ -100,7 +101,7 @@ func (w *world) keepNode(r, k *rsc, count map[*node]int, optimal int) *node {
 	if n == nil || !n.usable() || !w.guestReady(n) || k.primitive() && k.failed && k.managed {
 		return nil
 	}
-	if s := r.scores[n.idx]; s == absent || s < 0 || count[n] >= optimal {
+	if r.at(n) < 0 || count[n] >= optimal {
 		return nil
 	}
 	return n
@@ -117,9 +118,7 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 		}
 		got := w.placeInstance(r, k, n, count, perNode)
 		if got == n {
-			for m := range tried {
-				reserved[m] = true
-			}
+			maps.Copy(reserved, tried)
 			return true
 		}
 		w.restoreInstance(save)
@@ -154,10 +153,9 @@ func (r *rsc) standIns() int {
 // placeInstance places one instance on a node that is not full, and that it does not dislike: no liking of others makes up for that.
 func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perNode int) *node {
 	for _, n := range w.nodes {
-		s := r.scores[n.idx]
 		if count[n] >= perNode {
 			k.excludeFor(n, occupied)
-		} else if s == absent || s < 0 || firstLeaf(k).at(n) < 0 {
+		} else if r.at(n) < 0 || firstLeaf(k).at(n) < 0 {
 			k.exclude(n)
 		}
 	}
@@ -566,8 +564,7 @@ func (w *world) minimumGate(o *ordering) *action {
 	if least == 0 {
 		return nil
 	}
-	g := w.actionVariant(nil, "clone-one-or-more:"+o.id, nil, 0, o.firstTask+o.then.id)
-	g.pseudo, g.kind, g.key, g.minimum = true, "pseudo", "clone-one-or-more:"+o.id, least
+	g := w.pseudoAction("clone-one-or-more:"+o.id, o.firstTask+o.then.id, least)
 	for _, k := range c.instances() {
 		w.orderBefore(endsOfInstance(k, o.firstTask), g, anyOf)
 	}

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,34 +17,23 @@ func (w *world) dateHolds(x *cib.DateExpr) bool {
 	switch x.Operation {
 	case "gt":
 		if hasStart && !w.now.After(start) {
-			w.recheckAt(start.Add(graceSeconds * time.Second))
+			w.recheckAt(start.Add(recheckGrace))
 			return false
 		}
 		return hasStart
 	case "lt":
-		if hasEnd && w.now.Before(end) {
-			w.recheckAt(end.Add(graceSeconds * time.Second))
-			return true
-		}
-		return false
+		return hasEnd && w.isAhead(end)
 	case "date_spec":
 		return x.Spec != nil && w.specHolds(x.Spec)
 	case "in_range", "":
 		if !hasEnd && x.Duration != nil && hasStart {
 			end, hasEnd = addDuration(start, x.Duration), true
 		}
-		if !hasStart && !hasEnd {
-			return false
-		}
-		if hasStart && w.now.Before(start) {
-			w.recheckAt(start.Add(graceSeconds * time.Second))
-			return false
-		}
-		if hasEnd && w.now.After(end) {
+		if !hasStart && !hasEnd || hasStart && w.isAhead(start) || hasEnd && w.now.After(end) {
 			return false
 		}
 		if hasEnd {
-			w.recheckAt(end.Add(graceSeconds * time.Second))
+			w.recheckAt(end.Add(recheckGrace))
 		}
 		return true
 	}
@@ -132,13 +122,10 @@ func addMonths(t time.Time, n int) time.Time {
 func (w *world) specHolds(s *cib.DateSpec) bool {
 	t := w.now
 	weekYear, week := t.ISOWeek()
-	weekday := int(t.Weekday())
-	if weekday == 0 {
-		weekday = 7
-	}
+
 	have := map[string]int{
 		"years": t.Year(), "months": int(t.Month()), "monthdays": t.Day(), "hours": t.Hour(), "minutes": t.Minute(),
-		"seconds": t.Second(), "yeardays": t.YearDay(), "weekyears": weekYear, "weeks": week, "weekdays": weekday,
+		"seconds": t.Second(), "yeardays": t.YearDay(), "weekyears": weekYear, "weeks": week, "weekdays": cmp.Or(int(t.Weekday()), 7),
 	}
 	w.recheckAt(w.now.Add(time.Duration(w.opts.recheckMS) * time.Millisecond))
 	for _, f := range s.Fields {

@@ -48,7 +48,7 @@ func (w *world) orderReaders() {
 				case !strings.HasSuffix(d, string(diskaccess.ReadOnly)):
 				case a.task == taskStart:
 					starts[d] = append(starts[d], a)
-				case a.task == taskMonitor && a.interval == 0 && a.node.online && a.node.kind != kindGuest:
+				case a.isProbe() && a.node.online && a.node.kind != kindGuest:
 					probes[d] = append(probes[d], a)
 				}
 			}

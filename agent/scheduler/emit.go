@@ -40,7 +40,7 @@ func (w *world) wanted() []*action {
 		switch {
 		case a.kind == transition.KindFence:
 			return 0
-		case a.task == taskMonitor && a.interval == 0:
+		case a.isProbe():
 			return 1
 		}
 		return 2

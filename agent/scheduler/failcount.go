@@ -64,13 +64,8 @@ func cutFailAttr(name string) (kind, rest string, ok bool) {
 // effective is the fail count that still counts: none after failure-timeout has passed, unless a failure blocks.
 func (w *world) effective(r *rsc, n *node) failures {
 	f := rawFailures(r, n, "")
-	if f.count > 0 && r.failTimeout > 0 && f.last > 0 && !w.blockingFailure(r, n) {
-		due := r.expiryOf(f.last)
-		if !w.now.Before(due) {
-			f.count = 0
-		} else {
-			w.recheckAt(due.Add(graceSeconds * time.Second))
-		}
+	if f.count > 0 && r.failTimeout > 0 && f.last > 0 && !w.blockingFailure(r, n) && !w.isAhead(r.expiryOf(f.last)) {
+		f.count = 0
 	}
 	return f
 }
@@ -116,25 +111,15 @@ func (w *world) expire(k *record) {
 	if last == 0 {
 		return
 	}
-	due := r.expiryOf(last)
+
 	f := rawFailures(r, k.node, "")
-	if f.count > 0 && w.onFailText(r, k.task, k.interval) == "block" {
-		return
-	}
-	if w.now.Before(due) {
-		w.recheckAt(due.Add(graceSeconds * time.Second))
-		return
-	}
-	if k.status == cib.OpDone || w.mustFenceFirst(k) {
+	if f.count > 0 && w.onFailText(r, k.task, k.interval) == "block" || w.isAhead(r.expiryOf(last)) || k.status == cib.OpDone || w.mustFenceFirst(k) {
 		return
 	}
 	if f.count > 0 && (f.last == 0 || w.now.Before(r.expiryOf(f.last))) {
 		return // a later failure keeps this one alive
 	}
-	if k.task == taskMonitor && (k.rc == rcNotRunning || k.rc == rcPromoted || k.rc == rcOK) && k.interval == 0 {
-		return
-	}
-	k.expired = true
+	k.expired = !k.probe() || k.rc != rcNotRunning && k.rc != rcPromoted && k.rc != rcOK
 }
 
 // applyThresholds bans instances from nodes where they have failed too often.
@@ -187,8 +172,8 @@ func (w *world) applyThreshold(r *rsc, n *node) {
 // ignoresFailure tells whether an instance failed on a node in an operation whose failures are to be ignored. The instances of an
 // anonymous clone share their fail count, and so their failures.
 func (r *rsc) ignoresFailure(n *node) bool {
-	return slices.ContainsFunc(r.likes(), func(l *rsc) bool {
-		return (l == r || r.exchangeable()) && slices.ContainsFunc(l.hist.on(n), func(k *record) bool {
+	return slices.ContainsFunc(r.equivalents(), func(l *rsc) bool {
+		return slices.ContainsFunc(l.hist.on(n), func(k *record) bool {
 			return k.failed && !k.expired && k.fail == failIgnore && k.status != cib.OpNotInstalled
 		})
 	})

@@ -172,10 +172,7 @@ func leadingNumber(s string) string { return s[:len(s)-len(strings.TrimLeft(s, "
 // can be done there.
 func (w *world) settleFenced(n *node, fence *action) {
 	for _, a := range w.actions {
-		if a.rsc == nil || !a.rsc.primitive() {
-			continue
-		}
-		if a.node == n {
+		if a.rsc != nil && a.rsc.primitive() && a.node == n {
 			w.settleOn(a, n, fence)
 		}
 	}
@@ -206,7 +203,7 @@ func (w *world) settleOn(a *action, n *node, fence *action) {
 			a.need = false
 			return
 		}
-		if n.kind != kindRemote && n.kind != kindGuest {
+		if !n.remote() {
 			a.block(n.name + " will be fenced")
 		}
 	}
@@ -261,9 +258,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 		}
 		if r.kind == cib.KindClone || r.kind == cib.KindGroup {
 			for _, task := range []string{taskStop, taskDemote} {
-				if a := w.existing(r, task, nil); a != nil {
-					w.order(fence, a, 0)
-				}
+				w.order(fence, w.existing(r, task, nil), 0)
 			}
 		}
 	}

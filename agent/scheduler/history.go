@@ -95,12 +95,7 @@ func (w *world) hasRemotePeer(op *cib.OpRecord) bool {
 
 func (w *world) unpackResourceHistory(n *node, h *cib.ResourceHistory) {
 	records := interpret(n, h)
-	if len(records) == 0 {
-		if h.ShutdownLock != "" {
-			if r := w.instanceFor(n, h, records); r != nil {
-				w.lockHistory(r, n, h)
-			}
-		}
+	if len(records) == 0 && h.ShutdownLock == "" {
 		return
 	}
 	r := w.instanceFor(n, h, records)
@@ -109,6 +104,9 @@ func (w *world) unpackResourceHistory(n *node, h *cib.ResourceHistory) {
 	}
 	if h.ShutdownLock != "" {
 		w.lockHistory(r, n, h)
+	}
+	if len(records) == 0 {
+		return
 	}
 	for _, k := range records {
 		k.rsc = r
@@ -488,7 +486,6 @@ func (w *world) ranBeside(r, old *rsc) bool {
 func (w *world) lateNode(name string, conn *rsc) {
 	n := w.addNode(name, name, kindRemote)
 	n.conn = conn
-	n.shutdown = true
 	for _, s := range w.cib.Status.Nodes {
 		if w.find(s) == n {
 			n.stat = s

@@ -19,8 +19,8 @@ const (
 	// pinsMax is the number of canceled moves above which a plan no longer balances the load. In a large cluster, each round of
 	// planning would otherwise find other resources to move, and cancel those moves too.
 	pinsMax = 16
-	// graceSeconds is how much later than due a recheck is asked for, so that what expires has expired by then.
-	graceSeconds = 1
+	// recheckGrace is how much later than due a recheck is asked for, so that what expires has expired by then.
+	recheckGrace = time.Second
 
 	// backoffMaxDefault is failure-backoff-max where nobody says otherwise: what is mended by hand is tried again while one
 	// still looks at it. backoffLongest bounds both.

@@ -151,12 +151,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	if target == nil {
 		return
 	}
-	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && !k.follows(from) {
-		if stoppedAfter(after) {
-			return
-		}
-	}
-	if w.newerOn(s.r, target, k) {
+	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && !k.follows(from) && stoppedAfter(after) || w.newerOn(s.r, target, k) {
 		return
 	}
 	if w.mayKeep(target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell

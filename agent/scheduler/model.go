@@ -71,6 +71,14 @@ func (w *world) problem(text string) {
 	}
 }
 
+// isAhead reports whether a time is still to come, and if so asks for a plan just after it.
+func (w *world) isAhead(due time.Time) bool {
+	if w.now.Before(due) {
+		w.recheckAt(due.Add(recheckGrace))
+	}
+	return w.now.Before(due)
+}
+
 // recheckAt asks for a new plan at that time, if no earlier one was asked for.
 func (w *world) recheckAt(t time.Time) {
 	if w.recheck.IsZero() || t.Before(w.recheck) {
@@ -317,6 +325,14 @@ func (r *rsc) instances() (out []*rsc) {
 func (r *rsc) exchangeable() bool {
 	c := r.inClone()
 	return c != nil && !c.clone.unique
+}
+
+// equivalents returns r and, in an anonymous clone, its counterparts in the other instances.
+func (r *rsc) equivalents() []*rsc {
+	if r.exchangeable() {
+		return r.likes()
+	}
+	return []*rsc{r}
 }
 
 // leaves calls f for every primitive in r.

@@ -135,9 +135,7 @@ func (w *world) nodeFlags(n *node) {
 			n.discovery = b
 		}
 	}
-	if v := n.attrs["shutdown"]; v != "" && v != "0" {
-		n.shutdown = true
-	}
+	n.shutdown = n.shutdown || n.leaves()
 }
 
 // mark makes a node one that must be fenced before anything it ran may be recovered.
@@ -188,17 +186,10 @@ func (w *world) unpackMember(n *node) {
 	}
 	n.unseen = false
 	inCluster := present(s.InCCM)
-	process := s.CRMD == "online"
-	if !process {
-		if t, err := strconv.ParseInt(s.CRMD, 10, 64); err == nil && t > 0 {
-			process = true
-		}
-	}
+	since, _ := strconv.ParseInt(s.CRMD, 10, 64)
+	process := s.CRMD == "online" || since > 0
 	member := s.Join == "member"
-	n.expectedUp = s.Expected == "member"
-	if n.shutdown {
-		n.expectedUp = false
-	}
+	n.expectedUp = s.Expected == "member" && !n.shutdown
 	if w.opts.fencing {
 		w.onlineFenced(n, inCluster, process, member)
 	} else {
@@ -254,12 +245,9 @@ func (w *world) pendingTooLong(n *node) {
 	if !n.pending || err != nil || since <= 1 || w.opts.pendingTimeoutMS <= 0 {
 		return
 	}
-	due := unixTime(since).Add(time.Duration(w.opts.pendingTimeoutMS) * time.Millisecond)
-	if w.now.Before(due) {
-		w.recheckAt(due.Add(graceSeconds * time.Second))
-		return
+	if !w.isAhead(unixTime(since).Add(time.Duration(w.opts.pendingTimeoutMS) * time.Millisecond)) {
+		w.mark(n, "it has been joining for longer than node-pending-timeout")
 	}
-	w.mark(n, "it has been joining for longer than node-pending-timeout")
 }
 
 func (w *world) onlineUnfenced(n *node, inCluster, process, member bool) {

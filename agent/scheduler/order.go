@@ -218,9 +218,7 @@ func (w *world) orderBetween(s orderSpec, a, b *setMembers) {
 
 // orderSome makes a mark that some member of a set has to reach before the next set may go on.
 func (w *world) orderSome(s orderSpec, a, b *setMembers) {
-	gate := w.actionVariant(nil, "one-or-more:"+a.conf.ID, nil, 0, s.id)
-	gate.pseudo, gate.kind, gate.minimum = true, "pseudo", 1
-	gate.key = gate.task
+	gate := w.pseudoAction("one-or-more:"+a.conf.ID, s.id, 1)
 	for _, f := range a.rscs {
 		w.orderings = append(w.orderings, &ordering{id: s.id, first: f, firstTask: s.firstTask, gateThen: gate,
 			flags: anyOf})

@@ -207,15 +207,10 @@ func (w *world) dropIdleProbes() {
 		if p.isProbe() && p.node != nil && p.node.kind == kindGuest && !p.node.bundle && !w.isEarly(p) && p.node.isEnding() {
 			p.need = false
 		}
-		if p.task != taskMonitor || p.interval != 0 || p.rsc == nil || p.rsc.guest == nil || p.rsc.container == nil {
+		if !p.isProbe() || p.rsc == nil || p.rsc.guest == nil || p.rsc.container == nil {
 			continue
 		}
-		c := p.rsc.container
-		up := len(c.running) > 0
-		for _, s := range c.acting(taskStart) {
-			up = up || s.done()
-		}
-		if !up {
+		if c := p.rsc.container; len(c.running) == 0 && !slices.ContainsFunc(c.acting(taskStart), (*action).done) {
 			p.need = false
 		}
 	}
@@ -295,11 +290,8 @@ func collectForcedStops(r *rsc, start *action, seen map[*action]bool, stops *[]*
 // interleaved orders clones instance by instance, where the later one asks for it.
 func (w *world) interleaved(o *ordering) bool {
 	inter := o.then
-	if o.firstTask == taskStop || o.firstTask == taskDemote {
+	if o.inverse && (o.firstTask == taskStop || o.firstTask == taskDemote) {
 		inter = o.first
-		if !o.inverse {
-			inter = o.then
-		}
 	}
 	return o.first.hasInstances() && o.then.hasInstances() && inter.clone != nil && inter.clone.interleave && w.interleave(o)
 }

@@ -181,7 +181,7 @@ func (w *world) candidates(r *rsc) (list []*node, roomiest *node) {
 			list = append(list, n)
 		}
 	}
-	if w.opts.placement == "utilization" || w.opts.placement == "balanced" || w.opts.placement == "minimal" {
+	if w.opts.placement != "default" {
 		list, roomiest = w.roomy(r, list)
 	}
 	w.sortNodes(list, r.scores, r.current())
@@ -233,7 +233,7 @@ func (w *world) sortNodes(list []*node, scores []int, current *node) {
 // anyAvailable tells whether some node could be chosen with these scores.
 func (w *world) anyAvailable(scores []int) bool {
 	for _, n := range w.nodes {
-		if s := scores[n.idx]; s != absent && s >= 0 && n.usable() && w.guestReady(n) {
+		if scores[n.idx] >= 0 && n.usable() && w.guestReady(n) {
 			return true
 		}
 	}

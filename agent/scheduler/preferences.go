@@ -221,14 +221,9 @@ func (w *world) applyLocks() {
 			w.endLock(r, r.lockNode.name+" will be fenced")
 			continue
 		}
-		limit := w.opts.shutdownLockMS
-		if limit > 0 {
-			due := unixTime(r.lockSince).Add(time.Duration(limit) * time.Millisecond)
-			if !w.now.Before(due) {
-				w.endLock(r, "it has expired")
-				continue
-			}
-			w.recheckAt(due.Add(graceSeconds * time.Second))
+		if limit := w.opts.shutdownLockMS; limit > 0 && !w.isAhead(unixTime(r.lockSince).Add(time.Duration(limit)*time.Millisecond)) {
+			w.endLock(r, "it has expired")
+			continue
 		}
 		for _, n := range w.nodes {
 			if n != r.lockNode && r.scores[n.idx] != absent {

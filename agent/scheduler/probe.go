@@ -75,13 +75,11 @@ func (w *world) probePrimitive(r *rsc, n *node) {
 // afterMemberProbes lets an action wait until the members have told whether r is there. Remote nodes are left out: the way to them may
 // itself wait for the action.
 func (w *world) afterMemberProbes(r *rsc, then *action) {
-	r.leaves(func(l *rsc) {
-		for _, p := range l.acting(taskMonitor) {
-			if !p.node.remote() {
-				w.order(p, then, 0)
-			}
+	for _, p := range leafActions(r, taskMonitor) {
+		if !p.node.remote() {
+			w.order(p, then, 0)
 		}
-	})
+	}
 }
 
 // unsearched tells whether a primitive may be on a node of which nobody knows that.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 
@@ -97,17 +98,9 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 	w.rateTogether(r, scores, own)
 	sort.SliceStable(order, func(i, j int) bool {
 		a, b := order[i], order[j]
-		if failed[a] != failed[b] {
-			return failed[a] < failed[b]
-		}
-		if a.promoScore != b.promoScore {
-			return a.promoScore > b.promoScore
-		}
-		if own[a] != own[b] {
-			return own[a] > own[b] // of several on a node, which share its score
-		}
-		if x, y := instanceRole(a), instanceRole(b); x != y {
-			return x > y
+		// Instances on one node share its score, so their own scores decide among them.
+		if c := cmp.Or(failed[b]-failed[a], a.promoScore-b.promoScore, own[a]-own[b], cmp.Compare(instanceRole(a), instanceRole(b))); c != 0 {
+			return c > 0
 		}
 		x, y := w.besidePromoted(r, nodeOf(a)), w.besidePromoted(r, nodeOf(b))
 		return x && !y

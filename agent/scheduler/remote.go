@@ -300,18 +300,11 @@ func (w *world) orderGuestProbes() {
 		if r.guest == nil || r.container == nil || r.guest.bundle {
 			continue
 		}
-		for _, p := range r.acts {
-			if p.task != taskMonitor || p.interval != 0 || r.container.migrating {
-				continue
-			}
-			w.orderBefore(r.container.acting(taskStart), p, needsFirst)
+		if !r.container.migrating {
+			w.orderEach(r.container.acting(taskStart), r.acting(taskMonitor), needsFirst)
 		}
-		for _, stop := range r.acting(taskStop) {
-			for _, s := range r.container.acting(taskStart) {
-				if !r.migrating { // one that does follows its container
-					w.order(stop, s, 0)
-				}
-			}
+		if !r.migrating { // one that does follows its container
+			w.orderEach(r.acting(taskStop), r.container.acting(taskStart), 0)
 		}
 	}
 }

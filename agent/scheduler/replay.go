@@ -102,20 +102,15 @@ func (s *replayed) step(k *record) {
 // probed again.
 func (s *replayed) unknown() {
 	s.role = roleStopped
-	for _, l := range s.r.likes() {
-		if l == s.r || s.r.exchangeable() {
-			l.known.remove(s.n)
-		}
+	for _, l := range s.r.equivalents() {
+		l.known.remove(s.n)
 	}
 }
 
 // known notes that the node need not be probed any more.
 func (s *replayed) known() {
-	s.r.known.add(s.n)
-	if s.r.exchangeable() {
-		for _, l := range s.r.likes() {
-			l.known.add(s.n)
-		}
+	for _, l := range s.r.equivalents() {
+		l.known.add(s.n)
 	}
 }
 
@@ -543,10 +538,8 @@ func (w *world) applyFailure(r *rsc, n *node, fail onFail, k *record) {
 		}
 	case failStop:
 		r.failed = true
-		for _, l := range r.likes() {
-			if l == r || r.exchangeable() { // all of it stops, or another one would take its place
-				l.next, l.target, l.stopWhy = roleStopped, roleStopped, w.stoppedFor(k)
-			}
+		for _, l := range r.equivalents() { // all of it stops, or another one would take its place
+			l.next, l.target, l.stopWhy = roleStopped, roleStopped, w.stoppedFor(k)
 		}
 	case failBan:
 		w.banInstance(r, n, "a failure with on-fail=migrate")

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -121,14 +122,9 @@ func (w *world) attributeHolds(x *cib.AttributeExpr, at scope) bool {
 // compareValues orders two values by type. Without a type, eq and ne compare text, the others numbers. What is no
 // number is compared as text.
 func compareValues(a, b, kind string, ordered bool) int {
-	switch kind {
-	case "":
-		kind = "string"
-		if ordered {
-			kind = "integer"
-			if strings.Contains(a, ".") || strings.Contains(b, ".") {
-				kind = "number"
-			}
+	if kind == "" && ordered {
+		if kind = "integer"; strings.Contains(a+b, ".") {
+			kind = "number"
 		}
 	}
 	switch kind {
@@ -154,20 +150,11 @@ func compareValues(a, b, kind string, ordered bool) int {
 
 // compareVersions orders dotted numbers: a missing part is less than any.
 func compareVersions(a, b string) int {
-	x, y := strings.Split(a, "."), strings.Split(b, ".")
-	for i := 0; i < len(x) || i < len(y); i++ {
-		n, m := -1, -1
-		if i < len(x) {
-			n, _ = strconv.Atoi(x[i])
-		}
-		if i < len(y) {
-			m, _ = strconv.Atoi(y[i])
-		}
-		if n != m {
-			return cmp.Compare(n, m)
-		}
-	}
-	return 0
+	return slices.CompareFunc(strings.Split(a, "."), strings.Split(b, "."), func(x, y string) int {
+		n, _ := strconv.Atoi(x)
+		m, _ := strconv.Atoi(y)
+		return cmp.Compare(n, m)
+	})
 }
 
 var captured = regexp.MustCompile(`%[0-9]`)

@@ -14,10 +14,7 @@ func add(a, b int) int { return cib.AddScores(a, b) }
 
 // at returns the score of a node; an absent one counts as banned.
 func (r *rsc) at(n *node) int {
-	if s := r.scores[n.idx]; s != absent {
-		return s
-	}
-	return banned
+	return max(r.scores[n.idx], banned)
 }
 
 // addAt adds to the score of a node that is considered.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"sort"
 
 	"paceline/agent/cib"
@@ -19,10 +20,7 @@ func (w *world) unpackColocation(c *cib.Colocation) {
 		w.colocateSets(c, score)
 		return
 	}
-	if c.Score == "" {
-		score = 0
-	}
-	if score == 0 {
+	if c.Score == "" || score == 0 {
 		return
 	}
 	deps, pris := w.lookup(c.Resource, c.ID), w.lookup(c.With, c.ID)
@@ -88,13 +86,7 @@ func colocationBefore(a, b *colocation, x, y *rsc) bool {
 	if x == y {
 		return a.score > b.score
 	}
-	if x.priority != y.priority {
-		return x.priority > y.priority
-	}
-	if rx, ry := cloneRank(x), cloneRank(y); rx != ry {
-		return rx > ry
-	}
-	return x.id < y.id
+	return cmp.Or(y.priority-x.priority, cloneRank(y)-cloneRank(x), cmp.Compare(x.id, y.id)) < 0
 }
 
 func cloneRank(r *rsc) int {

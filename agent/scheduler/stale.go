@@ -13,11 +13,7 @@ import (
 
 // markStale notes that the state of r on n needs a probe, or is unknown until n returns.
 func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
-	instances := []*rsc{r}
-	if r.exchangeable() {
-		instances = r.likes()
-	}
-	for _, l := range instances {
+	for _, l := range r.equivalents() {
 		if (!n.online || n.shutdown) && !n.unclean && slices.Contains(mark.Extra, instance.UnansweredNote) {
 			l.unanswered = n
 			l.withhold(n)

@@ -135,7 +135,7 @@ func (w *world) unfenceNode(n *node, changed *rsc) {
 	failed := w.unfencingFailed(n) != ""
 	for _, a := range append([]*action(nil), w.actions...) {
 		r := a.rsc
-		if a.node != n || r == nil || !r.primitive() || a.task != taskStart && !(a.task == taskMonitor && a.interval == 0) {
+		if a.node != n || r == nil || !r.primitive() || a.task != taskStart && !a.isProbe() {
 			continue
 		}
 		if r.requires != requireUnfencing && !r.unfences() {

@@ -237,8 +237,7 @@ func (w *world) orderLoad() {
 		return
 	}
 	mark := func(n *node) *action {
-		a := w.actionVariant(nil, "load_stopped_"+n.name, nil, 0, "load")
-		a.pseudo, a.kind, a.key = true, "pseudo", a.task
+		a := w.pseudoAction("load_stopped_"+n.name, "load", 0)
 		a.need = true
 		return a
 	}
