@@ -109,14 +109,16 @@ func (r *rsc) hasStarted() bool {
 	return slices.ContainsFunc(r.running, func(n *node) bool { return slices.ContainsFunc(sinceStop(r, n), (*record).started) })
 }
 
-// sameService reports whether r has the parameters with which old runs on n, one of its disks, its guest node, or is a VM with its identity.
+// sameService reports whether r has the parameters with which old runs on n (but for reloadable ones), one of its disks, its guest
+// node, or is a VM with its identity.
 func (w *world) sameService(r, old *rsc, n *node) bool {
 	guest := w.byName[r.meta["remote-node"]]
 	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id || guest != nil && guest.attrs[facts.Container.Name] == old.id {
 		return true
 	}
 	return settings.DisksConflict(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
-		return k.interval == 0 && r.ranWith(w.digestParams(r, n, k.task, 0), k.op)
+		params := w.digestParams(r, n, k.task, 0)
+		return k.interval == 0 && (r.ranWith(params, k.op) || r.canReload(params, k.op))
 	})
 }
 
