@@ -34,8 +34,11 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	}
 	c := s.connect()
 	defer c.close()
-	if err := checkKnownIdentity(ctx, c, dev, target); err != nil {
-		return fmt.Errorf("BMC %s: %w", s.address, err)
+	verifies := action == fencing.Status && fencing.Identifies(dev)
+	if dev.Machine != "" && !verifies && action != fencing.On && fencing.Identifies(fencing.Identifying(dev)) {
+		if err := identify(ctx, c, decodeIdentity(dev.Machine), target); err != nil && !errors.Is(err, fencing.ErrUnidentified) {
+			return fmt.Errorf("BMC %s: %w", s.address, err)
+		}
 	}
 	switch action {
 	case fencing.Off, fencing.Reboot:
@@ -49,8 +52,8 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 		if poweredOff, err = query(ctx, c, s.settle, fencing.Tries(dev, action)); poweredOff {
 			return fencing.ErrPowerOff
 		}
-		if err == nil && fencing.Identifies(dev) {
-			err = d.identify(ctx, c, target)
+		if err == nil && verifies {
+			err = identify(ctx, c, d.identityOf(ctx, dev, target), target)
 		}
 	default:
 		err = fmt.Errorf("unknown action %q", action)
@@ -121,20 +124,23 @@ func (d Driver) monitor(ctx context.Context, dev fencing.Device) error {
 	return bmcs.Monitor(ctx, nodes, func(ctx context.Context, node string) error { return d.Do(ctx, dev, fencing.Monitor, node) })
 }
 
-// identify compares the system that the BMC controls with the target.
-func (d Driver) identify(ctx context.Context, c controller, target string) error {
+// identityOf returns the identity that the target reports now, or else the one on record.
+func (d Driver) identityOf(ctx context.Context, dev fencing.Device, target string) Identity {
 	ctx, cancel := context.WithTimeout(ctx, identifyTime)
 	defer cancel()
-	var own Identity
 	if d.Identify != nil {
-		var err error
-		if own, err = d.Identify(ctx, target); err != nil {
-			return fmt.Errorf("%s did not report its UUID and serial number; %w", target, fencing.ErrUnidentified)
+		if own, err := d.Identify(ctx, target); err == nil {
+			return own
 		}
 	}
+	return decodeIdentity(dev.Machine)
+}
+
+// identify compares the system that the BMC controls with the target. A failed read is an error, because the next one may show a mismatch.
+func identify(ctx context.Context, c controller, own Identity, target string) error {
 	controlled, err := c.identity(ctx)
-	if err != nil {
-		return fmt.Errorf("its system's UUID and serial number could not be read; %w", fencing.ErrUnidentified)
+	if err != nil && own.Encode() != "" {
+		return fmt.Errorf("identity check (see pcmk_identify): %w", err)
 	}
 	return compare(controlled, own, target)
 }

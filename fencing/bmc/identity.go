@@ -1,9 +1,8 @@
 package bmc
 
 import (
-	"context"
 	"encoding/hex"
-	"errors"
+
 	"fmt"
 	"net/url"
 	"os"
@@ -101,17 +100,7 @@ func (id Identity) Encode() string {
 	return url.Values{"uuid": strings.Fields(normalizeID(id.UUID)), "serial": id.serials()}.Encode()
 }
 
-// checkKnownIdentity rejects a device that has got a wrong address while its target cannot report its identity.
-func checkKnownIdentity(ctx context.Context, c controller, dev fencing.Device, target string) error {
-	own, _ := url.ParseQuery(dev.Machine)
-	if len(own) == 0 || !fencing.Identifies(fencing.Identifying(dev)) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, identifyTime)
-	defer cancel()
-	controlled, _ := c.identity(ctx) // an empty one is inconclusive
-	if err := compare(controlled, Identity{own.Get("uuid"), own["serial"]}, target); !errors.Is(err, fencing.ErrUnidentified) {
-		return err
-	}
-	return nil
+func decodeIdentity(text string) Identity {
+	values, _ := url.ParseQuery(text) // a malformed part is missing
+	return Identity{values.Get("uuid"), values["serial"]}
 }

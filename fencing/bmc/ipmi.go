@@ -146,16 +146,23 @@ func (c *ipmi) set(ctx context.Context, want state) error {
 	})
 }
 
-// identity reads the system GUID and the FRU inventory. Both are optional in IPMI.
+// identity reads the system GUID and the FRU inventory. Both are optional in IPMI, so only a silent or busy BMC is an error.
 func (c *ipmi) identity(ctx context.Context) (id Identity, err error) {
-	guidErr := c.request(ctx, func(s *client.Client) error {
+	err = c.request(ctx, func(s *client.Client) error {
 		reply, err := s.GetSystemGUID(ctx)
 		if err == nil {
 			id.UUID = formatUUID(reply.GUID[:])
+		} else if r, is := types.IsResponseError(err); !c.link.answered.Load() || is && r.CompletionCode() == types.CodeNodeBusy {
+			return err
 		}
-		return err
+		return nil
 	})
-	fruErr := c.request(ctx, func(s *client.Client) error {
+	if err != nil {
+		return id, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, identifyTime)
+	defer cancel()
+	_ = c.request(ctx, func(s *client.Client) error {
 		fru, err := s.GetFRU(ctx, 0, "")
 		if err != nil {
 			return err
@@ -168,9 +175,7 @@ func (c *ipmi) identity(ctx context.Context) (id Identity, err error) {
 		}
 		return nil
 	})
-	if guidErr != nil && fruErr != nil {
-		return id, guidErr
-	}
+
 	return id, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -192,4 +193,26 @@ func TestMonitorAsksTheBMCsOfOthers(t *testing.T) {
 	fails(t, Driver{}.Do(t.Context(), dev, fencing.Off, "node3"), "no BMC address for node3")
 	m.expect(t, false)
 	must(t, Driver{}.Do(t.Context(), dev, fencing.Off, "node1"))
+}
+
+func TestNoFailedRequestLetsTheWrongMachinePass(t *testing.T) {
+	t.Parallel()
+	for failing := range int32(5) {
+		for action, identifies := range map[string]string{fencing.Off: "", fencing.Status: "true"} {
+			var requests atomic.Int32
+			dev := (&mock{before: func(w http.ResponseWriter, _ *http.Request) bool {
+				busy := requests.Add(1) == failing
+				if busy {
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}
+				return busy
+			}}).serve(t)
+			if dev.Machine = (Identity{Serials: []string{"SN-4712"}}).Encode(); identifies != "" {
+				dev.Params[fencing.IdentifyParameter] = identifies
+			}
+			if err := (Driver{}).Do(t.Context(), dev, action, "node2"); err == nil || errors.Is(err, fencing.ErrUnidentified) {
+				t.Errorf("%s, with request %d failing: %v", action, failing, err)
+			}
+		}
+	}
 }

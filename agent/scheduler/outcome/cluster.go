@@ -35,9 +35,11 @@ func Fenced(c *cib.CIB, st *cib.NodeState, action string, now time.Time) []cib.C
 // FencedCause is the recorded cause of a node that was fenced with the action.
 func FencedCause(action string) string { return "fenced (" + action + ")" }
 
-// Cleared returns the changes for a node that was powered off: only the verdicts on its fence devices hold. The targets of its migrations are probed.
+// Cleared returns the changes for a node that was powered off: only its identity and the verdicts on its fence devices hold.
+// The targets of its migrations are probed.
 func Cleared(c *cib.CIB, source *cib.NodeState) []cib.Change {
 	out := []cib.Change{{ClearNode: &cib.ClearNode{ID: source.ID}}}
+	out = append(out, facts.Machine.Update(&cib.NodeState{ID: source.ID}, facts.Machine.Of(source))...)
 	for wrong := range facts.WrongDevice.All(c) {
 		if wrong.Node.ID == source.ID {
 			out = append(out, facts.WrongDevice.For(wrong.Key).Set(source.ID, wrong.Value))
