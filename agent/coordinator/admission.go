@@ -38,7 +38,7 @@ func (c *Core) configured(m membership.Member) bool { return c.nodes().names[m.I
 
 // join commits a node with a session as a member. What was known of another boot of it is void: the machine was off.
 func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.NodeState) {
-	if c.busy["node:"+m.ID] {
+	if c.isChanging(m.ID) {
 		return
 	}
 	c.fencer.Admit(m.Name, "it rejoined")

@@ -248,10 +248,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 		}
 		changes, committed := c.fencer.Conclude(now, f)
 		batch, afterwards = append(batch, changes...), append(afterwards, committed)
-		if st := c.stateByName(f.Target); st != nil { // nothing else may be committed about it meanwhile
-			c.busy["node:"+st.ID] = true
-			afterwards = append(afterwards, func() { delete(c.busy, "node:"+st.ID) })
-		}
+
 	}
 	c.commitAll(func(time.Time, error) {
 		for _, f := range afterwards {

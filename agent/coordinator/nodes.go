@@ -103,6 +103,7 @@ func (c *Core) reconcileMember(now time.Time, m membership.Member) (settled bool
 	if m.ID != c.cfg.SelfID {
 		c.wakeAt(c.fencer.Poll(now, n.Poll, &n.poll, c.snap.CIB, &n.Node, c.fencer.Live))
 	}
+
 	switch n.State {
 	case lifecycle.Online:
 		if alive {
@@ -196,10 +197,15 @@ func (c *Core) declareGone(now time.Time, id, name, why string) {
 // nodeCommit commits a change of a node's state, one at a time a node, and plans again after it.
 func (c *Core) nodeCommit(id, why string, batch []cib.Change) { c.nodeCommitOn(0, id, why, batch) }
 
+// isChanging reports whether a commit in flight replaces a node's record, so that what was decided from it is outdated.
+func (c *Core) isChanging(id string) bool {
+	return c.busy["node:"+id] || c.fencer.Concluding(nameIn(c.nodes().states[id]))
+}
+
 // nodeCommitOn does so if the configuration is that of a revision still; 0 is any.
 func (c *Core) nodeCommitOn(base uint64, id, why string, batch []cib.Change) {
 	key := "node:" + id
-	if c.busy[key] {
+	if c.isChanging(id) {
 		return
 	}
 	c.busy[key] = true

@@ -313,3 +313,18 @@ func TestOnlyAnUnverifiedDeviceGetsTheTargetsIdentity(t *testing.T) {
 		}
 	}
 }
+
+func TestAFencedNodeKeepsItsIdentityAndItsCause(t *testing.T) {
+	w := surveyed(t, saysOn)
+	up := w.core.sessions["c"].SessionUp
+	up.Machine = "serial=S3"
+	w.step(up)
+	w.status("c", membership.Failed)
+	w.hold = true
+	w.step(FenceConfirmed{Target: "c", Origin: "user root"})
+	w.hold = false
+	w.release()
+	if st := w.state("c"); st.Cause != "fenced (off)" || facts.Machine.Of(st) != up.Machine {
+		t.Errorf("its state is %+v", st)
+	}
+}

@@ -132,7 +132,7 @@ func lostConnection(now time.Time, host *cib.NodeState, name, why string) transi
 
 // joinRemote commits that a remote node is online. The history of an earlier boot is cleared.
 func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *cib.NodeState) {
-	if c.busy["node:"+r.ID] {
+	if c.isChanging(r.ID) {
 		return
 	}
 	if st != nil && st.Fenced != "" && st.Boot == s.Boot {

@@ -156,6 +156,9 @@ func (f *Fencer) Admit(node, why string) {
 	if x := f.fences[node]; x != nil && why != "" {
 		x.canceled = why
 	}
+	for _, x := range f.fences {
+		x.epoch = -1 // the node may be able to run the device of a blocked one
+	}
 	delete(f.confirmed, node)
 }
 

@@ -90,10 +90,13 @@ func (f *Fencer) freezePowerOn(target string) (thaw func()) {
 	return func() { f.power.frozen[target]-- }
 }
 
+// Concluding reports whether the fencing of a node, or the cancellation of its power-on, is being committed.
+func (f *Fencer) Concluding(node string) bool { return f.power.frozen[node] > 0 }
+
 // CancelPowerOn leaves a node off.
 func (f *Fencer) CancelPowerOn(target string) {
 	st := f.node(target)
-	mayBeRecorded := st != nil && (facts.PowerOn.Has(st) || f.power.jobs[target] != nil || f.power.frozen[target] > 0)
+	mayBeRecorded := st != nil && (facts.PowerOn.Has(st) || f.power.jobs[target] != nil || f.Concluding(target))
 	if thaw := f.freezePowerOn(target); mayBeRecorded {
 		f.Commit(func(time.Time, error) { thaw() }, facts.PowerOn.Clear(st.ID))
 	} else {
@@ -109,7 +112,7 @@ func (f *Fencer) loadPowerOns(now time.Time) {
 		f.loadOnOrders(now)
 	}
 	for _, st := range f.state().Status.Nodes {
-		if (first || st.Fenced != "") && f.power.jobs[st.Uname] == nil && f.power.frozen[st.Uname] == 0 && facts.PowerOn.Has(st) && f.node(st.Uname) == st {
+		if (first || st.Fenced != "") && f.power.jobs[st.Uname] == nil && !f.Concluding(st.Uname) && facts.PowerOn.Has(st) && f.node(st.Uname) == st {
 			p := facts.PowerOn.Of(st)
 			p.Since = lifecycle.Earliest(p.Since, now) // clocks may differ
 			f.power.jobs[st.Uname] = &powerOn{PendingOn: p, notBefore: now.Add(powerOffMin)}
