@@ -27,7 +27,7 @@ func (c *Core) link(node string) fencer.Link {
 	l := fencer.Link{Up: c.isUp(node), Tied: lifecycle.Latest(c.cluster.Elected, c.tied[node]), Heard: c.heard[node]}
 	l.Reachable = heard(c.view, c.snap.CIB, node) || l.Up && c.isRemote(node)
 	if st := c.stateByName(node); st != nil {
-		l.Committing, l.Spared = c.busy["node:"+st.ID], lifecycle.Reboot.End(&c.member(st.ID).Node)
+		l.Committing, l.Spared = c.isChanging(st.ID), lifecycle.Reboot.End(&c.member(st.ID).Node)
 	}
 	return l
 }

@@ -120,9 +120,9 @@ func (w *world) heal() {
 	w.endFaults()
 	w.settle()
 	w.endFaults() // a daemon that was leaving may have stopped meanwhile
-	w.endModes()
 	failed := ""
 	for range 5 {
+		w.endModes()     // a command is refused while there is no coordinator
 		if w.unwatched { // monitors find what was changed by hand
 			w.expectReaction(monitorRound)
 			w.unwatched = false
