@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/resources"
 	"paceline/resources/extension"
@@ -46,12 +47,17 @@ func (c *check) recordChange() {
 	if w.lastChange = time.Now(); w.neutral && s.name != bystander && !vacant && (!c.old.rebalances || !c.old.limited && !slices.ContainsFunc(c.old.list, down)) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
-	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() {
+	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() && !hasJoin(last.planned, c.then) {
 		w.violate(RuleRestarted, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
 	}
 	if s.lastStop = (stopRecord{}); c.Operation == resources.Stop && c.x.healthy() && c.x.started {
 		s.lastStop = stopRecord{c.x, c.then}
 	}
+}
+
+// hasJoin reports whether a member has joined between two states. That may call off a move which has begun.
+func hasJoin(before, after *cib.CIB) bool {
+	return slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool { return settings.Online(st) && !settings.Online(before.NodeState(st.ID)) })
 }
 
 // isolatedCase reports whether nothing but commands and its own faults can restart the service.
