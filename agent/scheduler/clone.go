@@ -65,6 +65,7 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 			break
 		}
 		if n := w.keepNode(r, k, count, optimal); n != nil && w.placeEarly(r, k, n, count, perNode, limit-placed, reserved) {
+			delete(reserved, n)
 			count[n]++
 			placed++
 		}
