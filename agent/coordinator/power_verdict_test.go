@@ -302,11 +302,13 @@ func TestATrustedDeviceIsVerifiedAgain(t *testing.T) {
 }
 
 func TestOnlyAnUnverifiedDeviceGetsTheTargetsIdentity(t *testing.T) {
-	for words, want := range map[string]string{saysOn: "", saysNothing: "serial=S3"} {
+	for words, want := range map[string]string{saysOn: "", saysNothing: "serial=C&serial=S3&shared-serial=C"} {
 		w := surveyed(t, words)
-		up := w.core.sessions["c"].SessionUp
-		up.Machine = "serial=S3"
-		w.step(up)
+		for node, machine := range map[string]string{"b": "serial=C&serial=S30", "c": "serial=C&serial=S3"} {
+			up := w.core.sessions[node].SessionUp
+			up.Machine = machine
+			w.step(up)
+		}
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || o.Device.Machine != want {
 			t.Errorf("after %q the order is %+v", words, o)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +37,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	defer c.close()
 	verifies := action == fencing.Status && fencing.Identifies(dev)
 	if dev.Machine != "" && !verifies && action != fencing.On && fencing.Identifies(fencing.Identifying(dev)) {
-		if err := identify(ctx, c, decodeIdentity(dev.Machine), target); err != nil && !errors.Is(err, fencing.ErrUnidentified) {
+		if err := d.identify(ctx, c, dev, target, false); err != nil && !errors.Is(err, fencing.ErrUnidentified) {
 			return fmt.Errorf("BMC %s: %w", s.address, err)
 		}
 	}
@@ -53,7 +54,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 			return fencing.ErrPowerOff
 		}
 		if err == nil && verifies {
-			err = identify(ctx, c, d.identityOf(ctx, dev, target), target)
+			err = d.identify(ctx, c, dev, target, true)
 		}
 	default:
 		err = fmt.Errorf("unknown action %q", action)
@@ -124,23 +125,21 @@ func (d Driver) monitor(ctx context.Context, dev fencing.Device) error {
 	return bmcs.Monitor(ctx, nodes, func(ctx context.Context, node string) error { return d.Do(ctx, dev, fencing.Monitor, node) })
 }
 
-// identityOf returns the identity that the target reports now, or else the one on record.
-func (d Driver) identityOf(ctx context.Context, dev fencing.Device, target string) Identity {
-	ctx, cancel := context.WithTimeout(ctx, identifyTime)
-	defer cancel()
-	if d.Identify != nil {
-		if own, err := d.Identify(ctx, target); err == nil {
-			return own
+// identify compares the system that the BMC controls with the target. A failed read is an error, because the next one may show a mismatch.
+func (d Driver) identify(ctx context.Context, c controller, dev fencing.Device, target string, online bool) error {
+	stored, _ := url.ParseQuery(dev.Machine) // a malformed field is missing
+	own := Identity{stored.Get("uuid"), stored["serial"]}
+	if online && d.Identify != nil {
+		ctx, cancel := context.WithTimeout(ctx, identifyTime)
+		defer cancel()
+		if current, err := d.Identify(ctx, target); err == nil {
+			own = current
 		}
 	}
-	return decodeIdentity(dev.Machine)
-}
-
-// identify compares the system that the BMC controls with the target. A failed read is an error, because the next one may show a mismatch.
-func identify(ctx context.Context, c controller, own Identity, target string) error {
 	controlled, err := c.identity(ctx)
 	if err != nil && own.Encode() != "" {
 		return fmt.Errorf("identity check (see pcmk_identify): %w", err)
 	}
+	controlled.Serials = slices.DeleteFunc(controlled.Serials, Identity{Serials: stored["shared-serial"]}.hasSerial)
 	return compare(controlled, own, target)
 }

@@ -73,15 +73,17 @@ func (id Identity) serials() []string {
 	return slices.DeleteFunc(slices.Clone(id.Serials), func(s string) bool { return normalizeID(s) == "" })
 }
 
+func (id Identity) hasSerial(serial string) bool {
+	return slices.ContainsFunc(id.Serials, func(s string) bool { return normalizeID(s) == normalizeID(serial) })
+}
+
 // compare returns nil if the BMC's system is the target. If the comparison is inconclusive, the error wraps fencing.ErrUnidentified.
 func compare(controlled, own Identity, target string) error {
 	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address, or set pcmk_identify=false if it is right"
 	theirUUID, ownUUID := uuidForms(controlled.UUID), uuidForms(own.UUID)
 	uuids := len(theirUUID) > 0 && len(ownUUID) > 0
 	theirs, ours := controlled.serials(), own.serials()
-	sameSerial := slices.ContainsFunc(theirs, func(a string) bool {
-		return slices.ContainsFunc(ours, func(b string) bool { return normalizeID(a) == normalizeID(b) })
-	})
+	sameSerial := slices.ContainsFunc(theirs, own.hasSerial)
 	switch {
 	case uuids && slices.Contains(theirUUID, ownUUID[0]), !uuids && sameSerial:
 		return nil
@@ -98,9 +100,4 @@ func compare(controlled, own Identity, target string) error {
 // Encode returns the stored form, which is empty if nothing identifies the machine.
 func (id Identity) Encode() string {
 	return url.Values{"uuid": strings.Fields(normalizeID(id.UUID)), "serial": id.serials()}.Encode()
-}
-
-func decodeIdentity(text string) Identity {
-	values, _ := url.ParseQuery(text) // a malformed part is missing
-	return Identity{values.Get("uuid"), values["serial"]}
 }

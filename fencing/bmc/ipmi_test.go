@@ -318,6 +318,11 @@ func identifies(t *testing.T, dev fencing.Device) {
 	must(t, corrected(Identity{Serials: []string{serial}}, fencing.Status))
 	fails(t, corrected(other, fencing.Off), "controls another machine")
 	fails(t, corrected(Identity{Serials: []string{"SN-4712"}}, fencing.Off), "controls another machine")
+	neighbor := dev
+	neighbor.Machine = Identity{other.UUID, []string{serial}}.Encode()
+	must(t, Driver{}.Do(t.Context(), neighbor, fencing.Status, "node2"))
+	neighbor.Machine += "&shared-serial=" + serial
+	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	dev.Params[fencing.IdentifyParameter] = "true"
 	must(t, ask(Identity{UUID: uuid}, nil))
 	must(t, ask(Identity{Serials: []string{serial}}, nil))

@@ -112,6 +112,19 @@ var (
 		func(o OnOrder) string { return join(o.Target, o.Device, o.Budget.String()) }}
 )
 
+// MachineIn returns a node's Machine. Each field that another node has too, as in a multi-node chassis, is repeated with the prefix "shared-".
+func MachineIn(c *cib.CIB, st *cib.NodeState) string {
+	text := Machine.Of(st)
+	for field := range strings.SplitSeq(text, "&") {
+		if field != "" && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool {
+			return other.ID != st.ID && strings.Contains(Machine.Of(other)+"&", field+"&")
+		}) {
+			text += "&shared-" + field
+		}
+	}
+	return text
+}
+
 // Daemon identifies one run of a node's daemon.
 type Daemon struct{ Boot, Incarnation string }
 

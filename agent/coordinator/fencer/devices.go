@@ -89,14 +89,15 @@ func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
 }
 
 // aimed tells the devices that send poison pills which boot of the target they are for, and unverified ones its identity. It changes its argument.
-func aimed(list []fencing.Device, st *cib.NodeState) []fencing.Device {
+func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Device {
+	machine := facts.MachineIn(c, st)
 	for i, d := range list {
 		if isPill(d) && st != nil {
 			list[i].Params = maps.Clone(d.Params)
 			list[i].Params[fencing.BootParameter] = facts.Pill.Of(st).Boot
 		}
-		if facts.Machine.Has(st) && !slices.Contains(facts.Trusted.Of(st), settings.Digest(d)) {
-			list[i].Machine = facts.Machine.Of(st)
+		if machine != "" && !slices.Contains(facts.Trusted.Of(st), settings.Digest(d)) {
+			list[i].Machine = machine
 		}
 	}
 	return list

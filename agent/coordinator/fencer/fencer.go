@@ -110,7 +110,7 @@ func (f *Fencer) node(name string) *cib.NodeState { return settings.StateOf(f.st
 func (t *Tasks) Request(c *cib.CIB, s Status, devices []fencing.Device, self string, live []string) fencing.Request {
 	return fencing.Request{
 		Number: t.Next(), Term: t.Term, View: t.View, Target: s.Target, Action: s.Action, Origin: s.Origin, Attempt: s.Attempt,
-		Timeout: settings.FencingTimeout(c), Devices: aimed(devices, settings.StateOf(c, s.Target)), Levels: settings.Levels(c, s.Target), Live: live, Self: self,
+		Timeout: settings.FencingTimeout(c), Devices: aimed(c, devices, settings.StateOf(c, s.Target)), Levels: settings.Levels(c, s.Target), Live: live, Self: self,
 	}
 }
 

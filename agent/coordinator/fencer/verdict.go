@@ -110,7 +110,7 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 				s.retries[key] = retry{at: now.Add(checkRarely)} // until its result
 				f.WakeAt(now.Add(queryTurn))
 				budget, _ := fencing.ActionTimeout(d, fencing.Status)
-				d.Machine = facts.Machine.Of(st)
+				d.Machine = facts.MachineIn(c, st)
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
 					s.searched = nil
 					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
