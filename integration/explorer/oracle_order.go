@@ -143,7 +143,8 @@ func (c *check) checkStorage(o ordering) {
 		for _, vm := range c.old.under[o.then] {
 			switch {
 			case !slices.Contains(vmAgents, vm.Agent.String()) || c.old.migrates(storage) || c.exempt(storage) || c.exempt(vm):
-			case c.w.ticketLost && vm.service.disturbed: // another site waits for the storage, so a VM that cannot stop does not hold it
+			case c.w.ticketLost && (vm.service.disturbed || slices.ContainsFunc(c.old.dependents(vm), c.mayBeBlocked)):
+				// another site waits for the storage, so a VM that cannot stop does not hold it
 			case c.leaf == storage && slices.ContainsFunc(c.others(), func(y *instance) bool { return y.on == c.m }): // one instance is enough
 			case c.leaf == storage && c.ends() && c.Operation == resources.Stop && c.m.runningOn(vm.service) != nil && !vm.service.byHand:
 				c.violate(RuleStorage, "%s still runs there", vm.ID)
