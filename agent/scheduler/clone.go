@@ -565,7 +565,7 @@ func (w *world) minimumGate(o *ordering) *action {
 	if least == 0 {
 		return nil
 	}
-	g := w.pseudoAction("clone-one-or-more:"+o.id, o.firstTask+o.then.id, least)
+	g := w.pseudoAction("clone-one-or-more:"+o.id, c.id+" "+o.firstTask+o.then.id, least)
 	for _, k := range c.instances() {
 		w.orderBefore(endsOfInstance(k, o.firstTask), g, anyOf)
 	}
