@@ -78,6 +78,9 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 		if vm == nil || slices.ContainsFunc(plan.Placements, elsewhere) || !slices.Contains(plan.Initial, p) || !wasRejected(c, p.Resource) || unmanagedAnywhere(c, p.Resource) {
 			continue
 		}
+		if slices.ContainsFunc(plan.Blocked, func(b scheduler.Blocked) bool { return b.Resource == p.Resource && b.Operation == resources.Stop }) {
+			continue // it waits to stop, not to migrate
+		}
 		guest, _ := l.Meta(vm.Resource, nil, "remote-node")
 		plans := func(resource, operation string) bool {
 			return slices.ContainsFunc(plan.Graph.Actions, func(a *transition.Action) bool {
