@@ -26,6 +26,6 @@ const (
 	glance = 300 * time.Millisecond
 	// claimPause is waited before a slot that was just taken is looked at again: another node may have taken it at the same time.
 	claimPause = 200 * time.Millisecond
-	// lastWords bounds the answer of a node that is about to end itself.
+	// lastWords bounds the answer of a node that is about to end itself, or whose daemon exits.
 	lastWords = 500 * time.Millisecond
 )

@@ -245,26 +245,21 @@ func await(ctx context.Context, d *Delivery, posts []*post, self func() error) e
 					}
 					return
 				}
-				t := time.NewTimer(glance)
 				select {
-				case <-t.C:
+				case <-time.After(glance):
 				case <-looking.Done():
 				}
-				t.Stop()
 			}
 		})
 	}
 	for {
-		t := time.NewTimer(time.Until(d.Due()))
 		select {
 		case a := <-answers:
-			t.Stop()
 			d.Replied(time.Now(), a.state)
 			continue
 		case <-ctx.Done():
-			t.Stop()
 			return ctx.Err()
-		case <-t.C:
+		case <-time.After(time.Until(d.Due())):
 		}
 		break
 	}

@@ -20,15 +20,13 @@ func bounded[T any](ctx context.Context, use func() (T, error)) (T, error) {
 		v, err := use()
 		done <- result{v, err}
 	}()
-	t := time.NewTimer(ioMax)
-	defer t.Stop()
 	var none T
 	select {
 	case r := <-done:
 		return r.v, r.err
 	case <-ctx.Done():
 		return none, ctx.Err()
-	case <-t.C:
+	case <-time.After(ioMax):
 		return none, fmt.Errorf("the device has not responded for %v", ioMax)
 	}
 }
@@ -47,7 +45,7 @@ func readHeader(m Medium) (Header, error) {
 		return h, nil
 	}
 	if errors.Is(first, errEmpty) {
-		return Header{}, fmt.Errorf("%s is empty: initialize it with `paceline fence sbd create`", m.Name())
+		return Header{}, fmt.Errorf("%s is empty: initialize it with `paceline fence sbd create`, in one command with any other devices of its set", m.Name())
 	}
 	return Header{}, fmt.Errorf("%s is not a valid SBD device: %w", m.Name(), first)
 }

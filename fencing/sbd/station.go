@@ -88,15 +88,12 @@ func (s *Station) run(i int) {
 	for {
 		s.round(i)
 		s.announce()
-		t := time.NewTimer(Poll)
 		select {
 		case <-s.stop:
-			t.Stop()
 			s.sayGoodbye(i)
 			return
 		case <-s.here[i].look:
-			t.Stop()
-		case <-t.C:
+		case <-time.After(Poll):
 		}
 	}
 }
@@ -234,9 +231,7 @@ func (p *place) put(o Owner) error {
 
 // claim takes this node's slot on a device: the one that it has had, or a free one.
 func (s *Station) claim(i int) error {
-	s.mu.Lock()
-	was := s.here[i]
-	s.mu.Unlock()
+	was := s.at(i)
 	h, err := readHeader(was.medium)
 	if err != nil {
 		return err
@@ -244,7 +239,10 @@ func (s *Station) claim(i int) error {
 	s.mu.Lock()
 	s.here[i].header = h
 	var headers []Header
-	for _, p := range s.here {
+	for k, p := range s.here {
+		if k != i && p.header.Count != len(s.here) { // a replacement that was initialized alone must not disable the others
+			p.header = Header{}
+		}
 		headers = append(headers, p.header)
 	}
 	s.mu.Unlock()
@@ -437,7 +435,7 @@ func (s *Station) Send(ctx context.Context, kind byte, to, boot string) error {
 	if err != nil {
 		return err
 	}
-	sending := Sending{Kind: kind, From: s.cfg.Node, To: to, Boot: boot, Self: s.speaks}
+	sending := Sending{Kind: kind, From: s.cfg.Node, To: to, Boot: boot, Self: s.Proof}
 	if Deadly(kind) {
 		sending.Lies = func() { s.with(func(w *Watch) { w.Lies(to) }) }
 		defer s.with(func(w *Watch) { w.Over(to) })
@@ -450,9 +448,6 @@ func (s *Station) with(do func(*Watch)) {
 	defer s.mu.Unlock()
 	do(s.watch)
 }
-
-// speaks says why this node's own word does not count: it has taken a pill, or cannot know of one.
-func (s *Station) speaks() error { return s.Proof() }
 
 // Reaches says whether a node has its slot on as many devices as a pill needs.
 func (s *Station) Reaches(ctx context.Context, node, boot string) error {
@@ -503,10 +498,8 @@ func (s *Station) Close(idle bool) {
 	close(s.stop)
 	ended := make(chan struct{})
 	go func() { s.done.Wait(); close(ended) }()
-	t := time.NewTimer(ioMax)
-	defer t.Stop()
 	select {
 	case <-ended:
-	case <-t.C:
+	case <-time.After(lastWords): // the watchdog is no longer fed
 	}
 }
