@@ -140,8 +140,9 @@ func (d Driver) identify(ctx context.Context, c controller, dev fencing.Device, 
 	if err != nil && own.Encode() != "" {
 		return fmt.Errorf("identity check (see pcmk_identify): %w", err)
 	}
-	if stored.Has("shared-uuid") {
-		own.UUID = ""
+	// A match with a value that several nodes have proves nothing.
+	if slices.Contains(uuidForms(controlled.UUID), stored.Get("shared-uuid")) {
+		controlled.UUID = ""
 	}
 	controlled.Serials = slices.DeleteFunc(controlled.Serials, Identity{Serials: stored["shared-serial"]}.hasSerial)
 	return compare(controlled, own, target)

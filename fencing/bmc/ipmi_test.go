@@ -325,6 +325,8 @@ func identifies(t *testing.T, dev fencing.Device) {
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	neighbor.Machine = Identity{uuid, []string{"SN-4712"}}.Encode() + "&shared-uuid=" + uuid
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
+	neighbor.Machine = other.Encode() + "&shared-" + other.Encode()
+	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	dev.Params[fencing.IdentifyParameter] = "true"
 	must(t, ask(Identity{UUID: uuid}, nil))
 	must(t, ask(Identity{Serials: []string{serial}}, nil))

@@ -206,6 +206,7 @@ func (f *Fencer) Test(now time.Time, target, origin string) {
 		req.Devices = settings.ToVerify(c, req.Devices)
 	}
 	f.tests[target] = f.start(now, &task{fencing.NewRehearsal(req, up), func(now time.Time, ask fencing.Ask) {
+		ask.Order.Device.Machine = facts.MachineIn(c, st)
 		f.Send(now, ask)
 		for _, d := range req.Devices {
 			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && cutsPower(d, target) {
