@@ -47,7 +47,8 @@ func (c *check) recordChange() {
 	if w.lastChange = time.Now(); w.neutral && s.name != bystander && !vacant && (!c.old.rebalances || !c.old.limited && !slices.ContainsFunc(c.old.list, down)) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}
-	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() && !hasJoin(last.planned, c.then) {
+	if last := s.lastStop; c.starts() && last.of != nil && last.of.on == c.m && last.of.ordered > w.lastCause && c.isolatedCase() &&
+		!hasJoin(w.states[last.of.ordered], c.then) {
 		w.violate(RuleRestarted, last.planned, "%s has started on %s, and is restarted there without a new cause", c.Resource, c.m.name)
 	}
 	if s.lastStop = (stopRecord{}); c.Operation == resources.Stop && c.x.healthy() && c.x.started {
@@ -55,7 +56,7 @@ func (c *check) recordChange() {
 	}
 }
 
-// hasJoin reports whether a member has joined between two states. That may call off a move which has begun.
+// hasJoin reports whether a member has joined between two states. That is a new cause: it may begin a move, or call one off.
 func hasJoin(before, after *cib.CIB) bool {
 	return slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool { return settings.Online(st) && !settings.Online(before.NodeState(st.ID)) })
 }
