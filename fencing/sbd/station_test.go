@@ -554,3 +554,27 @@ func TestFilesAsDevices(t *testing.T) {
 		t.Errorf("a device that is too small: %v", err)
 	}
 }
+
+func TestOneBadDiskOfThreeAffectsNeitherStartNorExit(t *testing.T) {
+	for bad := range DevicesMax {
+		synctest.Test(t, func(t *testing.T) {
+			p := plates(DevicesMax)
+			create(t, p...)
+			p[bad] = newPlate()
+			create(t, p[bad])
+			m := newMachine(t, "a", "a1", p...)
+			settle(t, m)
+			p[(bad+1)%DevicesMax].damage(ownerBlock(1)) // so that a slot is claimed after all headers are known
+			settle(t, m)
+
+			hang := make(chan struct{})
+			defer close(hang)
+			m.views[bad].hangs(hang)
+			time.Sleep(2 * Poll)
+			began := time.Now()
+			if m.station.Close(false); time.Since(began) > WatchdogMin/4 {
+				t.Errorf("the exit takes %v, in which the watchdog is not fed", time.Since(began))
+			}
+		})
+	}
+}
