@@ -147,7 +147,7 @@ func (c *colocation) dependentIsPlaced() bool {
 	if d := firstLeaf(c.dep); c.score >= infinity && d.content && d.current() == currentOf(c.pri) && !d.merging && d.inClone() == nil && len(d.withList()) == 1 { // it only follows
 		d.merging = true
 		defer func() { d.merging = false }()
-		return slices.ContainsFunc(d.dependentList(), (*colocation).dependentIsPlaced)
+		return d.assigned != nil && slices.ContainsFunc(d.dependentList(), (*colocation).dependentIsPlaced)
 	}
 	promoted := func(l *rsc) bool { return l.next == rolePromoted }
 	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil)
