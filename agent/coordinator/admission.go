@@ -54,6 +54,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
 		cause = "joined after a reboot"
 		c.poweredOff(now, st)
+c.replan(m.Name + " " + cause) // no order that was planned for the previous boot may reach this one
 	}
 	batch = append(batch,
 		cib.Change{NodeStatus: &cib.NodeStatus{

@@ -114,7 +114,7 @@ func (w *world) wasOrdered(name string, o ordering) bool {
 }
 
 // isDetached reports whether a guest's connection was stopped for a migration. If that is abandoned, its resources end with the container:
-// docs/reference/configuration.md.
+// docs/how-to/remote-nodes.md.
 func (m *machine) isDetached(c *cib.CIB) bool {
 	return m.w.migrated && len(settings.ActiveOn(c, m.name)) == 0
 }
