@@ -282,10 +282,8 @@ func (j *judge) fencing() {
 	j.object = "configuration"
 	enabled, found := j.c.Option("fencing-enabled")
 	on, err := ParseBool(enabled)
-	if found && (err != nil || !on) {
-		return
-	}
-	if len(j.c.Resources) == 0 {
+	watchdog, _ := j.c.Option("stonith-watchdog-timeout")
+	if found && (err != nil || !on) || len(j.c.Resources) == 0 || strings.ContainsAny(watchdog, "123456789") {
 		return
 	}
 	for _, r := range j.c.Primitives() {

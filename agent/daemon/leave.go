@@ -200,6 +200,7 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 			return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err)
 		}
 	}
+	n.guard.Release()
 	n.stopExecutor() // the next coordinator would take a session for that of a new node
 	n.goodbye(ctx)
 	d.abandon()

@@ -48,6 +48,13 @@ func (e *Executor) Unbound() bool {
 	return e.guarded && !e.lease.binding && e.cfg.PillWait == nil
 }
 
+// SelfFences reports whether the cluster counts this node as fenced when its presumed-dead time has passed.
+func (e *Executor) SelfFences() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.lease.binding
+}
+
 // ResumeWatchdog feeds the watchdog that a predecessor has left counting without waiting for a session, if no node or site relies on it.
 func (e *Executor) ResumeWatchdog() {
 	if e.j.snapshot().Unbound && !e.UsesEnforcedTicket() {

@@ -50,6 +50,7 @@ type Executor interface {
 	Inventory() []executor.Item // the resources that may be active here
 	UsesEnforcedTicket() bool   // another site relies on the watchdog
 	Unbound() bool              // no other node does
+	SelfFences() bool           // the cluster takes its reset for granted
 }
 
 // Guard owns this machine's watchdog and SBD station, if configured.
@@ -128,13 +129,13 @@ func (g *Guard) Start(e Executor) {
 // that keep running are no reason to leave the watchdog armed.
 func (g *Guard) Release() { g.released.Store(true) }
 
-// Stop stops feeding the watchdog. It disarms it if no resource keeps running here and no other site relies on it. Otherwise the next
-// daemon must resume feeding in time, or the machine is reset.
+// Stop stops feeding the watchdog. It disarms it if no resource keeps running here and neither watchdog fencing nor another site relies on it.
+// Otherwise the next daemon must resume feeding in time, or the machine is reset.
 func (g *Guard) Stop() {
 	if g.watchdog == nil {
 		return
 	}
-	idle := !g.exec.UsesEnforcedTicket()
+	idle := !g.exec.UsesEnforcedTicket() && (g.released.Load() || !g.exec.SelfFences())
 	for _, x := range g.exec.Inventory() {
 		idle = idle && (x.Agent.Class == "stonith" || x.Unmanaged && (g.released.Load() || g.exec.Unbound()))
 	}
@@ -142,7 +143,7 @@ func (g *Guard) Stop() {
 		g.station.Close(idle)
 	}
 	if g.watchdog.State().Armed && !g.watchdog.Close(idle) {
-		g.log.Warn("the watchdog stays armed because resources were left running; the daemon must restart before it expires", "timeout", g.watchdog.Times().Timeout)
+		g.log.Warn("the watchdog stays armed because the cluster relies on it; the daemon must restart before it expires", "timeout", g.watchdog.Times().Timeout)
 	}
 }
 

@@ -67,6 +67,7 @@ type machine struct {
 
 func (m *machine) UsesEnforcedTicket() bool { return false }
 func (m *machine) Unbound() bool            { return m.unbound }
+func (m *machine) SelfFences() bool         { return !m.unbound }
 
 func (m *machine) Progress() error {
 	m.mu.Lock()
@@ -85,7 +86,9 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 		disarms          int
 		release, unbound bool
 	}{
-		{"idle", nil, 1, false, false},
+		{"idle", nil, 1, false, true},
+		{"idle, with watchdog fencing", nil, 0, false, false},
+		{"idle, after a graceful leave", nil, 1, true, false},
 		{"with a service", make([]executor.Item, 1), 0, true, true},
 		{"unmanaged, not released", []executor.Item{{Unmanaged: true}}, 0, false, false},
 		{"unmanaged, after a graceful leave", []executor.Item{{Unmanaged: true}}, 1, true, false},
