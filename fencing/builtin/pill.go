@@ -42,6 +42,9 @@ func pill(ctx context.Context, s *sbd.Station, dev fencing.Device, action, targe
 	boot := dev.Params[fencing.BootParameter]
 	switch action {
 	case fencing.Monitor:
+		if s.Proof() != nil { // a daemon that has just started has not read the disks yet
+			time.Sleep(sbd.Poll)
+		}
 		return s.Proof()
 	case fencing.List:
 		return s.Reaches(ctx, target, boot)

@@ -144,11 +144,9 @@ func (d *Driver) again(ctx context.Context, dev fencing.Device, action string, a
 		if err == nil || errors.Is(err, fencing.ErrPowerOff) || ctx.Err() != nil {
 			return err
 		}
-		pause := time.NewTimer(askPause)
 		select {
-		case <-pause.C:
+		case <-time.After(askPause):
 		case <-ctx.Done():
-			pause.Stop()
 			return err
 		}
 		if next := ask(); next == nil || ctx.Err() == nil {

@@ -3,8 +3,8 @@ package sbd
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/binary"
+	"math/rand/v2"
+
 	"errors"
 	"fmt"
 	"sync"
@@ -132,8 +132,7 @@ type source struct {
 // send delivers a message over the devices of a set, and returns nil once it counts as delivered. A message that was not is taken
 // back where that can be.
 func send(ctx context.Context, sources []source, s Sending) error {
-	var id [8]byte
-	rand.Read(id[:])
+	id := rand.Uint64()
 	var set Header
 	for _, src := range sources {
 		if src.trouble == nil {
@@ -160,7 +159,7 @@ func send(ctx context.Context, sources []source, s Sending) error {
 			continue
 		}
 		p := &post{medium: src.medium, header: src.header, from: src.slot, m: Message{
-			ID: binary.BigEndian.Uint64(id[:]), Kind: s.Kind, From: s.From, To: s.To, Boot: s.Boot,
+			ID: id, Kind: s.Kind, From: s.From, To: s.To, Boot: s.Boot,
 		}}
 		go func() { // a device that hangs is left alone: its goroutine takes the message back when it answers
 			err := p.deliver(writing)

@@ -63,9 +63,7 @@ func NewStation(c Config) *Station {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	s := &Station{
 		cfg: c, stop: make(chan struct{}), targets: map[string]chan struct{}{},
 		watch: NewWatch(c.Node, c.Boot, len(c.Devices), c.Times.Fresh()),
@@ -239,8 +237,9 @@ func (s *Station) claim(i int) error {
 	s.mu.Lock()
 	s.here[i].header = h
 	var headers []Header
-	for k, p := range s.here {
-		if k != i && p.header.Count != len(s.here) { // a replacement that was initialized alone must not disable the others
+	majority := slices.ContainsFunc(s.here, func(p place) bool { return p.header.Set == h.Set && p.header.Device != h.Device })
+	for _, p := range s.here {
+		if p.header.Set != h.Set && (majority || p.header.Count != len(s.here)) { // a foreign disk must not disable the others
 			p.header = Header{}
 		}
 		headers = append(headers, p.header)

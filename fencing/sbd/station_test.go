@@ -556,12 +556,13 @@ func TestFilesAsDevices(t *testing.T) {
 }
 
 func TestOneBadDiskOfThreeAffectsNeitherStartNorExit(t *testing.T) {
-	for bad := range DevicesMax {
+	for i := range 2 * DevicesMax {
+		bad := i / 2
 		synctest.Test(t, func(t *testing.T) {
 			p := plates(DevicesMax)
 			create(t, p...)
 			p[bad] = newPlate()
-			create(t, p[bad])
+			create(t, append(plates(i%2*2), p[bad])...) // alone, or in another set
 			m := newMachine(t, "a", "a1", p...)
 			settle(t, m)
 			p[(bad+1)%DevicesMax].damage(ownerBlock(1)) // so that a slot is claimed after all headers are known

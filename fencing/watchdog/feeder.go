@@ -230,12 +230,10 @@ func (f *Feeder) Close(disarm bool) bool {
 func (f *Feeder) roundsEnded() bool {
 	ended := make(chan struct{})
 	go func() { f.done.Wait(); close(ended) }()
-	t := time.NewTimer(f.cfg.Times.Timeout / roundsPerTimeout)
-	defer t.Stop()
 	select {
 	case <-ended:
 		return true
-	case <-t.C:
+	case <-time.After(f.cfg.Times.Timeout / roundsPerTimeout):
 		return false
 	}
 }
