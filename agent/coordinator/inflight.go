@@ -93,13 +93,7 @@ func (c *Core) lacksSession(st *cib.NodeState) bool {
 // restart or respond, is planned around after a delay. Without fencing it never is, because it may be stopping its resources itself.
 func (c *Core) sessionsSettled(now time.Time) bool {
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if !c.lacksSession(st) {
-			continue
-		}
-		if !settings.FencingEnabled(c.snap.CIB) {
-			return false
-		}
-		if c.before(now, c.sessionDue(st.Uname)) {
+		if c.lacksSession(st) && (!settings.FencingEnabled(c.snap.CIB) || c.before(now, c.sessionDue(st.Uname))) {
 			return false
 		}
 	}

@@ -49,16 +49,9 @@ func (c *Core) advance(now time.Time) {
 	if len(c.commits) > 0 || !c.sessionsSettled(now) || c.awaitsResends(now) || c.settling(now) {
 		return // what is on its way will decide about the plan
 	}
-	if !c.fencer.SyncAgents(now) {
-		return
+	if c.fencer.SyncAgents(now) && !c.before(now, c.calmTill) && !c.gathering(now) {
+		c.schedule(now)
 	}
-	if c.before(now, c.calmTill) {
-		return
-	}
-	if c.gathering(now) {
-		return
-	}
-	c.schedule(now)
 }
 
 // schedule plans for the newest state and starts the transition.
@@ -313,7 +306,7 @@ func (c *Core) clusterAction(now time.Time, a *transition.Action) {
 	case a.Operation == outcome.Shutdown:
 		c.say("info", a.Node+" may leave: it no longer runs any resources")
 	}
-	c.commit(cib.Change{Batch: changes}, done)
+	c.commitAll(done, changes...)
 }
 
 // expire gives up on operations whose result did not come in time: the executor should have ended them long before.

@@ -259,10 +259,7 @@ func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
 		if (na != nil) != (nb != nil) {
 			return na != nil
 		}
-		if c := slices.Compare(a.prospects, b.prospects); c != 0 {
-			return c < 0
-		}
-		return a.number < b.number
+		return cmp.Or(slices.Compare(a.prospects, b.prospects), a.number-b.number) < 0
 	}
 	if r.kind == cib.KindBundle {
 		return a.number < b.number
@@ -277,13 +274,7 @@ func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
 	if x, y := anyFailed(a), anyFailed(b); x != y {
 		return !x
 	}
-	if onNode[na] != onNode[nb] {
-		return onNode[na] < onNode[nb]
-	}
-	if x, y := add(firstLeaf(a).at(na), worth[na.idx]), add(firstLeaf(b).at(nb), worth[nb.idx]); x != y {
-		return x > y
-	}
-	return a.number < b.number
+	return cmp.Or(onNode[na]-onNode[nb], add(firstLeaf(b).at(nb), worth[nb.idx])-add(firstLeaf(a).at(na), worth[na.idx]), a.number-b.number) < 0
 }
 
 func firstLeaf(k *rsc) *rsc {

@@ -115,7 +115,7 @@ func (o *runOptions) ports(control string) {
 
 // hosts lets the replicas know each other by name.
 func (o *runOptions) hosts() {
-	if yes, err := cib.ParseBool(o.network["add-host"]); err == nil && !yes {
+	if !settings.True(o.network["add-host"], true) {
 		return
 	}
 	for i := 0; i < o.count; i++ {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // unpackNodes lists the configured nodes. Guests and bundle nodes are added when resources are unpacked.
@@ -125,15 +126,11 @@ func (w *world) nodeFlags(n *node) {
 	n.failCounts = hasFailAttrs(n)
 	n.standby = yes("standby")
 	n.maintenance = yes("maintenance") || w.opts.maintenance
-	if s := n.stat; s != nil && !yes("maintenance") {
-		if b, err := cib.ParseBool(s.Maintenance); err == nil && b && n.remote() {
-			n.maintenance = true
-		}
+	if n.stat != nil && n.remote() && settings.True(n.stat.Maintenance, false) {
+		n.maintenance = true
 	}
 	if v, ok := n.attrs["resource-discovery-enabled"]; ok && n.remote() {
-		if b, err := cib.ParseBool(v); err == nil {
-			n.discovery = b
-		}
+		n.discovery = settings.True(v, true)
 	}
 	n.shutdown = n.shutdown || n.leaves()
 }

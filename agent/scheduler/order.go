@@ -85,11 +85,7 @@ func (w *world) orderPair(s orderSpec, first, then *rsc, requireAll string) {
 	}
 	o := &ordering{id: s.id, first: first, then: then, firstTask: s.firstTask, thenTask: s.thenTask,
 		flags: s.flags(false), mandatory: s.kind == orderMandatory}
-	if requireAll != "" {
-		if b, err := cib.ParseBool(requireAll); err == nil && !b && first.hasInstances() && first.cloneMin() == 0 {
-			o.clonMin = true
-		}
-	}
+	o.clonMin = requireAll != "" && !settings.True(requireAll, true) && first.hasInstances() && first.cloneMin() == 0
 	held := w.addOrdering(o)
 	if !s.symmetric {
 		return

@@ -115,10 +115,7 @@ func (w *world) loseConnection(r *rsc, from *node) {
 // keepOffRemotes bans what cannot run on remote nodes: connections, what holds guests, and fencing devices.
 func (w *world) keepOffRemotes() {
 	for _, r := range w.all {
-		if !r.primitive() {
-			continue
-		}
-		if !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !r.definesGuest() {
+		if !r.primitive() || !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !r.definesGuest() {
 			continue
 		}
 		for _, n := range w.nodes {

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // unpackColocation makes the pairs of a colocation, with or without sets.
@@ -113,13 +114,8 @@ func (w *world) members(sets []cib.ResourceSet, where string) []setMembers {
 	var out []setMembers
 	for i := range sets {
 		s := w.set(&sets[i])
-		m := setMembers{conf: s, sequential: true, requireAll: true, role: parseRole(s.Role), action: s.Action}
-		if b, err := cib.ParseBool(s.Sequential); err == nil {
-			m.sequential = b
-		}
-		if b, err := cib.ParseBool(s.RequireAll); err == nil {
-			m.requireAll = b
-		}
+		m := setMembers{conf: s, sequential: settings.True(s.Sequential, true), requireAll: settings.True(s.RequireAll, true), role: parseRole(s.Role), action: s.Action}
+
 		for _, id := range s.Resources {
 			m.rscs = append(m.rscs, w.lookup(id, where)...)
 		}

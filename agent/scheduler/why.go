@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // The kinds of a Why.
@@ -134,7 +135,7 @@ func (w *world) whyAnywhere(r *rsc) []Why {
 // maintained names what puts the resource into maintenance; "" if nothing does but its node.
 func (r *rsc) maintained() string {
 	for x := r; x != nil; x = x.parent {
-		if b, err := cib.ParseBool(x.meta["maintenance"]); err == nil && b && own(x, "maintenance") {
+		if settings.True(x.meta["maintenance"], false) && own(x, "maintenance") {
 			return x.base
 		}
 	}
