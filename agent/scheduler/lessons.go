@@ -54,6 +54,8 @@ func (w *world) learnFromBlocks() {
 		case a.node == nil || r == nil:
 		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
 			w.pinned[r.id] = "the load is balanced when the probes have answered"
+		case a.task == taskStop && w.voluntary(r) && slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l != r && l.assigned == a.node }):
+			w.pinned[r.id] = "another instance would only take its place"
 		case a.task == taskStop && w.movesInVain(r):
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).dependentIsPlaced):
