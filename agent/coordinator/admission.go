@@ -21,7 +21,7 @@ func (c *Core) admit(now time.Time, n *tracked, st *cib.NodeState) {
 	s := c.session(m.Name)
 	s.stranger = time.Time{}
 	if !settings.Online(st) || st.Boot != s.Boot || st.Incarnation != s.Incarnation || !c.configured(m) {
-		if n.released != s.Incarnation {
+		if n.released != s.Incarnation && (settings.InMembership(st) || !c.isLastToExit()) {
 			c.join(now, m, s, st)
 		}
 		return
@@ -54,7 +54,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
 		cause = "joined after a reboot"
 		c.poweredOff(now, st)
-c.replan(m.Name + " " + cause) // no order that was planned for the previous boot may reach this one
+		c.replan(m.Name + " " + cause) // no order that was planned for the previous boot may reach this one
 	}
 	batch = append(batch,
 		cib.Change{NodeStatus: &cib.NodeStatus{

@@ -56,6 +56,13 @@ func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Ti
 	return time.Time{}
 }
 
+// isLastToExit reports whether this node was released and no member is online. It may exit at any moment, so it admits no node that would then
+// depend on its vote.
+func (c *Core) isLastToExit() bool {
+	self := c.member(c.cfg.SelfID)
+	return self.released != "" && stoppedGracefully(self.Record) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
+}
+
 // keepsVote reports whether a voter that shuts down, or has done so, stays in the voter set.
 func (c *Core) keepsVote(now time.Time, st *cib.NodeState, reachable bool) bool {
 	if until := Lingers(c.snap.CIB, st, len(c.voters), false, now); reachable && !until.IsZero() {

@@ -92,13 +92,12 @@ func (n *node) depart(ctx context.Context) departure {
 
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip. Each step has its own time limit.
 func (n *node) goodbye(ctx context.Context) {
-	if len(n.leadership.Voters()) > 1 {
-		n.handOver(ctx)
-		voteless, cancel := context.WithTimeout(ctx, votelessWait)
-		defer cancel()
-		for n.Voter() && voteless.Err() == nil {
-			clock.Sleep(voteless, 20*time.Millisecond)
-		}
+	n.handOver(ctx)
+	for until := time.Now().Add(joinTimeout); n.Voter() && n.lacksSuccessor() && time.Now().Before(until) && clock.Sleep(ctx, leavePoll); {
+		n.handOver(ctx) // the role may come back from a voter that leaves too
+	}
+	for until := time.Now().Add(votelessWait); n.Voter() && len(n.leadership.Voters()) > 1 && time.Now().Before(until) && ctx.Err() == nil; {
+		clock.Sleep(ctx, 20*time.Millisecond)
 	}
 	if n.file.Witness {
 		_ = n.awaitSpareVote(ctx) // a shutdown cannot be refused
@@ -109,6 +108,13 @@ func (n *node) goodbye(ctx context.Context) {
 	if err := n.attributes.End(); err != nil {
 		n.log.Warn("cannot clear this node's private attributes", "err", err)
 	}
+}
+
+// lacksSuccessor reports whether a reachable member stays online, and no such member coordinates yet.
+func (n *node) lacksSuccessor() bool {
+	name, _ := n.leadership.Coordinator()
+	stays := func(m membership.Member) bool { return settings.Online(n.State().NodeState(m.Name)) }
+	return !n.file.Witness && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.othersAlive(), stays)
 }
 
 // handOver has another voter lead, if this node leads and there is one, and waits until it coordinates.

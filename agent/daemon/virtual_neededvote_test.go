@@ -58,3 +58,25 @@ func (w *whole) refuseFencing() {
 	defer w.mu.Unlock()
 	w.device, w.calm, w.over = "refuses", false, true
 }
+
+// All nodes but a non-voter shut down, at once or one shortly after the other. No node is fenced, and the last one runs the services.
+func TestTheVotersHandOverBeforeTheyAllExit(t *testing.T) {
+	for _, size := range []int{4, 6} {
+		for _, gap := range []time.Duration{0, 100 * time.Millisecond, 500 * time.Millisecond, 800 * time.Millisecond} {
+			t.Run(fmt.Sprint(size, " nodes, ", gap, " apart"), func(t *testing.T) {
+				tell(t, size, 1, func(w *whole) {
+					time.Sleep(5 * time.Second)
+					stays := slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return !n.daemon().current().Voter() })
+					for _, n := range slices.Delete(slices.Clone(w.nodes), stays, stays+1) {
+						go n.leave()
+						time.Sleep(gap)
+					}
+					time.Sleep(15 * time.Second)
+					if on := w.activeOn("r2"); len(on) != 1 || w.coordinator() == nil {
+						w.violate("r2 runs on %v, and the coordinator is %p", on, w.coordinator())
+					}
+				})
+			})
+		}
+	}
+}
