@@ -52,7 +52,7 @@ func (c *Core) catchUpDefinitions(now time.Time) {
 		state := *c.snap.CIB
 		state.Configuration = *d.skipped[0]
 		for batch := range slices.Chunk(scheduler.DefinitionUpdates(&state, now), definitionsMax) {
-			c.commit(cib.Change{Batch: batch}, nil)
+			c.commitAll(nil, batch...)
 		}
 	}
 }

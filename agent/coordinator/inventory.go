@@ -52,7 +52,7 @@ func (c *Core) reconcileInventories(now time.Time) {
 		s.Inventory = nil
 	}
 	if len(batch) > 0 {
-		c.commit(cib.Change{Batch: batch}, nil)
+		c.commitAll(nil, batch...)
 	}
 }
 

@@ -82,7 +82,7 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		c.noteArrival(r)
 	}
 	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource), r.Stays); len(batch) > 0 {
-		c.commit(cib.Change{Batch: batch}, done)
+		c.commitAll(done, batch...)
 		return
 	}
 	done(time.Time{}, nil)

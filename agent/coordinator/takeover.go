@@ -166,14 +166,10 @@ func (t *Takeover) heard() []quorum.Voter {
 		if t.snap != nil { // only a witness votes without being configured
 			v.Name = "the witness with ID " + id
 		}
-		for _, m := range t.view.Members {
-			if m.ID == id {
-				v.Name, v.Heard, v.Fault = m.Name, m.Status == membership.Alive, quorum.ParseStanding(m.Standing).Fault
-			}
+		if m, ok := t.view.ByID(id); ok {
+			v.Name, v.Heard, v.Fault = m.Name, m.Status == membership.Alive, quorum.ParseStanding(m.Standing).Fault
 		}
-		if n := t.nodeByID(id); n != "" {
-			v.Name = n
-		}
+		v.Name = cmp.Or(t.nodeByID(id), v.Name)
 		out = append(out, v)
 	}
 	return out

@@ -32,9 +32,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if st != nil {
 			cand.Since = st.Since
 		}
-		if cand.Voter {
-			known[m.ID] = true
-		}
+		known[m.ID] = cand.Voter
 		nodes = append(nodes, cand)
 	}
 	for id := range c.voters {

@@ -159,7 +159,7 @@ func (w *world) bundleConnection(r *rsc, p *replica) {
 	if p.ip != nil {
 		addr, _ = p.ip.conf.Params[0].Get("ip")
 	}
-	conf := &cib.Resource{ID: name, Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "ocf", Provider: "pacemaker", Type: "remote"},
+	conf := &cib.Resource{ID: name, Kind: cib.KindPrimitive, Agent: settings.RemoteAgent,
 		Params: setOf(name+"-params", "addr", addr, "port", port), Meta: setOf(name+"-meta", "container", p.container.id)}
 	conf.Operations.Ops = []*cib.Op{{Name: taskMonitor, Interval: "30s", Timeout: "30s"}}
 	k := w.bundleMember(r, conf, p.number)

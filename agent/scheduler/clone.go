@@ -99,10 +99,7 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 // keepNode is the node where an instance should stay; nil when it is free to go anywhere.
 func (w *world) keepNode(r, k *rsc, count map[*node]int, optimal int) *node {
 	n := currentOf(k)
-	if n == nil || !n.usable() || !w.guestReady(n) || k.primitive() && k.failed && k.managed {
-		return nil
-	}
-	if r.at(n) < 0 || count[n] >= optimal {
+	if n == nil || !n.usable() || !w.guestReady(n) || k.primitive() && k.failed && k.managed || r.at(n) < 0 || count[n] >= optimal {
 		return nil
 	}
 	return n

@@ -195,7 +195,7 @@ func (w *world) explainStay(r *rsc, n *node) {
 func (w *world) whyThere(r *rsc, n *node) string {
 	best, others := r.at(n), 0
 	for _, m := range w.nodes {
-		if m != n && r.scores[m.idx] != absent && r.at(m) >= 0 && m.usable() {
+		if m != n && r.at(m) >= 0 && m.usable() {
 			others++
 		}
 	}

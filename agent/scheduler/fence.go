@@ -267,7 +267,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 // actShutdowns lets nodes leave that asked to, once nothing runs on them any more.
 func (w *world) actShutdowns() {
 	var leaving []*action
-	defer func() { w.leaveLast(leaving) }()
+
 	for _, n := range w.nodes {
 		if !n.shutdown || !n.online || n.remote() || n.unclean || n.kind == kindPing {
 			continue
@@ -285,6 +285,7 @@ func (w *world) actShutdowns() {
 		}
 		leaving = append(leaving, a)
 	}
+	w.leaveLast(leaving)
 }
 
 // leaveLast lets the coordinator's own node leave after all others, and when nobody is to be fenced any more.

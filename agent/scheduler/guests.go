@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 )
 
 // guestConnection makes the implicit resource that connects to a guest node. It runs wherever its container does.
@@ -12,7 +13,7 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 	m := container.meta
 	conf := &cib.Resource{
 		ID: n.name, Kind: cib.KindPrimitive,
-		Agent: cib.Agent{Class: "ocf", Provider: "pacemaker", Type: "remote"},
+		Agent: settings.RemoteAgent,
 	}
 	set := cib.NVSet{ID: n.name + "-params"}
 	// Without an address of its own a guest is reached by its name.
@@ -22,16 +23,14 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 		}
 	}
 	conf.Params = []cib.NVSet{set}
-	meta := cib.NVSet{ID: n.name + "-meta", Pairs: []cib.NVPair{
-		{Name: "internal-resource", Value: "true"}, {Name: "container", Value: container.id},
-	}}
+	meta := []string{"internal-resource", "true", "container", container.id}
 	if v, ok := m["remote-allow-migrate"]; ok {
-		meta.Pairs = append(meta.Pairs, cib.NVPair{Name: "allow-migrate", Value: v})
+		meta = append(meta, "allow-migrate", v)
 	}
 	if v, ok := m["is-managed"]; ok {
-		meta.Pairs = append(meta.Pairs, cib.NVPair{Name: "is-managed", Value: v})
+		meta = append(meta, "is-managed", v)
 	}
-	conf.Meta = []cib.NVSet{meta}
+	conf.Meta = setOf(n.name+"-meta", meta...)
 	conf.Operations.Ops = []*cib.Op{
 		{Name: "monitor", Interval: "30s", Timeout: "30s"},
 		{Name: "start", Interval: "0", Timeout: cmp.Or(m["remote-connect-timeout"], "60s")},

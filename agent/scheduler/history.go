@@ -388,8 +388,7 @@ func (w *world) removed(h *cib.ResourceHistory) *rsc {
 	delete(w.byRsc, id) // a collection may have its name now
 	conf := &cib.Resource{ID: id, Kind: cib.KindPrimitive, Agent: h.Agent}
 	if h.Container != "" {
-		conf.Meta = []cib.NVSet{{ID: id + "-meta", Pairs: []cib.NVPair{{Name: "container", Value: h.Container},
-			{Name: "internal-resource", Value: "true"}}}}
+		conf.Meta = setOf(id+"-meta", "container", h.Container, "internal-resource", "true")
 	}
 	r := w.build(conf, nil, "")
 	if now != nil {

@@ -119,10 +119,7 @@ func (w *world) unpackAttributes(n *node) {
 
 // nodeFlags reads the node attributes that change what may run there.
 func (w *world) nodeFlags(n *node) {
-	yes := func(name string) bool {
-		b, _ := cib.ParseBool(n.attrs[name])
-		return b
-	}
+	yes := func(name string) bool { return settings.True(n.attrs[name], false) }
 	n.failCounts = hasFailAttrs(n)
 	n.standby = yes("standby")
 	n.maintenance = yes("maintenance") || w.opts.maintenance

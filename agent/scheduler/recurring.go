@@ -152,11 +152,8 @@ func sinceStart(r *rsc, n *node) []*record {
 		}
 	}
 	if start < 0 {
-		switch {
-		case changed > stop:
+		if start = implied; changed > stop {
 			start = changed
-		default:
-			start = implied
 		}
 	}
 	switch {

@@ -499,11 +499,7 @@ func (w *world) actGuestFences() {
 			}
 			w.order(s, a, needsFirst)
 		}
-		if h := n.conn.container.current(); h != nil {
-			if f := w.fences[h]; f != nil {
-				w.order(f, a, 0)
-			}
-		}
+		w.order(w.fences[n.conn.container.current()], a, 0)
 	}
 }
 

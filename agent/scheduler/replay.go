@@ -73,10 +73,7 @@ type replayed struct {
 }
 
 func (s *replayed) step(k *record) {
-	if k.task == taskNotify || k.task == "meta-data" {
-		return
-	}
-	if k.status == cib.OpCancelled {
+	if k.task == taskNotify || k.task == "meta-data" || k.status == cib.OpCancelled {
 		return
 	}
 	if !k.expired && (!k.failed || !k.probe() || k.fail != failIgnore || k.expectsActive()) && k.tells() {
@@ -258,12 +255,8 @@ func (s *replayed) failedStep(k *record) {
 			s.next = roleUnpromoted // another instance has its turn
 		}
 	case taskDemote:
-		switch {
-		case fail == failBlock:
-			s.role = rolePromoted
-			s.next = roleStopped
-		default:
-			s.role = roleUnpromoted
+		if s.role = roleUnpromoted; fail == failBlock {
+			s.role, s.next = rolePromoted, roleStopped
 		}
 	case taskMigrateTo:
 		w.migrateToFailed(s, k)

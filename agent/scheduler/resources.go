@@ -337,11 +337,7 @@ func opInterval(op *cib.Op) int64 {
 }
 
 func (w *world) clonePromotable(r *rsc) bool {
-	if r.conf.Legacy {
-		return true
-	}
-	yes, _ := cib.ParseBool(r.meta["promotable"])
-	return yes
+	return r.conf.Legacy || settings.True(r.meta["promotable"], false)
 }
 
 // cloneMeta reads a clone's number under its present and its former name.

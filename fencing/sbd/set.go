@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -148,10 +149,8 @@ func contents(raw []byte) string {
 	if h, err := parseHeader(0, raw); err == nil {
 		return fmt.Sprintf("it is already an SBD device, created on %s", h.Created.Format(time.DateOnly))
 	}
-	for _, b := range raw {
-		if b != 0 {
-			return "it contains data that would be lost"
-		}
+	if slices.Max(raw) != 0 {
+		return "it contains data that would be lost"
 	}
 	return ""
 }
