@@ -239,11 +239,11 @@ func (w *world) emitAction(a *action, probes *probeTemplates) *transition.Action
 	if a.node != nil {
 		t.Node = a.node.name
 	}
+	if a.kind != transition.KindPseudo {
+		t.Key = ""
+	}
 	if t.Kind == transition.KindResource {
-		t.Key = ""
 		probes.fill(t, a)
-	} else if a.kind != transition.KindPseudo {
-		t.Key = ""
 	}
 	return t
 }

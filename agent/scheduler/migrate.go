@@ -187,10 +187,7 @@ func (w *world) migrateFromFailed(s *replayed, k *record) {
 		return
 	}
 	to, after := w.latest(s.r, source, taskMigrateTo)
-	if to == nil || stoppedAfter(after) || stoppedOn(s.r, source) {
-		return
-	}
-	if w.mayKeep(source) {
+	if to != nil && !stoppedAfter(after) && !stoppedOn(s.r, source) && w.mayKeep(source) {
 		s.also = source
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"sort"
 
 	"paceline/agent/cib"
-	"paceline/agent/transition"
 )
 
 // phase is one kind of change in a clone of which its instances are told before and after.
@@ -69,7 +68,7 @@ func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
 	mark := func(op, key string) *action {
 		a := w.actionVariant(r, op, nil, 0, key)
 		a.key, a.notify = r.id+"_"+key+"_0", key
-		a.pseudo, a.kind = true, transition.KindPseudo
+
 		a.require("")
 		return a
 	}
@@ -86,7 +85,7 @@ func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
 	w.order(end, p.post, 0)
 	w.order(p.post, p.posOK, 0)
 	for _, e := range append([]*edge(nil), end.out...) {
-		if t := e.then; t.rsc != nil && t.rsc != r && !inside(t.rsc, r) || t.rsc == nil {
+		if t := e.then; !inside(t.rsc, r) {
 			w.order(p.posOK, t, e.flags&sameNode)
 		}
 	}

@@ -52,9 +52,7 @@ func (w *world) settleMinimum(a *action, push func(*action)) {
 		}
 		if e.first.runnable && !e.first.dead {
 			can++
-			if e.first.need {
-				need = true
-			}
+			need = need || e.first.need
 		}
 	}
 	if can < a.minimum {
@@ -302,10 +300,7 @@ func (w *world) blockAction(a *action, why string, push func(*action)) {
 	}
 	a.block(why)
 	push(a)
-	if a.rsc == nil || !collective(a.rsc) || beginning(a.task) != a.task {
-		return
-	}
-	if a.task != taskStart && a.task != taskPromote {
+	if a.rsc == nil || !collective(a.rsc) || a.task != taskStart && a.task != taskPromote {
 		return
 	}
 	for _, k := range a.rsc.kids {
