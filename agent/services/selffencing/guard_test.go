@@ -59,15 +59,16 @@ func (w *timer) times(word string) int {
 
 // machine is an executor that works until it does not.
 type machine struct {
-	mu      sync.Mutex
-	stuck   error
-	running []executor.Item
-	unbound bool
+	pillsOnly bool // only SBD relies on the watchdog
+	mu        sync.Mutex
+	stuck     error
+	running   []executor.Item
+	unbound   bool
 }
 
 func (m *machine) UsesEnforcedTicket() bool { return false }
 func (m *machine) Unbound() bool            { return m.unbound }
-func (m *machine) SelfFences() bool         { return !m.unbound }
+func (m *machine) SelfFences() bool         { return !m.unbound && !m.pillsOnly }
 
 func (m *machine) Progress() error {
 	m.mu.Lock()
@@ -87,6 +88,7 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 		release, unbound bool
 	}{
 		{"idle", nil, 1, false, true},
+		{"idle, with SBD alone", nil, 1, false, false},
 		{"idle, with watchdog fencing", nil, 0, false, false},
 		{"idle, after a graceful leave", nil, 1, true, false},
 		{"with a service", make([]executor.Item, 1), 0, true, true},
@@ -103,7 +105,7 @@ func TestTheWatchdogIsFedWhileTheExecutorWorks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m := &machine{running: c.running, unbound: c.unbound}
+			m := &machine{running: c.running, unbound: c.unbound, pillsOnly: c.name == "idle, with SBD alone"}
 			protected, err := g.Protect(executor.Config{})
 			if err != nil {
 				t.Fatal(err)
