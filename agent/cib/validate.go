@@ -283,7 +283,7 @@ func (j *judge) fencing() {
 	enabled, found := j.c.Option("fencing-enabled")
 	on, err := ParseBool(enabled)
 	watchdog, _ := j.c.Option("stonith-watchdog-timeout")
-	if found && (err != nil || !on) || len(j.c.Resources) == 0 || strings.ContainsAny(watchdog, "123456789") {
+	if found && (err != nil || !on) || len(j.c.Resources) == 0 || strings.ContainsAny(watchdog, "123456789") { // any timeout but zero
 		return
 	}
 	for _, r := range j.c.Primitives() {

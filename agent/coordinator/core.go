@@ -248,7 +248,6 @@ func (c *Core) elected(now time.Time, e Elected) {
 		}
 		changes, committed := c.fencer.Conclude(now, f)
 		batch, afterwards = append(batch, changes...), append(afterwards, committed)
-
 	}
 	c.commitAll(func(time.Time, error) {
 		for _, f := range afterwards {

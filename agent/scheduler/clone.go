@@ -65,7 +65,7 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 			break
 		}
 		if n := w.keepNode(r, k, count, optimal); n != nil && w.placeEarly(r, k, n, count, perNode, limit-placed, reserved) {
-			delete(reserved, n)
+			delete(reserved, n) // it has its instance now
 			count[n]++
 			placed++
 		}

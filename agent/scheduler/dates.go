@@ -122,7 +122,6 @@ func addMonths(t time.Time, n int) time.Time {
 func (w *world) specHolds(s *cib.DateSpec) bool {
 	t := w.now
 	weekYear, week := t.ISOWeek()
-
 	have := map[string]int{
 		"years": t.Year(), "months": int(t.Month()), "monthdays": t.Day(), "hours": t.Hour(), "minutes": t.Minute(),
 		"seconds": t.Second(), "yeardays": t.YearDay(), "weekyears": weekYear, "weeks": week, "weekdays": cmp.Or(int(t.Weekday()), 7),

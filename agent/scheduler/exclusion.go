@@ -126,7 +126,7 @@ func (w *world) orderExclusion() {
 
 // probes reports whether the transition probes a node for a primitive, under any of its instance numbers.
 func (w *world) probes(r *rsc, n *node) bool {
-	return w.will(r, taskMonitor, n) || slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return w.will(l, taskMonitor, n) })
+	return slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return w.will(l, taskMonitor, n) })
 }
 
 // awaitUnprobed makes an action wait for what stands in for the probe of r on a remote or guest node: the end of its container, and the probes that

@@ -267,7 +267,6 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 // actShutdowns lets nodes leave that asked to, once nothing runs on them any more.
 func (w *world) actShutdowns() {
 	var leaving []*action
-
 	for _, n := range w.nodes {
 		if !n.shutdown || !n.online || n.remote() || n.unclean || n.kind == kindPing {
 			continue

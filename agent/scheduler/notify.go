@@ -68,7 +68,6 @@ func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
 	mark := func(op, key string) *action {
 		a := w.actionVariant(r, op, nil, 0, key)
 		a.key, a.notify = r.id+"_"+key+"_0", key
-
 		a.require("")
 		return a
 	}

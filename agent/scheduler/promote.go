@@ -91,7 +91,7 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 		w.rate(r, k)
 		own[k], failed[k] = k.promoScore, w.failedPromotions(k)
 	}
-	order := slices.Clone(r.kids) // the order of placement follows the node scores
+	order := slices.Clone(r.kids) // not r.turns, which reflects the scores that are replaced
 	if scores == nil {
 		scores, order = r.scores, slices.Clone(r.turns)
 	}

@@ -115,7 +115,6 @@ func (w *world) members(sets []cib.ResourceSet, where string) []setMembers {
 	for i := range sets {
 		s := w.set(&sets[i])
 		m := setMembers{conf: s, sequential: settings.True(s.Sequential, true), requireAll: settings.True(s.RequireAll, true), role: parseRole(s.Role), action: s.Action}
-
 		for _, id := range s.Resources {
 			m.rscs = append(m.rscs, w.lookup(id, where)...)
 		}

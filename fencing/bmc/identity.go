@@ -2,7 +2,6 @@ package bmc
 
 import (
 	"encoding/hex"
-
 	"fmt"
 	"net/url"
 	"os"

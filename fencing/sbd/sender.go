@@ -3,10 +3,9 @@ package sbd
 import (
 	"bytes"
 	"context"
-	"math/rand/v2"
-
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 )

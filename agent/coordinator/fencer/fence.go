@@ -66,7 +66,7 @@ type fence struct {
 	cause        string        // why the plan wants it
 	delay        time.Duration // priority-fencing-delay, as planned
 	notBefore    time.Time
-	epoch        int64 // of the configuration of the last attempt
+	epoch        int64 // of the configuration of the last attempt; -1 if a node has joined since
 	waited       bool  // for an order that unfences the target
 	staysOff     bool  // see keepOff
 	offAsked     int64 // facts.OffAsked, which may not be committed yet
