@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -156,15 +157,27 @@ func (r *run) packageLine(text string) {
 	}
 }
 
-// causeLines is how many lines of a failed test's output the summary repeats.
-const causeLines = 12
+// causeLines is how many lines of a failed test's output the summary repeats, and messageLines how many of one message.
+const causeLines, messageLines = 24, 12
 
-// cause returns the last messages of a failed test. A lab test ends with its nodes' logs, which are left out.
+// messageStart matches the first line of a message of package testing.
+var messageStart = regexp.MustCompile(`^ +\w+\.go:\d+: `)
+
+// cause returns the beginnings of the last messages of a failed test. A lab test ends with its nodes' logs, which are left out.
 func cause(output []string) string {
 	if end := slices.IndexFunc(output, func(line string) bool { return strings.Contains(line, ": the lab used ") }); end >= 0 {
 		output = output[:end]
 	}
-	messages := slices.DeleteFunc(slices.Clone(output), func(line string) bool { return !strings.HasPrefix(line, " ") })
+	var messages []string
+	length := 0
+	for _, line := range output {
+		if length++; messageStart.MatchString(line) {
+			length = 1
+		}
+		if strings.HasPrefix(line, " ") && length <= messageLines {
+			messages = append(messages, line)
+		}
+	}
 	return strings.Join(messages[max(0, len(messages)-causeLines):], "")
 }
 

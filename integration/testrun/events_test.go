@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -67,5 +68,13 @@ FAIL	paceline/x	1.0s
 `
 	if out.String() != want {
 		t.Errorf("got:\n%s", out.String())
+	}
+}
+
+func TestTheCauseKeepsTheBeginningOfALongMessage(t *testing.T) {
+	const first = "    c_test.go:9: no third copy\n"
+	got := cause(append([]string{first}, slices.Repeat([]string{"        a server's log\n"}, 100)...))
+	if !strings.HasPrefix(got, first) || strings.Count(got, "\n") > causeLines {
+		t.Errorf("got:\n%s", got)
 	}
 }
