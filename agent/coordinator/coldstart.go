@@ -89,7 +89,7 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 	for _, st := range c.otherMembers() {
 		n, mark := c.member(st.ID), facts.Awaited.Of(st)
 		if mark == "" || mark != st.Incarnation || mistaken && slices.Contains(c.cold.marked, st.ID) ||
-			settings.Online(st) && c.isUp(st.Uname) && c.sessions[st.Uname].Incarnation == mark {
+			settings.Online(st) && c.isUpAs(st.Uname, mark) {
 			n.holds = false
 			c.commitOnce("unmark:"+st.ID, facts.Awaited.Update(st, "")...)
 			continue

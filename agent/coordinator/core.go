@@ -229,7 +229,6 @@ func (c *Core) elected(now time.Time, e Elected) {
 	c.fencer.Term, c.fencer.View = e.Term, e.View.Seq
 	c.adopt(e.Snapshot)
 	c.cluster.Elected, c.cluster.Forked = now, e.Forked
-	c.cluster.Reunited = reunited(c.view, c.voters, c.cfg.SelfID, now.Add(-c.cfg.Timing.JoinWait))
 	c.comesUp = comesUp(c.snap.CIB, c.view)
 	c.beginColdStart(e)
 	batch := []cib.Change{{SetQuorum: &cib.SetQuorum{HaveQuorum: true, DC: c.cfg.SelfID}}}

@@ -59,5 +59,5 @@ func (c *Core) reconcileInventories(now time.Time) {
 // isServing reports whether a member or remote node has a session, and is committed as joined with that session's boot and incarnation.
 func (c *Core) isServing(st *cib.NodeState) bool {
 	s := c.sessions[st.Uname]
-	return s != nil && s.up && s.ID == st.ID && s.Boot == st.Boot && s.Incarnation == st.Incarnation && st.InCCM == "true"
+	return c.isUpAs(st.Uname, st.Incarnation) && s.ID == st.ID && s.Boot == st.Boot && st.InCCM == "true"
 }

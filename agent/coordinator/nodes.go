@@ -39,7 +39,7 @@ func (c *Core) reconcileNodes(now time.Time) {
 		c.cluster.Elected = now // all other waits count from the end of this one
 		return
 	}
-	c.polling = false
+	c.polling, c.cluster.Reunited = false, !c.ready && c.isReunited()
 	seen, settled := map[string]bool{}, true
 	for _, m := range c.view.Members {
 		if m.Role != membership.RoleWitness {
@@ -54,7 +54,7 @@ func (c *Core) reconcileNodes(now time.Time) {
 		}
 	}
 	if !c.ready && !c.awaitMarked(now) && (settled || !c.before(now, c.cluster.Elected.Add(c.cfg.Timing.JoinWait))) {
-		c.ready, c.cluster.Reunited = true, false
+		c.ready = true
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 	}
 	switch {
 	case m.Status != membership.Alive:
-		e.Connected = c.isUp(m.Name) && c.sessions[m.Name].Incarnation == m.Incarnation
+		e.Connected = c.isUpAs(m.Name, m.Incarnation)
 		e.Duplicable = !c.cluster.CanFence && settings.InMembership(st) && isDuplicable(c.snap.CIB, st)
 	case other != nil:
 		e.DownSince = lifecycle.Latest(lifecycle.Latest(m.Since, c.cluster.Elected), c.member(other.ID).RestartEnds())

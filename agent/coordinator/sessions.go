@@ -46,6 +46,10 @@ func (c *Core) session(node string) *session {
 
 func (c *Core) isUp(node string) bool { return c.sessions[node] != nil && c.sessions[node].up }
 
+func (c *Core) isUpAs(node, incarnation string) bool {
+	return c.isUp(node) && c.sessions[node].Incarnation == incarnation
+}
+
 // live returns the names of the members that have a session, this one first, then sorted.
 func (c *Core) live() []string {
 	var out []string

@@ -86,14 +86,15 @@ func (c *Core) quorateWithout(st *cib.NodeState) bool {
 	return !c.voters[st.ID] || 2*others > len(c.voters)
 }
 
-// reunited reports whether the current majority of voters has formed only after the given time. The other nodes may then be about to return
-// too, for example after a switch reboot or a power outage.
-func reunited(v membership.View, voters map[string]bool, self string, longer time.Time) bool {
+// isReunited reports whether the current majority of voters may have formed only just before the election. The other nodes may then be about to
+// return too, for example after a switch reboot or a power outage. A voter may have rebooted unnoticed by gossip, so it counts only with a session.
+func (c *Core) isReunited() bool {
 	known := 0
-	for _, m := range v.Members {
-		if voters[m.ID] && (m.ID == self || m.Status == membership.Alive && !m.Since.After(longer)) {
+	for _, m := range c.view.Members {
+		if c.voters[m.ID] && (m.ID == c.cfg.SelfID || m.Status == membership.Alive && c.cluster.Elected.Sub(m.Since) >= c.cluster.JoinWait &&
+			(m.Role == membership.RoleWitness || c.isUpAs(m.Name, m.Incarnation))) {
 			known++
 		}
 	}
-	return known < quorum.Majority(len(voters))
+	return known < quorum.Majority(len(c.voters))
 }
