@@ -121,7 +121,7 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		}
 		needed.leaves(func(l *rsc) {
 			primary := l.role == rolePromoted && r.refused != nil && l.current().usable() && !l.failed && needed.isPromotedAway(n)
-			if primary || l.isRunningOn(n) && cmp.Or(l.handoverNode(), n) == n { // not one that has migrated away
+			if primary || l.isRunningOn(n) && (len(l.running) == 1 || !l.migratable) { // not one in the middle of a migration
 				if here = true; !slices.Contains(list, l) {
 					list = append(list, l)
 				}
