@@ -207,7 +207,7 @@ func (l *idLister) resource(r *Resource) {
 
 func (l *idLister) constraint(k *Constraint) {
 	l.owner(string(k.Kind())+" constraint", k.ID())
-	sets, rules := k.parts()
+	sets, rules := k.Parts()
 	for i := range sets {
 		l.add("resource_set", sets[i].ID)
 	}
@@ -216,8 +216,8 @@ func (l *idLister) constraint(k *Constraint) {
 	}
 }
 
-// parts returns a constraint's resource sets, and its rules and lifetime.
-func (c *Constraint) parts() ([]ResourceSet, []*Rule) {
+// Parts returns a constraint's resource sets, and its rules and lifetime.
+func (c *Constraint) Parts() ([]ResourceSet, []*Rule) {
 	if sets := c.ResourceSets(); sets != nil {
 		return *sets, c.Rules()
 	}

@@ -44,7 +44,7 @@ func NewIndex(c *Configuration) *Index {
 		x.resource(r)
 	}
 	for _, k := range c.Constraints {
-		sets, rules := k.parts()
+		sets, rules := k.Parts()
 		for i := range sets {
 			first(x.ResourceSets, sets[i].ID, &sets[i])
 		}

@@ -27,7 +27,7 @@ func (j *judge) constraint(k *Constraint) {
 	case k.Ticket != nil:
 		j.ticket(k.Ticket)
 	}
-	sets, _ := k.parts()
+	sets, _ := k.Parts()
 	for i := range sets {
 		j.resourceSet(fmt.Sprintf("set %d", i+1), &sets[i])
 	}

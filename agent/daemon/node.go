@@ -298,7 +298,7 @@ func (n *node) startExecutor() error {
 	}
 	guard.Open = opt.watchdog
 	fencer := stonith.New(stonith.Config{
-		Node: n.file.Node, Driver: opt.Devices, Pills: guard.Station(), BMCs: n.newBMCs(), Dir: filepath.Join(opt.RunDir, "fencing"), Logger: n.log,
+		Driver: opt.Devices, Pills: guard.Station(), BMCs: n.newBMCs(), Dir: filepath.Join(opt.RunDir, "fencing"), Logger: n.log,
 		Cmapctl: filepath.Join(opt.toolsPath(), "corosync-cmapctl"), Variables: opt.agentEnvironment, Secrets: n.secrets.Lookup,
 	})
 	n.registry = opt.Registry

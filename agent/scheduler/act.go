@@ -177,9 +177,7 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 		start.block("it keeps running without its ticket")
 	}
 	if !stay || restart {
-		if why := cmp.Or(w.pauses(r, n), r.unconfirmed(taskStart)); why != "" {
-			start.block(why)
-		}
+		start.blockFor(w.pauses(r, n), r.unconfirmed(taskStart))
 		w.needOp(start, "")
 	}
 	if stay && !restart && r.reloadOn.has(n) {
@@ -192,19 +190,12 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 	if r.next == rolePromoted {
 		promote := w.action(r, taskPromote, n, 0)
 		if stay && !restart && (r.role != rolePromoted || r.failed && r.demoteOnly) {
-			if why := w.pauses(r, n); why != "" {
-				promote.block(why)
-			}
+			promote.blockFor(w.pauses(r, n))
 		}
 		if r.role != rolePromoted || r.failed {
-			if why := cmp.Or(w.promotionPauses(r, n), r.unconfirmed(taskPromote)); why != "" {
-				promote.block(why)
-			}
+			promote.blockFor(w.promotionPauses(r, n), r.unconfirmed(taskPromote))
 		}
-		switch {
-		case r.role != rolePromoted || !stay || restart:
-			w.needOp(promote, "")
-		case r.failed && r.demoteOnly:
+		if r.role != rolePromoted || !stay || restart || r.failed && r.demoteOnly {
 			w.needOp(promote, "")
 		}
 	}
@@ -244,12 +235,8 @@ func (w *world) orderPrimitive(r *rsc) {
 // orderProbes lets starts wait for the probes of the same instance. What is active nowhere as far as is known may be active
 // where one cannot look yet; what is active already is not stopped, or kept from moving, for that.
 func (w *world) orderProbes(r *rsc, starts []*action) {
-	whole := r
-	if c := r.inClone(); c != nil {
-		whole = c
-	}
 	var flags edgeFlag
-	if !whole.active(false) {
+	if !cmp.Or(r.inClone(), r).active(false) {
 		flags = needsFirst
 	}
 	for _, n := range w.nodes {

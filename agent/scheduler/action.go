@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"strconv"
 
 	"paceline/agent/cib"
@@ -200,6 +201,13 @@ func (w *world) canFenceFor(n *node) bool {
 func (a *action) block(why string) {
 	if a.runnable {
 		a.runnable, a.blocked = false, why
+	}
+}
+
+// blockFor blocks an action for the first reason that is not empty, if there is one.
+func (a *action) blockFor(reasons ...string) {
+	if why := cmp.Or(reasons...); why != "" {
+		a.block(why)
 	}
 }
 

@@ -193,7 +193,7 @@ func (w *world) restoreInstance(s savedInstance) {
 
 // instanceOrder lists the instances in the order in which they are placed: those that run where they may stay first.
 func (w *world) instanceOrder(r *rsc) []*rsc {
-	list := append([]*rsc(nil), r.kids...)
+	list := slices.Clone(r.kids)
 	onNode := map[*node]int{}
 	for _, k := range r.kids {
 		w.notePromotionProspects(k)

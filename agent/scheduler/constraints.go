@@ -125,17 +125,7 @@ func (w *world) set(s *cib.ResourceSet) *cib.ResourceSet {
 		return s
 	}
 	for _, c := range w.cib.Configuration.Constraints {
-		var sets []cib.ResourceSet
-		switch {
-		case c.Location != nil:
-			sets = c.Location.Sets
-		case c.Colocation != nil:
-			sets = c.Colocation.Sets
-		case c.Order != nil:
-			sets = c.Order.Sets
-		case c.Ticket != nil:
-			sets = c.Ticket.Sets
-		}
+		sets, _ := c.Parts()
 		for i := range sets {
 			if sets[i].ID == s.IDRef && sets[i].IDRef == "" {
 				return &sets[i]

@@ -355,7 +355,7 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 		}
 		w.order(f, first, 0)
 	}
-	for _, e := range append([]*edge(nil), stop.in...) {
+	for _, e := range slices.Clone(stop.in) {
 		f := e.first
 		if f.rsc == nil || f.rsc == r || f.rsc.migrating && f.task != taskMonitor || e.flags&(upward|hidden) != 0 {
 			continue

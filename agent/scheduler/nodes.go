@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"strings"
@@ -46,10 +47,7 @@ func (w *world) addNode(id, name string, kind nodeKind) *node {
 
 // find returns the node of a state: by ID, or by name.
 func (w *world) find(s *cib.NodeState) *node {
-	if n := w.byID[s.ID]; n != nil {
-		return n
-	}
-	return w.byName[s.Uname]
+	return cmp.Or(w.byID[s.ID], w.byName[s.Uname])
 }
 
 // unpackStates attaches the states, node attributes and utilization, and decides which nodes are up.

@@ -83,7 +83,7 @@ func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
 	w.order(p.preOK, p.post, 0)
 	w.order(end, p.post, 0)
 	w.order(p.post, p.posOK, 0)
-	for _, e := range append([]*edge(nil), end.out...) {
+	for _, e := range slices.Clone(end.out) {
 		if t := e.then; !inside(t.rsc, r) {
 			w.order(p.posOK, t, e.flags&sameNode)
 		}
@@ -216,7 +216,7 @@ func (w *world) notifyLists(r *rsc) map[string]any {
 	})
 	out := map[string]any{}
 	for k, v := range pairs {
-		sort.Slice(v, func(i, j int) bool { return v[i][0]+"\x00"+v[i][1] < v[j][0]+"\x00"+v[j][1] })
+		slices.SortFunc(v, slices.Compare)
 		out[k] = v
 	}
 	if len(inactive) > 0 {

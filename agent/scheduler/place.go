@@ -10,7 +10,7 @@ import (
 
 // placeAll gives every resource its node: connections to remote nodes first, because others may run behind them.
 func (w *world) placeAll() {
-	order := append([]*rsc(nil), w.top...)
+	order := slices.Clone(w.top)
 	if w.opts.placement != "default" {
 		w.sortForPlacement(order)
 		for _, n := range w.nodes {

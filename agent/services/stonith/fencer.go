@@ -36,7 +36,6 @@ type Fencer struct {
 	secrets secret.Store
 	marks   string
 	log     *slog.Logger
-	node    string // this one
 
 	mu    sync.Mutex
 	asked map[string]answer // by fence agent
@@ -52,7 +51,6 @@ type answer struct {
 
 // Config is what a Fencer works with.
 type Config struct {
-	Node   string         // this one
 	Driver fencing.Driver // of the devices; nil: the fence-agents family, a person's word, the watchdogs, and Pills
 	Pills  *sbd.Station   // this node's part in the shared disks; nil: there are none
 	BMCs   bmc.Driver     // of the native BMC agents
@@ -72,7 +70,7 @@ func New(c Config) *Fencer {
 	if c.Driver == nil {
 		c.Driver = builtin.New(exec.New(exec.Config{Cmapctl: c.Cmapctl, Variables: c.Variables, Logger: c.Logger}), c.Pills).WithBMCs(c.BMCs)
 	}
-	return &Fencer{driver: c.Driver, secrets: c.Secrets, marks: c.Dir, log: c.Logger, node: c.Node, asked: map[string]answer{}}
+	return &Fencer{driver: c.Driver, secrets: c.Secrets, marks: c.Dir, log: c.Logger, asked: map[string]answer{}}
 }
 
 const (

@@ -24,7 +24,7 @@ func (slowOn) Do(ctx context.Context, _ fencing.Device, action, _ string) error 
 
 func TestAFencingInterruptsAPowerOnOfItsDevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := New(Config{Node: "n1", Driver: slowOn{}, Logger: slog.New(slog.DiscardHandler)})
+		f := New(Config{Driver: slowOn{}, Logger: slog.New(slog.DiscardHandler)})
 		order := func(device, action, target string) error {
 			return f.CarryOut(t.Context(), fencing.Order{Device: fencing.Device{ID: device}, Action: action, Target: target})
 		}
