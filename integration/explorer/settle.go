@@ -9,6 +9,8 @@ import (
 	"paceline/agent/cib/facts"
 	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 )
 
 const (
@@ -58,7 +60,8 @@ func (w *world) atRest() bool {
 	if w.impaired() && quiet > 20*time.Second && w.inFlight == 0 { // it may be waiting for fencing or for a node
 		return true
 	}
-	return w.inFlight+w.openRequests == 0 && w.progress().Idle
+	keptOut := func(a coordinator.Awaited) bool { return a.State == lifecycle.Fencing } // it joins when an unanswered order has expired
+	return w.inFlight+w.openRequests == 0 && w.progress().Idle && !slices.ContainsFunc(w.progress().Awaited, keptOut)
 }
 
 // checkConnections applies RuleUnused. Unlike the rules for a healed cluster, it holds while members are down.
