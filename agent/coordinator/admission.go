@@ -21,7 +21,7 @@ func (c *Core) admit(now time.Time, n *tracked, st *cib.NodeState) {
 	s := c.session(m.Name)
 	s.stranger = time.Time{}
 	if !settings.Online(st) || st.Boot != s.Boot || st.Incarnation != s.Incarnation || !c.configured(m) {
-		if n.released != s.Incarnation && (settings.InMembership(st) || !c.isLastToExit()) {
+		if n.released != s.Incarnation && (settings.InMembership(st) || !c.isLastToExit() || !c.before(now, c.tied[m.Name].Add(c.cluster.HeardAgain))) {
 			c.join(now, m, s, st)
 		}
 		return

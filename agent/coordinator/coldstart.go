@@ -51,7 +51,7 @@ func (c *Core) beginColdStart(e Elected) {
 		case st.Incarnation == "": // it has never joined
 		case slices.ContainsFunc(e.Fenced, func(f cib.FenceEvent) bool { return f.Target == st.Uname && f.State == fencing.StateOK }):
 		case st.Expected == "down" && (!distrustsStopped || seen && m.Status == membership.Left && m.Incarnation == st.Incarnation):
-		case stoppedGracefully(st) && m.Status == membership.Alive && m.Incarnation == st.Incarnation: // a released daemon never joins again
+		case StoppedGracefully(st) && m.Status == membership.Alive && m.Incarnation == st.Incarnation: // a released daemon never joins again
 		case facts.Awaited.Of(st) == st.Incarnation: // by an earlier coordinator
 		default:
 			c.cold.marked = append(c.cold.marked, st.ID)

@@ -23,7 +23,8 @@ const (
 	lingerVoters = 3
 )
 
-func stoppedGracefully(st *cib.NodeState) bool {
+// StoppedGracefully reports whether a node was released, and has not joined or been fenced since. st may be nil.
+func StoppedGracefully(st *cib.NodeState) bool {
 	return st != nil && st.Expected == "down" && st.Fenced == "" && st.Incarnation != ""
 }
 
@@ -33,7 +34,7 @@ func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) boo
 	for _, other := range voters {
 		if m, _ := v.ByID(other); m.Status != membership.Alive {
 			silent++
-		} else if other != id && !stoppedGracefully(c.NodeState(other)) {
+		} else if other != id && !StoppedGracefully(c.NodeState(other)) {
 			staying++
 		}
 	}
@@ -43,7 +44,7 @@ func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) boo
 // Lingers returns until when a voter that was allowed to shut down stays and votes; zero if it does not. One whose vote is needed waits
 // for a fencing or a replacement, if either is possible.
 func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Time) time.Time {
-	if voters < lingerVoters || !stoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, settings.Online) {
+	if voters < lingerVoters || !StoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, settings.Online) {
 		return time.Time{}
 	}
 	limit, waits := LingerMax, needed && (settings.FencingEnabled(c) || len(c.Configuration.Nodes) > voters)
@@ -56,11 +57,11 @@ func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Ti
 	return time.Time{}
 }
 
-// isLastToExit reports whether this node was released and no member is online. It may exit at any moment, so it admits no node that would then
-// depend on its vote.
+// isLastToExit reports whether this node was released and no member is online. It may exit at any moment, so it delays the join of a node that
+// would then depend on its vote.
 func (c *Core) isLastToExit() bool {
 	self := c.member(c.cfg.SelfID)
-	return self.released != "" && stoppedGracefully(self.Record) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
+	return self.released != "" && StoppedGracefully(self.Record) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
 }
 
 // keepsVote reports whether a voter that shuts down, or has done so, stays in the voter set.
@@ -69,5 +70,5 @@ func (c *Core) keepsVote(now time.Time, st *cib.NodeState, reachable bool) bool 
 		c.wakeAt(until)
 		return true
 	}
-	return len(c.voters) >= lingerVoters && stoppedGracefully(st) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
+	return len(c.voters) >= lingerVoters && StoppedGracefully(st) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
 }

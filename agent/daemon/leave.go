@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/scheduler/outcome"
@@ -73,8 +74,9 @@ func (n *node) depart(ctx context.Context) departure {
 	asked, askedAs := false, ""
 	return departure{exec: n.exec, log: n.log, changed: n.d.notify.Subscribe(ctx), released: func(ctx context.Context) (bool, error) {
 		st, err := askState.Ask(ctx, n, nodeapi.None{})
-		if err != nil {
-			return false, err
+		if err != nil { // the last coordinator may have exited since it committed the release
+			st = n.State().NodeState(n.id.ID)
+			return coordinator.StoppedGracefully(st) && st.Incarnation == n.id.Incarnation, err
 		}
 		if !asked || st.Incarnation != askedAs { // the join of a daemon that has just started clears an earlier request
 			if _, err := askLeave.Ask(ctx, n, nodeapi.None{}); err != nil {
@@ -93,11 +95,14 @@ func (n *node) depart(ctx context.Context) departure {
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip. Each step has its own time limit.
 func (n *node) goodbye(ctx context.Context) {
 	n.handOver(ctx)
-	for until := time.Now().Add(joinTimeout); n.Voter() && n.lacksSuccessor() && time.Now().Before(until) && clock.Sleep(ctx, leavePoll); {
-		n.handOver(ctx) // the role may come back from a voter that leaves too
-	}
-	for until := time.Now().Add(votelessWait); n.Voter() && len(n.leadership.Voters()) > 1 && time.Now().Before(until) && ctx.Err() == nil; {
-		clock.Sleep(ctx, 20*time.Millisecond)
+	limit := time.Now().Add(joinTimeout + settings.NodeTimeout(n.State()))
+	for needed := time.Now(); n.Voter() && clock.Sleep(ctx, 20*time.Millisecond); {
+		if n.lacksSuccessor() && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
+			n.handOver(ctx) // the role may come back from a voter that leaves too
+			needed = time.Now()
+		} else if len(n.leadership.Voters()) < 2 || time.Since(needed) > votelessWait {
+			break
+		}
 	}
 	if n.file.Witness {
 		_ = n.awaitSpareVote(ctx) // a shutdown cannot be refused
@@ -110,11 +115,13 @@ func (n *node) goodbye(ctx context.Context) {
 	}
 }
 
-// lacksSuccessor reports whether a reachable member stays online, and no such member coordinates yet.
+// lacksSuccessor reports whether a member stays, even one that is unreachable for now, and no such member coordinates yet.
 func (n *node) lacksSuccessor() bool {
 	name, _ := n.leadership.Coordinator()
-	stays := func(m membership.Member) bool { return settings.Online(n.State().NodeState(m.Name)) }
-	return !n.file.Witness && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.othersAlive(), stays)
+	stays := func(m membership.Member) bool {
+		return m.Status != membership.Left && lifecycle.IsMember(n.State().NodeState(m.Name))
+	}
+	return !n.file.Witness && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.View().Members, stays)
 }
 
 // handOver has another voter lead, if this node leads and there is one, and waits until it coordinates.

@@ -14,7 +14,7 @@ import (
 type departure struct {
 	exec *executor.Executor
 	log  *slog.Logger
-	// released reports whether the node may go. An error means that no coordinator answers.
+	// released reports whether the node may go. An error means that no coordinator answers, and the result is that of its own log.
 	released func(context.Context) (bool, error)
 	changed  <-chan struct{} // released may have a new answer; may be nil
 }
@@ -36,7 +36,7 @@ func (p departure) await(ctx context.Context) error {
 			worked = time.Now()
 		}
 		switch {
-		case released:
+		case released && (err == nil || time.Since(answered) >= quiet/2): // a lingering voter stays through an election
 			return nil
 		case err != nil && time.Since(answered) >= quiet:
 			return fmt.Errorf("no coordinator has responded for %v: %w", quiet, err)

@@ -80,3 +80,61 @@ func TestTheVotersHandOverBeforeTheyAllExit(t *testing.T) {
 		}
 	}
 }
+
+// The only node that stays is unreachable for less than node-timeout, at any moment of the handover.
+func TestTheVotersWaitForAnUnreachableSuccessor(t *testing.T) {
+	for after := time.Second; after < 3*time.Second; after += 200 * time.Millisecond {
+		t.Run(after.String(), func(t *testing.T) {
+			tell(t, 4, 1, func(w *whole) {
+				w.setNodeTimeout(10 * time.Second)
+				time.Sleep(5 * time.Second)
+				stays := slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return !n.daemon().current().Voter() })
+				for _, n := range slices.Delete(slices.Clone(w.nodes), stays, stays+1) {
+					go n.leave()
+				}
+				time.Sleep(after)
+				w.network(0, "both", true, w.nodes[stays])
+				time.Sleep(3 * time.Second)
+				w.network(0, "both", false, w.nodes[stays])
+				time.Sleep(20 * time.Second)
+				if on := w.activeOn("r2"); len(on) != 1 || w.coordinator() == nil {
+					w.violate("r2 runs on %v, and the coordinator is %p", on, w.coordinator())
+				}
+			})
+		})
+	}
+}
+
+// A voter knows from its own log that it was released, if it loses the coordinator while it lingers.
+func TestAReleaseOutlastsTheCoordinator(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		n := w.leaderAndOthers()[1]
+		result := make(chan error, 1)
+		go func() { result <- n.daemon().current().drain(n.daemon().ctx) }()
+		for w.nodeState(n).Expected != "down" && len(result) == 0 {
+			time.Sleep(50 * time.Millisecond)
+		}
+		time.Sleep(500 * time.Millisecond)
+		w.network(0, "both", true, n)
+		if err := <-result; err != nil {
+			w.violate("%s is not released: %v", n.name, err)
+		}
+	})
+}
+
+// A coordinator that keeps running after its release, as when `cluster leave` is interrupted, delays a join but does not prevent it.
+func TestAReleasedCoordinatorThatStaysAdmitsANode(t *testing.T) {
+	tell(t, 2, 1, func(w *whole) {
+		leader, follower := w.sides()
+		if err := leader.daemon().current().drain(leader.daemon().ctx); err != nil {
+			w.violate("%s is not released: %v", leader.name, err)
+		}
+		follower.leave()
+		follower.on()
+		time.Sleep(3 * time.Second)
+		if w.nodeState(follower).Expected == "member" {
+			w.violate("%s has joined while %s might exit", follower.name, leader.name)
+		}
+		w.must(15*time.Second, "join", w.runsOn("r2", follower.name))
+	})
+}

@@ -116,13 +116,13 @@ type Node struct {
 	offAt                time.Time
 }
 
-// isMember reports whether a record is of a node that may run resources, and is not lost yet.
-func isMember(st *cib.NodeState) bool {
+// IsMember reports whether a record is of a node that may run resources, and is not lost yet.
+func IsMember(st *cib.NodeState) bool {
 	return settings.InMembership(st) && st.Expected != "down" && st.Fenced == ""
 }
 
 // Restarting reports whether a member has announced the restart of its daemon. st may be nil.
-func Restarting(st *cib.NodeState) bool { return isMember(st) && facts.Restarting(st) }
+func Restarting(st *cib.NodeState) bool { return IsMember(st) && facts.Restarting(st) }
 
 // Note takes in the committed record, and reports whether it has a new announcement. The wait counts from now, so no clocks are compared.
 func (n *Node) Note(now time.Time, st *cib.NodeState) bool {

@@ -144,7 +144,7 @@ func (c *Cluster) Allowance(wait time.Duration) time.Duration {
 	return max(wait, c.NodeTimeout, 2*c.NodeLease+c.Grace)
 }
 
-func (n *Node) silent() bool { return n.failed() && isMember(n.Record) }
+func (n *Node) silent() bool { return n.failed() && IsMember(n.Record) }
 
 func (n *Node) awaitsFencing() bool { return n.silent() && n.CanFence && !n.FenceDue }
 
