@@ -1,12 +1,15 @@
 package status
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 )
 
 // The line that operators rely on says yes only where a device that works reaches every member.
@@ -128,5 +131,27 @@ func TestAWatchdogThatDoesNotCountProtectsNobody(t *testing.T) {
 		if because := strings.Join(got.Because, "; "); got.Yes != (want == "") || !strings.Contains(because, want) {
 			t.Errorf("with a device for %q protected is %v, because %s", list, got.Yes, because)
 		}
+	}
+}
+
+// Devices with one address differ only by the nodes that they list.
+func TestOnlyADeviceOfTheNodeIsCalledWrong(t *testing.T) {
+	c := &cib.CIB{}
+	for _, node := range []string{"n1", "n2"} {
+		c.Configuration.Resources = append(c.Configuration.Resources, &cib.Resource{
+			ID: "fence-" + node, Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "stonith", Type: "fence_test"},
+			Params: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "pcmk_host_list", Value: node}}}},
+		})
+	}
+	verdict := facts.WrongDevice.For(settings.AddressDigest(settings.Devices(c)[1], "n2")).Set("n2", "it reports off").SetTransient
+	c.Status.Nodes = []*cib.NodeState{{ID: "n2", Uname: "n2", Attributes: []cib.NVSet{{Pairs: []cib.NVPair{{Name: verdict.Name, Value: *verdict.Value}}}}}}
+	var wrong []string
+	for _, p := range Summarize(Snapshot{Revision: 1, CIB: c}, Live{}, Plan{}, time.Unix(10, 0)).Problems {
+		if p.Name == "device-wrong" {
+			wrong = append(wrong, p.Object)
+		}
+	}
+	if !slices.Equal(wrong, []string{"fence-n2"}) {
+		t.Errorf("wrong devices: %v", wrong)
 	}
 }

@@ -92,6 +92,9 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		}
 	}
 	settings.WrongDevices(c, settings.Devices(c), func(d *fencing.Device, node, why string) {
+		if !settings.Lists(*d, node) {
+			return
+		}
 		add("device-wrong", api.SeverityError, d.ID, why, "correct its address or plug with `paceline configure edit "+d.ID+"`, then run `paceline fence test "+node+"`")
 	})
 	out = append(out, slices.Concat(LeftRunning(c), unfinishedPatch(c), rejectedCalls(c), deviceConflicts(c), failedPowerOns(c, st.Time), selfFencing(c))...)
