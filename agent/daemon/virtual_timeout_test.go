@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -215,6 +216,21 @@ func TestANodeTimeoutBelowTheDetectionTimeIsReported(t *testing.T) {
 			if time.Sleep(time.Second); (w.problem(leader, "node-timeout", "") == "") != reported {
 				w.violate("%v: reported: %v", timeout, !reported)
 			}
+		}
+	})
+}
+
+func TestTheSurvivorOfTwoExplainsItsWait(t *testing.T) {
+	tell(t, 2, 1, func(w *whole) {
+		w.setNodeTimeout(20 * time.Second)
+		time.Sleep(time.Second)
+		w.partition(w.nodes[:1], w.nodes, true)
+		time.Sleep(3 * time.Second)
+		if _, body := w.nodes[0].call("root", "GET /v1/explain?resource=n2"); !strings.Contains(body, "unless it responds") {
+			w.violate("the explanation of n2 is %s", body)
+		}
+		if code, body := w.nodes[0].call("root", "GET /v1/explain?resource=r2"); code != http.StatusServiceUnavailable {
+			w.violate("a resource is explained without a coordinator: %s", body)
 		}
 	})
 }

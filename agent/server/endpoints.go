@@ -33,7 +33,7 @@ var endpoints = []endpoint{
 	{method: "GET", path: "/v1/transition", what: says("read the input of a transition"), right: rightReadAll, answer: (*handler).transition},
 	{method: "GET", path: "/v1/transition/here", where: here, what: says("read the input of a transition"), right: rightReadAll, answer: (*handler).transitionHere},
 	{method: "GET", path: "/v1/rights", where: here, what: about("check permissions for", "name"), answer: (*handler).rights},
-	{method: "GET", path: "/v1/explain", what: about("explain", "resource"), answer: (*handler).explain},
+	{method: "GET", path: "/v1/explain", what: about("explain", "resource"), answer: (*handler).explain, elseHere: namesAwaited},
 	{method: "GET", path: "/v1/name", where: here, what: about("look up", "name"), answer: (*handler).name},
 	{method: "GET", path: "/v1/wait", lasts: true, limit: api.WaitDefault + api.RequestMax, what: says("wait for the cluster"), answer: (*handler).waitEndpoint},
 	{method: "GET", path: "/v1/agents", where: here, what: says("list agents"), right: rightOpen, answer: (*handler).agents},

@@ -64,3 +64,10 @@ func (s *handler) explainNode(ctx context.Context, snap status.Snapshot, name st
 	p := s.planOf(ctx, snap, now)
 	return status.ExplainNode(snap, name, p, s.summarize(snap, live, p, now)), nil
 }
+
+// namesAwaited reports whether a request is about the peer for which the survivor of two is waiting.
+func namesAwaited(s *handler, q *request) bool {
+	live, err := s.daemon.Live(q.Context())
+	_, awaited := live.Awaited[q.URL.Query().Get("resource")]
+	return err == nil && awaited
+}

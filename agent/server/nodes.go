@@ -215,7 +215,7 @@ func withoutNode(c *cib.CIB, node *cib.Node) (*cib.CIB, error) {
 
 // endsNode reports whether a request fences a node, or confirms that it is off. The survivor of two may be waiting for just
 // that, and has no coordinator until then.
-func endsNode(q *request) bool {
+func endsNode(_ *handler, q *request) bool {
 	var r api.FenceRequest
 	return q.decode(&r) == nil && (r.Confirmed || r.Action != "on" && r.Action != "test")
 }

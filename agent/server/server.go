@@ -112,7 +112,7 @@ type endpoint struct {
 	right        right
 	quiet        bool // too frequent for the log of what was done
 	// elseHere says whether the node that was asked answers a request for which there is no coordinator.
-	elseHere func(q *request) bool
+	elseHere func(*handler, *request) bool
 	// despiteExceptions opens a route for administrators to a role that writes /cib with exceptions: it only takes access away, or its
 	// answer checks the object itself.
 	despiteExceptions bool
@@ -227,7 +227,7 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 		return s.reply(ctx, e, q)
 	}
 	err = s.atCoordinator(ctx, e, q)
-	if err != nil && e.elseHere != nil && api.AsError(err, "", "").Code == api.CodeNoCoordinator && e.elseHere(q) {
+	if err != nil && e.elseHere != nil && api.AsError(err, "", "").Code == api.CodeNoCoordinator && e.elseHere(s, q) {
 		return s.reply(ctx, e, q)
 	}
 	return err
