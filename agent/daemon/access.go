@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paceline/agent/cib/settings"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/beat"
 )
@@ -81,9 +80,9 @@ func (n member) BrowsersAuthority(context.Context) (string, error) {
 // IssueAccess draws the secret of an access token, which names every member that is there.
 func (n member) IssueAccess(_ context.Context, expires time.Time) (text, hash string, err error) {
 	addresses := []string{net.JoinHostPort(n.file.Address, strconv.Itoa(n.file.PeerPort))}
-	for _, m := range n.View().Members {
+	for _, m := range n.othersAlive() {
 		a := m.PeerAddress()
-		if m.Status == membership.Alive && !slices.Contains(addresses, a) && len(addresses) < accessAddresses {
+		if !slices.Contains(addresses, a) && len(addresses) < accessAddresses {
 			addresses = append(addresses, a)
 		}
 	}

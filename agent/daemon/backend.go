@@ -181,10 +181,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 
 // Planned returns the coordinator's plan, if it is here.
 func (n member) Planned(ctx context.Context) (*scheduler.Result, uint64) {
-	p, ok := n.leadership.Progress(ctx)
-	if !ok {
-		return nil, 0
-	}
+	p, _ := n.leadership.Progress(ctx) // empty where this node does not coordinate
 	return p.Plan, p.Planned
 }
 

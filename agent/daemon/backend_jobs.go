@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/coordinator"
@@ -16,6 +15,8 @@ func (n member) RunJob(ctx context.Context, job, user string) (api.JobRun, error
 		run jobs.Run
 		err error
 	}
+	ctx, cancel := context.WithTimeout(ctx, api.RequestMax/2)
+	defer cancel()
 	got := make(chan answer, 1)
 	asked := coordinator.JobAsked{Resource: job, Origin: "user " + user, To: func(run jobs.Run, err error) { got <- answer{run, err} }}
 	if !n.leadership.Post(ctx, asked) {
@@ -29,9 +30,6 @@ func (n member) RunJob(ctx context.Context, job, user string) (api.JobRun, error
 		}
 		return status.RunOf(&a.run), nil
 	case <-ctx.Done():
-		return api.JobRun{}, api.Errorf(api.CodeTimeout, "run job "+job, "the coordinator did not respond").
-			WithHint("`paceline job history %s` shows whether it is running", job)
-	case <-time.After(api.RequestMax / 2):
 		return api.JobRun{}, api.Errorf(api.CodeTimeout, "run job "+job, "the request was not committed in time").
 			WithHint("`paceline job history %s` shows whether it is running", job)
 	}

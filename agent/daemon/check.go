@@ -164,19 +164,17 @@ func checkWritable(dir string) error {
 // fileProblems reports files that were changed in a way that would fail the next start, and a reload that was refused.
 func (n *node) fileProblems() []api.Problem {
 	problem := func(name, what string, err error) []api.Problem {
-		return []api.Problem{{
-			Name: name, Severity: api.SeverityWarning, Object: n.file.Node, What: fmt.Sprintf(what+": %v", n.file.Node, err),
-			Hint: "fix this on " + n.file.Node + ", then verify it there with `pacelined --check`",
-		}}
+		return []api.Problem{n.problem(name, api.SeverityWarning,
+			fmt.Sprintf(what+": %v", n.file.Node, err),
+			"fix this on "+n.file.Node+", then verify it there with `pacelined --check`")}
 	}
 	f, ring, err := n.d.opt.memberFiles()
-	if errors.Is(err, errNoMember) {
-		return problem(notReloadable, "the daemon on %s cannot be reloaded", err)
-	}
-	if err != nil {
+	if err == nil {
+		err = n.checkCompatibleFiles(f, ring)
+	} else if !errors.Is(err, errNoMember) {
 		return problem("node-files", "the daemon on %s would fail to restart", err)
 	}
-	if err := n.checkCompatibleFiles(f, ring); err != nil {
+	if err != nil {
 		return problem(notReloadable, "the daemon on %s cannot be reloaded", err)
 	}
 	if err := n.d.reloadRefused.Load(); err != nil {

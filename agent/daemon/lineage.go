@@ -73,12 +73,10 @@ func (n *node) dialExecutor(ctx context.Context, address string) (c *peer.Conn, 
 func (n *node) lineageProblems() []api.Problem {
 	var out []api.Problem
 	for _, dir := range n.store.SetAside() {
-		out = append(out, api.Problem{
-			Name: "log-set-aside", Severity: api.SeverityWarning, Object: n.file.Node,
-			What: fmt.Sprintf("%s has set its log aside in %s, because the cluster continued with another history (forced quorum, or a restored disk): "+
+		out = append(out, n.problem("log-set-aside", api.SeverityWarning,
+			fmt.Sprintf("%s has set its log aside in %s, because the cluster continued with another history (forced quorum, or a restored disk): "+
 				"changes that only this log holds are not in effect", n.file.Node, dir),
-			Hint: fmt.Sprintf("check `paceline configure show` for missing changes; then move %s elsewhere on %s to clear this warning", dir, n.file.Node),
-		})
+			fmt.Sprintf("check `paceline configure show` for missing changes; then move %s elsewhere on %s to clear this warning", dir, n.file.Node)))
 	}
 	return out
 }

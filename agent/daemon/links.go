@@ -56,11 +56,9 @@ func (n *node) addressProblems() []api.Problem {
 	var out []api.Problem
 	for _, ip := range n.file.Addresses() {
 		if n.d.opt.network == nil && links.Absent(ip) {
-			out = append(out, api.Problem{
-				Name: "address-missing", Severity: api.SeverityError, Object: n.file.Node,
-				What: fmt.Sprintf("%s does not have its address %s, so the other nodes cannot reach it there", n.file.Node, ip),
-				Hint: "check its network with `ip address`; the node recovers automatically once the address is back",
-			})
+			out = append(out, n.problem("address-missing", api.SeverityError,
+				fmt.Sprintf("%s does not have its address %s, so the other nodes cannot reach it there", n.file.Node, ip),
+				"check its network with `ip address`; the node recovers automatically once the address is back"))
 		}
 	}
 	return out

@@ -82,6 +82,7 @@ func (n *node) metricsProblems() []api.Problem {
 	if err == nil {
 		return nil
 	}
-	return []api.Problem{{Name: "metrics", Severity: api.SeverityWarning, Object: n.file.Node,
-		What: fmt.Sprintf("Prometheus cannot scrape the metrics of %s: %v", n.file.Node, *err), Hint: "see \"metrics\" in " + n.d.opt.filePath()}}
+	return []api.Problem{n.problem("metrics", api.SeverityWarning,
+		fmt.Sprintf("Prometheus cannot scrape the metrics of %s: %v", n.file.Node, *err),
+		"see \"metrics\" in "+n.d.opt.filePath())}
 }

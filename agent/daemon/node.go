@@ -266,15 +266,12 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	close(started)
 	n.served = time.Now()
 	n.serve()
-	n.wg.Go(n.watchViews)
-	n.wg.Go(n.withdrawIfTwin)
-	n.wg.Go(n.announceLineage)
-	n.wg.Go(n.maintainWitnesses)
-	n.wg.Go(n.checkWitnesses)
-	n.wg.Go(n.notifyRemoved)
+	for _, run := range []func(){
+		n.watchViews, n.withdrawIfTwin, n.announceLineage, n.maintainWitnesses, n.checkWitnesses, n.notifyRemoved, n.leadership.Run, n.attributes.Run, n.serveMetrics,
+	} {
+		n.wg.Go(run)
+	}
 	n.wg.Go(func() { n.contact.Run(n.ctx, contacts) })
-	n.wg.Go(n.leadership.Run)
-	n.wg.Go(n.attributes.Run)
 	for _, m := range builtin.Runners[extension.Maintainer](n.registry) {
 		n.wg.Go(func() { m.Maintain(n.ctx) })
 	}
@@ -283,7 +280,6 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	} {
 		n.wg.Go(func() { run(n.ctx) })
 	}
-	n.wg.Go(n.serveMetrics)
 	n.wg.Go(func() { n.overview.Follow(n.ctx, n.store.Watch(n.ctx), n.viewed.Subscribe(n.ctx)) })
 	n.wg.Go(func() { diagnostics.ReportProblems(n.ctx, f.Node, n, n.problems, n.log) })
 	return nil

@@ -32,11 +32,9 @@ func (n *node) timeoutProblems() []api.Problem {
 		})
 	}
 	if w := n.file.Watchdog; w != nil && n.guard.Armed() && timeout > time.Duration(w.Timeout)*time.Second {
-		out = append(out, api.Problem{
-			Name: "node-timeout", Severity: api.SeverityWarning, Object: n.file.Node,
-			What: fmt.Sprintf("the watchdog resets %s after a stall of %ds, although node-timeout is %v", n.file.Node, w.Timeout, timeout),
-			Hint: "raise the watchdog's timeout in paceline.json on that node (docs/how-to/node-timeout.md), or lower node-timeout",
-		})
+		out = append(out, n.problem("node-timeout", api.SeverityWarning,
+			fmt.Sprintf("the watchdog resets %s after a stall of %ds, although node-timeout is %v", n.file.Node, w.Timeout, timeout),
+			"raise the watchdog's timeout in paceline.json on that node (docs/how-to/node-timeout.md), or lower node-timeout"))
 	}
 	return out
 }

@@ -20,6 +20,11 @@ func (n *node) problems() []api.Problem {
 	return out
 }
 
+// problem returns a problem of this node.
+func (n *node) problem(name, severity, what, hint string) api.Problem {
+	return api.Problem{Name: name, Severity: severity, Object: n.file.Node, What: what, Hint: hint}
+}
+
 func (n *node) memberProblems() []api.Problem {
 	var out []api.Problem
 	for _, p := range n.members.Problems() {
@@ -61,9 +66,9 @@ func (n *node) storeProblems() []api.Problem {
 	if err == nil {
 		return nil
 	}
-	return []api.Problem{{Name: "store", Severity: api.SeverityError, Object: n.file.Node,
-		What: fmt.Sprintf("disk error on %s: %v", n.file.Node, err),
-		Hint: "check the disk that holds the data directory; the node recovers automatically once it can write again"}}
+	return []api.Problem{n.problem("store", api.SeverityError,
+		fmt.Sprintf("disk error on %s: %v", n.file.Node, err),
+		"check the disk that holds the data directory; the node recovers automatically once it can write again")}
 }
 
 // reportLibraries logs the failed checks of libraries, and reports them as problems for as long as this daemon runs.
@@ -73,11 +78,9 @@ func (n *node) reportLibraries(checks ...error) {
 			continue
 		}
 		n.log.Warn("unsupported library version", "err", err)
-		p := api.Problem{
-			Name: "library-unsupported", Severity: api.SeverityWarning, Object: n.file.Node,
-			What: fmt.Sprintf("pacelined on %s was built with an unsupported library: %v", n.file.Node, err),
-			Hint: "rebuild paceline with the library versions in its released go.mod",
-		}
+		p := n.problem("library-unsupported", api.SeverityWarning,
+			fmt.Sprintf("pacelined on %s was built with an unsupported library: %v", n.file.Node, err),
+			"rebuild paceline with the library versions in its released go.mod")
 		n.finders = append(n.finders, func() []api.Problem { return []api.Problem{p} })
 	}
 }

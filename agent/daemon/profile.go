@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"time"
 
 	"paceline/agent/coordinator/lifecycle"
@@ -19,16 +20,10 @@ type profile struct {
 
 // profileFor returns a named profile: lan, fast or wan.
 func profileFor(name string) (profile, error) {
-	lease, err := config.NodeLease(name)
-	if err != nil {
-		return profile{}, err
-	}
-	gossip, err := membership.ProfileByName(name)
-	if err != nil {
-		return profile{}, err
-	}
-	raft, err := store.Profile(name)
-	if err != nil {
+	lease, leaseErr := config.NodeLease(name)
+	gossip, gossipErr := membership.ProfileByName(name)
+	raft, raftErr := store.Profile(name)
+	if err := cmp.Or(leaseErr, gossipErr, raftErr); err != nil {
 		return profile{}, err
 	}
 	return profile{gossip: gossip, raft: raft, lease: lease, timing: lifecycle.TimingFor(gossip.Detect(3), lease)}, nil

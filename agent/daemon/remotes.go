@@ -127,12 +127,12 @@ func (n *node) reachRemote(ctx context.Context, r settings.RemoteNode, alpn stri
 	if slices.Contains(r.Via, n.file.Node) {
 		routes = append(routes, direct)
 	}
-	members := slices.Clone(n.View().Members)
+	members := n.othersAlive()
 	slices.SortStableFunc(members, func(a, b membership.Member) int { // the connection's holders first
 		return cmp.Compare(index(r.Via, a.Name), index(r.Via, b.Name))
 	})
 	for _, m := range members {
-		if m.Status != membership.Alive || m.Name == n.file.Node || len(routes) >= remoteWays {
+		if len(routes) >= remoteWays {
 			continue
 		}
 		if len(routes) == 1 && !slices.Contains(r.Via, n.file.Node) {
@@ -167,8 +167,8 @@ func (n *node) dialThrough(ctx context.Context, m membership.Member, name, addre
 // relayRoutes lists the routes to an address through other members.
 func (n *node) relayRoutes(name, address string) []remote.Route {
 	var routes []remote.Route
-	for _, m := range n.View().Members {
-		if m.Status == membership.Alive && m.Name != n.file.Node && len(routes) < remoteWays {
+	for _, m := range n.othersAlive() {
+		if len(routes) < remoteWays {
 			routes = append(routes, remote.Route{Via: m.Name, Dial: func(ctx context.Context) (net.Conn, error) { return n.dialThrough(ctx, m, name, address) }})
 		}
 	}

@@ -59,8 +59,8 @@ func (n siteNode) OnRemoteNodes(ctx context.Context) []sites.Placement {
 	if len(remotes) == 0 {
 		return nil
 	}
-	p, ok := n.leadership.Progress(ctx)
-	if !ok || p.Plan == nil {
+	p, _ := n.leadership.Progress(ctx)
+	if p.Plan == nil {
 		return nil
 	}
 	var out []sites.Placement
@@ -74,8 +74,8 @@ func (n siteNode) OnRemoteNodes(ctx context.Context) []sites.Placement {
 
 // Migrating lists what the coordinator migrates, and what the newest plan finds on two nodes, as it does after a failed migration.
 func (n siteNode) Migrating(ctx context.Context) (ids []string, planned bool) {
-	p, ok := n.leadership.Progress(ctx)
-	if !ok || p.Plan == nil {
+	p, _ := n.leadership.Progress(ctx)
+	if p.Plan == nil {
 		return nil, false
 	}
 	for _, a := range slices.Concat(p.InFlight, p.Waiting, p.Plan.Graph.Actions) {
@@ -109,8 +109,8 @@ func (n siteNode) Addresses() []string {
 // other resources do not matter.
 func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 	snap := n.store.Snapshot()
-	p, ok := n.leadership.Progress(ctx)
-	if !ok || !p.Current || p.Plan == nil || p.Seen < snap.Revision || len(p.Fences) > 0 {
+	p, _ := n.leadership.Progress(ctx)
+	if !p.Current || p.Plan == nil || p.Seen < snap.Revision || len(p.Fences) > 0 {
 		return false
 	}
 	c := snap.CIB
@@ -147,8 +147,8 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 // BlockedStop says which resource of a ticket cannot be stopped or demoted, and why; "" if there is none, or if waiting may still help.
 func (n siteNode) BlockedStop(ctx context.Context, ticket string) string {
 	snap := n.store.Snapshot()
-	p, ok := n.leadership.Progress(ctx)
-	if !ok || !p.Current || p.Plan == nil || len(p.Plan.Blocked) == 0 || p.Seen < snap.Revision || len(p.Fences)+len(p.Awaited) > 0 {
+	p, _ := n.leadership.Progress(ctx)
+	if !p.Current || p.Plan == nil || len(p.Plan.Blocked) == 0 || p.Seen < snap.Revision || len(p.Fences)+len(p.Awaited) > 0 {
 		return ""
 	}
 	deps := settings.CoveredBy(snap.CIB, ticket)
