@@ -121,7 +121,7 @@ func (n *node) lacksSuccessor() bool {
 	stays := func(m membership.Member) bool {
 		return m.Status != membership.Left && lifecycle.IsMember(n.State().NodeState(m.Name))
 	}
-	return !n.file.Witness && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.View().Members, stays)
+	return (name != "" || !n.file.Witness) && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.View().Members, stays)
 }
 
 // handOver has another voter lead, if this node leads and there is one, and waits until it coordinates.

@@ -25,15 +25,7 @@ func tellWithWitness(t *testing.T, story func(w *whole)) {
 		sum = w
 		defer w.end()
 		for _, n := range w.nodes[2:] {
-			opt := n.options()
-			f, err := config.Load(opt.filePath())
-			if err != nil {
-				t.Fatal(err)
-			}
-			f.Witness = true
-			if err := durable.WriteJSON(opt.filePath(), 0o644, f); err != nil {
-				t.Fatal(err)
-			}
+			n.makeWitness(t)
 		}
 		for _, n := range w.nodes[:3] {
 			n.on()
@@ -44,6 +36,18 @@ func tellWithWitness(t *testing.T, story func(w *whole)) {
 	})
 	if sum.bad != "" {
 		t.Fatalf("%s\n%s", sum.bad, sum.said())
+	}
+}
+
+func (n *wholeNode) makeWitness(t *testing.T) {
+	opt := n.options()
+	f, err := config.Load(opt.filePath())
+	if err == nil {
+		f.Witness = true
+		err = durable.WriteJSON(opt.filePath(), 0o644, f)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -87,6 +87,9 @@ func Next(self string, nodes []Candidate) Step {
 	// The last node that can run anything gains nothing from a witness, and would stop with it: who is alone decides alone.
 	if working == 1 {
 		for _, n := range nodes {
+			if !n.Witness && !n.Voter && n.Alive && !n.Gone {
+				return Step{Admit: n.ID}
+			}
 			if n.Witness && n.Voter && n.Alive && n.ID != self {
 				return Step{Remove: n.ID}
 			}
