@@ -14,8 +14,8 @@ import (
 
 var departureSeeds = flag.Uint64("departures", 12, "number of seeds for TestRandomDepartures")
 
-// Of two to six nodes and perhaps a witness, all but one or two nodes shut down, in any order and at any pace. No node is fenced, and those
-// that stay run the services.
+// Of two to six nodes and perhaps a witness, all but one or two nodes shut down, in any order and at any pace. Some return, and one may reload
+// or be cut off briefly. No node is fenced, and those that stay run the services.
 func TestRandomDepartures(t *testing.T) {
 	skipIfShort(t)
 	for seed := range *departureSeeds {
@@ -34,7 +34,7 @@ func TestRandomDepartures(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 				if time.Sleep(5 * time.Second); w.load() && w.startsService(time.Minute) {
-					w.departAllBut(rng, w.nodes[rng.IntN(size)], w.nodes[size-1])
+					w.departAllBut(rng, rand.New(rand.NewPCG(seed, 1)), w.nodes[rng.IntN(size)], w.nodes[size-1])
 				}
 			})
 			if w.bad != "" {
@@ -44,10 +44,27 @@ func TestRandomDepartures(t *testing.T) {
 	}
 }
 
-func (w *whole) departAllBut(rng *rand.Rand, staying ...*wholeNode) {
+func upTo(rng *rand.Rand, most time.Duration) time.Duration {
+	return time.Duration(rng.Int64N(int64(most)))
+}
+
+func (w *whole) departAllBut(rng, mishaps *rand.Rand, staying ...*wholeNode) {
 	staying = staying[rng.IntN(2):]
 	pace := 10 * time.Millisecond << rng.IntN(10)
 	var leaving sync.WaitGroup
+	w.setNodeTimeout(10 * time.Second)
+	time.Sleep(time.Second)
+	cut, at, length, kind := w.shuffled(mishaps)[0], upTo(mishaps, 4*time.Second), upTo(mishaps, 2*time.Second), mishaps.IntN(3)
+	leaving.Go(func() {
+		switch time.Sleep(at); kind {
+		case 0:
+			w.network(0, "both", true, cut)
+			time.Sleep(length)
+			w.network(0, "both", false, cut)
+		case 1:
+			staying[0].reloadNow(length)
+		}
+	})
 	order := w.nodes // as a script would: the oldest first, and the witness last
 	if rng.IntN(2) == 0 {
 		order = w.shuffled(rng)
@@ -57,8 +74,14 @@ func (w *whole) departAllBut(rng *rand.Rand, staying ...*wholeNode) {
 			leaving.Wait()
 		}
 		if !slices.Contains(staying, n) {
-			leaving.Go(n.leave)
-			time.Sleep(time.Duration(rng.Int64N(int64(pace))))
+			returns, away := mishaps.IntN(4) == 0, upTo(mishaps, 3*time.Second)
+			leaving.Go(func() {
+				if n.leave(); returns {
+					time.Sleep(away)
+					n.on()
+				}
+			})
+			time.Sleep(upTo(rng, pace))
 		}
 	}
 	began := time.Now()
