@@ -2,16 +2,11 @@ package scheduler
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 )
-
-// outscoredAttribute, followed by a resource's ID, is a transient attribute of the node that runs it: since when, in Unix milliseconds,
-// every plan has wanted it elsewhere.
-const outscoredAttribute = "#outscored-"
 
 // delayMoves plans again with the resources pinned whose move-delay has not passed. A pin does not outweigh a ban.
 func delayMoves(plan *Result) *Result {
@@ -25,24 +20,20 @@ func delayMoves(plan *Result) *Result {
 		if r == nil {
 			continue
 		}
-		n, name := r.current(), outscoredAttribute+top.id
-		wanted[name] = n
-		since, err := strconv.ParseInt(n.attrs[name], 10, 64)
-		if err != nil || since > w.now.UnixMilli() {
+		n, fact := r.current(), facts.Outscored.For(top.id)
+		wanted[top.id] = n
+		since := fact.Of(n.stat)
+		if since == 0 || since > w.now.UnixMilli() {
 			since = w.now.UnixMilli()
-			changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: n.id, Name: name, Value: new(strconv.FormatInt(since, 10))}})
+			changes = append(changes, fact.Set(n.id, since))
 		}
 		if due := time.UnixMilli(since).Add(w.span(r, "move-delay", 0)); w.now.Before(due) {
 			l.pinned[r.id], dues = "it moves to "+r.assigned.name+" at "+w.clock(due)+" (move-delay)", append(dues, due)
 		}
 	}
-	for _, st := range w.cib.Status.Nodes {
-		for _, set := range st.Attributes {
-			for _, p := range set.Pairs {
-				if strings.HasPrefix(p.Name, outscoredAttribute) && wanted[p.Name] != w.byID[st.ID] {
-					changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
-				}
-			}
+	for e := range facts.Outscored.All(w.cib) {
+		if wanted[e.Key] != w.byID[e.Node.ID] {
+			changes = append(changes, facts.Outscored.For(e.Key).Clear(e.Node.ID))
 		}
 	}
 	if len(dues) > 0 {

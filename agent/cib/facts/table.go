@@ -91,6 +91,8 @@ var (
 
 	// OffAsked is when an operator asked to switch the node off, in Unix milliseconds.
 	OffAsked = Fact[int64]{"#off-asked", integer, decimal}
+	// Outscored, by resource, is since when every plan has wanted it on another node, in Unix milliseconds.
+	Outscored = Fact[int64]{"#outscored-", integer, decimal}
 
 	// PowerOn says that the node was switched off for a reboot, and has yet to be switched on.
 	PowerOn = Fact[PendingOn]{"#power-on",
