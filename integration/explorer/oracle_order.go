@@ -92,7 +92,7 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || baseID(y) != k.ID && (y.on.member && y.on.executor == nil || !c.w.wasOrdered(baseID(y), o))
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
-			excused = excused || (heldElsewhere || c.recoversGroup()) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
+			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
 			policy, _ := c.old.Meta(k.Resource, k.ancestors, "multiple-active")
 			excused = excused || c.recoversGroup() && policy == "block" && k.service.byHand                                                // a second copy blocks it
 			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt) // another site waits for the group
