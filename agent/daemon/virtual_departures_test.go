@@ -22,25 +22,60 @@ func TestRandomDepartures(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			size := 2 + rng.IntN(5)
-			var w *whole
-			virtualtime.Test(t, func(t *testing.T) {
-				w = newStory(t, size+rng.IntN(2), 1)
-				defer w.end()
-				for _, n := range w.nodes[size:] {
-					n.makeWitness(t)
-				}
-				for _, n := range w.nodes {
-					n.on()
-					time.Sleep(time.Second)
-				}
-				if time.Sleep(5 * time.Second); w.load() && w.startsService(time.Minute) {
-					w.departAllBut(rng, rand.New(rand.NewPCG(seed, 1)), w.nodes[rng.IntN(size)], w.nodes[size-1])
-				}
+			tellWithWitnesses(t, size, rng.IntN(2), func(w *whole) {
+				w.departAllBut(rng, rand.New(rand.NewPCG(seed, 1)), w.nodes[rng.IntN(size)], w.nodes[size-1])
 			})
-			if w.bad != "" {
-				t.Fatalf("%d nodes of %d machines: %s\n%s", size, len(w.nodes), w.bad, w.said())
-			}
 		})
+	}
+}
+
+// The witness sends heartbeats, but its peer port is blocked. A rolling restart keeps the quorum, and leaves more than one voter.
+func TestARollingRestartBesideAnUnusableWitness(t *testing.T) {
+	skipIfShort(t)
+	for size := 2; size <= 4; size++ {
+		for first := range 2 {
+			t.Run(fmt.Sprint(size, " nodes from ", first), func(t *testing.T) {
+				tellWithWitnesses(t, size, 1, func(w *whole) {
+					for _, n := range w.nodes[:size] {
+						w.blockStreams(n.ip, w.nodes[size].ip, true)
+					}
+					time.Sleep(time.Duration(size-2) * 40 * time.Second) // a pair need not have noticed
+					for i := range size {
+						n := w.nodes[(first+i)%size]
+						n.leave()
+						if time.Sleep(10 * time.Second); w.coordinator() == nil {
+							w.violate("there is no coordinator without %s", n.name)
+						}
+						n.on()
+						if time.Sleep(40 * time.Second); len(w.votersOf()) < 2 {
+							w.violate("the voters are %v after the restart of %s", w.votersOf(), n.name)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// tellWithWitnesses is tell for nodes that join one by one, followed by the witnesses.
+func tellWithWitnesses(t *testing.T, size, witnesses int, story func(w *whole)) {
+	var w *whole
+	virtualtime.Test(t, func(t *testing.T) {
+		w = newStory(t, size+witnesses, 1)
+		defer w.end()
+		for _, n := range w.nodes[size:] {
+			n.makeWitness(t)
+		}
+		for _, n := range w.nodes {
+			n.on()
+			time.Sleep(time.Second)
+		}
+		if time.Sleep(5 * time.Second); w.load() && w.startsService(time.Minute) {
+			story(w)
+		}
+	})
+	if w.bad != "" {
+		t.Fatalf("%d nodes and %d witnesses: %s\n%s", size, witnesses, w.bad, w.said())
 	}
 }
 

@@ -38,8 +38,9 @@ func (d *wholeDisk) set(err error, stall time.Duration) {
 }
 
 // blockPeerPort drops all streams between two nodes, or ends that. Gossip still passes.
-func (w *whole) blockPeerPort(blocked bool) {
-	a, b := w.nodes[0].ip, w.nodes[1].ip
+func (w *whole) blockPeerPort(blocked bool) { w.blockStreams(w.nodes[0].ip, w.nodes[1].ip, blocked) }
+
+func (w *whole) blockStreams(a, b string, blocked bool) {
 	w.wires.mu.Lock()
 	defer w.wires.mu.Unlock()
 	for _, ends := range [][2]string{{a, b}, {b, a}} {

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -24,6 +23,10 @@ func (n *node) witnessProblems() []api.Problem {
 	return slices.Clone(n.lostWitnesses)
 }
 
+func (n *node) isWitnessUnusable(name string) bool {
+	return slices.ContainsFunc(n.witnessProblems(), func(p api.Problem) bool { return p.Object == name })
+}
+
 // checkWitnesses keeps lostWitnesses up to date until the node stops.
 func (n *node) checkWitnesses() {
 	var failing map[string]time.Time // since when, by ID
@@ -33,11 +36,11 @@ func (n *node) checkWitnesses() {
 			return
 		case <-beat.Tick(witnessCheck):
 		}
-		before, voters := failing, n.leadership.Voters()
+		before := failing
 		failing = map[string]time.Time{}
 		var found []api.Problem
 		for _, m := range n.othersAlive() {
-			if m.Role != membership.RoleWitness || !slices.Contains(voters, m.ID) || !slices.Contains(voters, n.id.ID) || n.reaches(m) {
+			if m.Role != membership.RoleWitness || !n.Voter() || n.reaches(m) {
 				continue
 			}
 			since, again := before[m.ID]
@@ -49,7 +52,7 @@ func (n *node) checkWitnesses() {
 			found = append(found, api.Problem{
 				Name: "witness-lost", Severity: api.SeverityWarning, Object: m.Name, Since: since,
 				What: fmt.Sprintf("%s cannot reach witness %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
-				Hint: fmt.Sprintf("check the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
+				Hint: fmt.Sprintf("check the witness's disk, and the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
 			})
 		}
 		n.mu.Lock()
@@ -58,9 +61,8 @@ func (n *node) checkWitnesses() {
 	}
 }
 
-// reaches reports whether a member responds on its peer port. An earlier release may refuse the call.
+// reaches reports whether a member responds on its peer port, and has a working log.
 func (n *node) reaches(m membership.Member) bool {
 	_, err := askLog.AskNode(n.ctx, n, m.Name, nodeapi.None{})
-	_, refused := errors.AsType[*nodeapi.Refusal](err)
-	return err == nil || refused
+	return err == nil
 }

@@ -56,6 +56,8 @@ type Config struct {
 	// View returns the membership, and Viewed signals its changes.
 	View   func() membership.View
 	Viewed func(ctx context.Context) <-chan struct{}
+	// Unusable is coordinator.Config.Unusable.
+	Unusable func(witness string) bool
 	// FenceAgent says how a fence agent fences; see stonith.Fencer.How.
 	FenceAgent func(ctx context.Context, agent string, run func(func())) (how string, asked bool)
 	// Announce puts this node's quorum.Standing into the gossip. It may wait for the other nodes.
@@ -193,7 +195,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	m.permits.reset()
 	out := &environment{m, term}
 	r := coordinator.NewRunner(coordinator.Config{
-		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: newRand(), Compacts: m.compacts,
+		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: newRand(), Compacts: m.compacts, Unusable: m.c.Unusable,
 		FenceAgent: func(agent string) (string, bool) { return m.c.FenceAgent(m.ctx, agent, m.wg.Go) },
 	}, out, coordinator.Supervision{
 		Times: &m.stepTimes, StepDown: func(ctx context.Context) error { return m.c.Store.TransferLeadership(ctx, "") },

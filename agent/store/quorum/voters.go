@@ -15,10 +15,11 @@ type Candidate struct {
 	Heard bool // gossip says that it is alive
 	Alive bool // heard, with a daemon that speaks our version
 	// Gone says that it is certain not to act as a voter any more: it left in good order, or its fencing is confirmed.
-	Gone    bool
-	Witness bool  // votes, and never runs resources
-	Since   int64 // Unix milliseconds since when it is alive without a break: the longest-stable is promoted first
-	Voter   bool  // is in the voter set now
+	Gone     bool
+	Witness  bool  // votes, and never runs resources
+	Unusable bool  // a witness that is heard, but cannot receive the log
+	Since    int64 // Unix milliseconds since when it is alive without a break: the longest-stable is promoted first
+	Voter    bool  // is in the voter set now
 }
 
 // Step is one change of the voter set; raft takes one at a time.
@@ -34,7 +35,7 @@ func (s Step) None() bool { return s == Step{} }
 func heardWithout(id, self string, nodes []Candidate) int {
 	count := 0
 	for _, n := range nodes {
-		if n.Voter && n.ID != id && (n.Heard || n.Alive || n.ID == self) {
+		if n.Voter && n.ID != id && !n.Unusable && (n.Heard || n.Alive || n.ID == self) {
 			count++
 		}
 	}
@@ -67,6 +68,18 @@ func Next(self string, nodes []Candidate) Step {
 		if n.Voter {
 			voters++
 		}
+		if n.Alive || n.Voter {
+			usable++
+			if !n.Witness && !n.Gone {
+				working++
+			}
+		}
+	}
+	// The last node that can run anything gains nothing from a witness, and would stop with it. A departing node still helps to remove it.
+	for _, n := range nodes {
+		if working <= 1 && n.Witness && n.Voter && n.Alive && n.ID != self && heardWithout(n.ID, self, nodes) >= Majority(voters-1) {
+			return Step{Remove: n.ID}
+		}
 	}
 	leaving, replaces := false, false
 	for _, n := range nodes {
@@ -77,34 +90,14 @@ func Next(self string, nodes []Candidate) Step {
 			}
 			leaving, replaces = true, replaces || needed && n.Heard
 		}
-		if n.Alive || n.Voter {
-			usable++
-			if !n.Witness {
-				working++
-			}
-		}
-	}
-	// The last node that can run anything gains nothing from a witness, and would stop with it: who is alone decides alone.
-	if working == 1 {
-		for _, n := range nodes {
-			if !n.Witness && !n.Voter && n.Alive && !n.Gone {
-				return Step{Admit: n.ID}
-			}
-			if n.Witness && n.Voter && n.Alive && n.ID != self {
-				return Step{Remove: n.ID}
-			}
-		}
-		return Step{}
 	}
 	want := min(usable, VotersMax)
 	if want > 2 && want%2 == 0 {
 		want--
 	}
-	if voters < want || replaces {
-		for _, n := range nodes {
-			if !n.Voter && n.Alive && !n.Gone {
-				return Step{Admit: n.ID}
-			}
+	for _, n := range nodes {
+		if !n.Voter && n.Alive && !n.Gone && (replaces || voters < want && working > 1 || working == 1 && !n.Witness) {
+			return Step{Admit: n.ID}
 		}
 	}
 	if voters > want && voters > 2 && !leaving { // an even number: demote the newest reachable voter that is not the leader
