@@ -131,7 +131,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 			s.fail, s.failure = max(s.fail, failRestart), k
 			r.failedTask = taskMigrateTo
 			w.migrateToFailed(s, k)
-			if !w.opts.fencing && target != nil && target.expectedUp && r.managed {
+			if !w.opts.fencing && target != nil && (target.expectedUp || target.kind == kindRemote && !target.fencedOnce) && r.managed {
 				s.also, r.leftOn, r.arrived = target, target, true // the target does not stop what it was never told of
 			}
 			return
