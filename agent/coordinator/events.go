@@ -232,8 +232,8 @@ type Inform struct {
 
 // ChangeVoters asks for one change of the voter set; VotersAre answers it.
 type ChangeVoters struct {
-	Step quorum.Step
-	Addr string // of the one to admit
+	Step  quorum.Step
+	Nodes []quorum.Candidate // from which it was derived
 }
 
 // Wake asks for a Tick at that time; it replaces what was asked before. A zero time asks for none.

@@ -24,7 +24,7 @@ type Outside interface {
 	// Dial opens a session to the executor of a node.
 	Dial(ctx context.Context, node, addr string, term uint64) (Session, SessionUp, error)
 	// ChangeVoters makes one change of the voter set and returns the set.
-	ChangeVoters(ctx context.Context, step quorum.Step, addr string) ([]string, error)
+	ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error)
 	// Views returns the views of the membership, latest wins.
 	Views(ctx context.Context) <-chan membership.View
 	// Record keeps a Planned, Ended or Happened. It must not block.
@@ -373,7 +373,7 @@ func (r *Runner) closeSessions() {
 func (r *Runner) changeVoters(ctx context.Context, e ChangeVoters) {
 	c, cancel := context.WithTimeout(ctx, votersTimeout)
 	defer cancel()
-	ids, err := r.out.ChangeVoters(c, e.Step, e.Addr)
+	ids, err := r.out.ChangeVoters(c, e.Step, e.Nodes)
 	if err != nil {
 		if !clock.Sleep(ctx, votersPause) { // the core asks again at once
 			return

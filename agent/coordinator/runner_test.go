@@ -45,7 +45,9 @@ func (s *stage) Apply(ctx context.Context, ch cib.Change, _ uint64) (Snapshot, e
 func (s *stage) Dial(ctx context.Context, _, _ string, _ uint64) (Session, SessionUp, error) {
 	return s.dial(ctx)
 }
-func (s *stage) ChangeVoters(context.Context, quorum.Step, string) ([]string, error) { return nil, nil }
+func (s *stage) ChangeVoters(context.Context, quorum.Step, []quorum.Candidate) ([]string, error) {
+	return nil, nil
+}
 func (s *stage) Views(ctx context.Context) <-chan membership.View {
 	out := make(chan membership.View)
 	context.AfterFunc(ctx, func() { close(out) })

@@ -20,8 +20,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		st := c.nodes().state(m.ID)
 		cand := quorum.Candidate{ID: m.ID, Name: m.Name, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
 		cand.Heard = m.Status == membership.Alive
-		cand.Unusable = cand.Witness && c.cfg.Unusable != nil && c.cfg.Unusable(m.Name)
-		cand.Alive = cand.Heard && (cand.Witness && (cand.Voter || !cand.Unusable) || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
+		cand.Alive = cand.Heard && (cand.Witness && (cand.Voter || c.cfg.Unusable == nil || !c.cfg.Unusable(m.Name)) || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
 		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
@@ -48,11 +47,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		return
 	}
 	c.changingVoters = true
-	change := ChangeVoters{Step: step}
-	if m, ok := c.view.ByID(step.Admit); ok && step.Admit != "" {
-		change.Addr = m.PeerAddress()
-	}
-	c.emit(change)
+	c.emit(ChangeVoters{Step: step, Nodes: nodes})
 }
 
 func (c *Core) votersAre(e VotersAre) {

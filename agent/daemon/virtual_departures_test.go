@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -127,4 +128,45 @@ func (w *whole) departAllBut(rng, mishaps *rand.Rand, staying ...*wholeNode) {
 	if on := w.activeOn("r2"); len(on) != 1 || w.coordinator() == nil {
 		w.violate("r2 runs on %v, and the coordinator is %p", on, w.coordinator())
 	}
+}
+
+// One voter has a full disk, or loses power too late for gossip to notice, when a vote is given up. A majority of the others remains.
+func TestADepartureBesideAFailingVoter(t *testing.T) {
+	skipIfShort(t)
+	for _, c := range []struct{ size, witnesses, fails int }{{2, 1, 1}, {4, 0, 2}} {
+		for _, fault := range []string{"disk", "power"} {
+			t.Run(fmt.Sprint(c, fault), func(t *testing.T) {
+				tellWithWitnesses(t, c.size, c.witnesses, func(w *whole) {
+					w.expectFencing()
+					leaves, fails := w.nodes[1], w.nodes[c.fails]
+					if fault == "disk" {
+						fails.disk.set(syscall.ENOSPC, 0)
+					}
+					go leaves.leave()
+					for limit := time.Now().Add(time.Minute); w.nodeState(leaves).Expected != "down" && time.Now().Before(limit); {
+						time.Sleep(10 * time.Millisecond)
+					}
+					if time.Sleep(1900 * time.Millisecond); fault == "power" {
+						w.kill(fails)
+					}
+					if time.Sleep(15 * time.Second); w.coordinator() == nil {
+						w.violate("there is no coordinator")
+					}
+				})
+			})
+		}
+	}
+}
+
+// A node that joins through a relay cannot vote. Its peer alone must not come to depend on the witness.
+func TestAWitnessIsNotTheSecondVoter(t *testing.T) {
+	tellWithWitness(t, func(w *whole) {
+		w.nodes[1].leave()
+		w.partition(w.nodes[:1], w.nodes[1:2], true)
+		time.Sleep(5 * time.Second)
+		w.nodes[1].on()
+		if time.Sleep(20 * time.Second); !slices.Equal(w.votersOf(), []string{"n1"}) {
+			w.violate("the voters are %v", w.votersOf())
+		}
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
+	"paceline/resources/host/clock"
 )
 
 // environment connects the coordinator to the store, gossip and the executors.
@@ -59,13 +60,22 @@ func (e *environment) Views(ctx context.Context) <-chan membership.View {
 	return out
 }
 
-func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, addr string) ([]string, error) {
+// ChangeVoters chooses the step again before a removal, without relying on voters that answer no heartbeat now. Gossip shows neither a failed
+// disk nor a recent loss of power, and a voter set whose majority does not respond cannot be changed back.
+func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error) {
+	began, c := time.Now(), &e.m.c
+	for i, n := range nodes {
+		for step.Remove != "" && step.Remove != n.ID && n.Voter && n.Heard && n.ID != c.ID && !nodes[i].Unusable && c.Store.Heard(n.ID).Before(began) {
+			nodes[i].Unusable = time.Since(began) > c.Timing.Suspected || !clock.Sleep(ctx, 5*time.Millisecond)
+		}
+	}
 	var err error
-	switch {
+	switch step = quorum.Next(c.ID, nodes); {
 	case step.Admit != "":
-		err = e.m.c.Store.Admit(ctx, step.Admit, addr)
+		m, _ := c.View().ByID(step.Admit)
+		err = c.Store.Admit(ctx, step.Admit, m.PeerAddress())
 	case step.Remove != "":
-		err = e.m.c.Store.Remove(ctx, step.Remove)
+		err = c.Store.Remove(ctx, step.Remove)
 	}
 	e.m.askTakeover(e.m.look)
 	return e.m.Voters(), err

@@ -17,7 +17,7 @@ type Candidate struct {
 	// Gone says that it is certain not to act as a voter any more: it left in good order, or its fencing is confirmed.
 	Gone     bool
 	Witness  bool  // votes, and never runs resources
-	Unusable bool  // a witness that is heard, but cannot receive the log
+	Unusable bool  // a voter that is heard, but does not acknowledge the log
 	Since    int64 // Unix milliseconds since when it is alive without a break: the longest-stable is promoted first
 	Voter    bool  // is in the voter set now
 }
@@ -44,7 +44,7 @@ func heardWithout(id, self string, nodes []Candidate) int {
 
 // Next returns the next change of the voter set that brings it towards what is wanted: up to VotersMax voters, an odd
 // number where there are three or more (an even one more survives nothing more), witnesses before others (and none beside a
-// single node), the
+// single voter), the
 // longest-stable first; voters that are Gone leave at once, so that a cluster shrinks with each confirmed death. A
 // voter that is merely silent stays (safety rule 4). self is the leader and never removed here. None is removed where a
 // majority of those that would be left is not heard: self leads by a majority, so one that is taken for gone is part of it,
@@ -96,7 +96,7 @@ func Next(self string, nodes []Candidate) Step {
 		want--
 	}
 	for _, n := range nodes {
-		if !n.Voter && n.Alive && !n.Gone && (replaces || voters < want && working > 1 || working == 1 && !n.Witness) {
+		if !n.Voter && n.Alive && !n.Gone && (replaces || voters < want && working > 1 && (voters > 1 || !n.Witness) || working == 1 && !n.Witness) {
 			return Step{Admit: n.ID}
 		}
 	}
