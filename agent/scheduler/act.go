@@ -16,18 +16,15 @@ func (w *world) actAll() {
 }
 
 func (w *world) act(r *rsc) {
+	for _, k := range r.kids {
+		w.act(k)
+	}
 	switch r.kind {
 	case cib.KindPrimitive:
 		w.actPrimitive(r)
 	case cib.KindGroup:
-		for _, k := range r.kids {
-			w.act(k)
-		}
 		w.actGroup(r)
 	case cib.KindClone:
-		for _, k := range r.kids {
-			w.act(k)
-		}
 		w.actClone(r)
 	case cib.KindBundle:
 		w.actBundle(r)
@@ -240,11 +237,9 @@ func (w *world) orderProbes(r *rsc, starts []*action) {
 		flags = needsFirst
 	}
 	for _, n := range w.nodes {
-		if !r.probed.has(n) {
-			continue
+		if r.probed.has(n) {
+			w.orderAfter(w.existing(r, taskMonitor, n), starts, flags)
 		}
-		probe := w.existing(r, taskMonitor, n)
-		w.orderAfter(probe, starts, flags)
 	}
 }
 

@@ -296,11 +296,8 @@ func hostFor(n *node, task string) *node {
 	return hostOf(n)
 }
 
-// actBundle makes the actions of everything in a bundle, and the pseudo actions around them.
+// actBundle makes the pseudo actions of a bundle around those of its parts.
 func (w *world) actBundle(r *rsc) {
-	for _, k := range r.kids {
-		w.act(k)
-	}
 	_, running, stop, stopped := w.actMarks(r)
 	running.minimum = 1
 	for _, p := range r.bundle.replicas {

@@ -19,7 +19,7 @@ func (r *rsc) pendingCheck(n *node) (check *rsc) {
 			continue
 		}
 		for _, instance := range c.pri.kids {
-			if nodeOf(instance) != n {
+			if instance.assigned != n {
 				continue
 			}
 			instance.leaves(func(l *rsc) {

@@ -299,7 +299,7 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 	}
 	w.applyEach(r, instanceNodes(pri, c), c)
 	for _, k := range pri.instances() {
-		if nodeOf(k) == nil && !k.filler && c.priRole == roleUnknown && r.inClone() == nil {
+		if k.assigned == nil && !k.filler && c.priRole == roleUnknown && r.inClone() == nil {
 			w.applyColocation(r, k, c) // an instance that runs nowhere is missed everywhere, as a primitive is
 		}
 	}
@@ -308,7 +308,7 @@ func (w *world) applyClonePrimary(r, pri *rsc, c *colocation) {
 // preferFitter has what must be with an instance in a role prefer the one that is better placed.
 func (w *world) preferFitter(r, pri *rsc, c *colocation) {
 	for _, k := range pri.kids {
-		if n := nodeOf(k); n != nil && k.next == c.priRole {
+		if n := k.assigned; n != nil && k.next == c.priRole {
 			r.addAt(n, max(0, w.attraction(firstLeaf(k), firstLeaf(k).at(n))))
 		}
 	}
@@ -319,14 +319,14 @@ func (w *world) preferFitter(r, pri *rsc, c *colocation) {
 func instanceNodes(pri *rsc, c *colocation) []*node {
 	var at []*node
 	for _, k := range pri.turns {
-		beside := func(d *rsc) bool { return d.isRunningOn(nodeOf(k)) }
+		beside := func(d *rsc) bool { return d.isRunningOn(k.assigned) }
 		blocked := k.anyLeaf(func(l *rsc) bool {
 			return l.blocked || l.assigned == nil && (l.managed || !c.dep.anyLeaf(beside)) && l.target != roleStopped
 		})
 		if c.priRole == roleUnpromoted && c.score > 0 && unreadable(k) {
 			continue
 		}
-		if n := nodeOf(k); n != nil && (c.priRole == roleUnknown || k.next == c.priRole) && (!blocked || c.score < infinity) {
+		if n := k.assigned; n != nil && (c.priRole == roleUnknown || k.next == c.priRole) && (!blocked || c.score < infinity) {
 			at = append(at, n)
 		}
 	}
@@ -371,9 +371,6 @@ func (w *world) keepOnly(r *rsc, at []*node, c *colocation) {
 		}
 	}
 }
-
-// nodeOf is the node that an instance was given: that of its first primitive.
-func nodeOf(k *rsc) *node { return k.assigned }
 
 // actClone makes the pseudo actions of a clone around those of its instances.
 func (w *world) actClone(r *rsc) {
@@ -513,7 +510,7 @@ func taskNode(k *rsc, task string) *node {
 	if task == taskStop || task == taskDemote {
 		return currentOf(k)
 	}
-	return nodeOf(k)
+	return k.assigned
 }
 
 // taskOn tells whether an instance has (or would have) that task on a node.
@@ -523,7 +520,7 @@ func taskOn(k *rsc, task string, n *node) bool {
 			return slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
 		})
 	}
-	if hostOf(nodeOf(k)) != n {
+	if hostOf(k.assigned) != n {
 		return false
 	}
 	return task != taskPromote || k.next == rolePromoted

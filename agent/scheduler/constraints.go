@@ -255,7 +255,7 @@ func (w *world) applyLocation(r *rsc, l *location) {
 			}
 			r.scores[n.idx] = s
 		} else {
-			r.scores[n.idx] = add(r.scores[n.idx], s)
+			r.addAt(n, s)
 		}
 		if s <= banned {
 			r.banWhy(n, "constraint "+l.id)

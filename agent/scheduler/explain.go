@@ -352,7 +352,7 @@ func (w *world) scoreList() []Score {
 			}
 		}
 		if r.parent != nil && r.parent.kind == cib.KindClone && r.parent.clone.promotable {
-			out = append(out, Score{Resource: r.id, Node: nodeName(nodeOf(r)), Score: cib.FormatScore(r.promoScore),
+			out = append(out, Score{Resource: r.id, Node: nodeName(r.assigned), Score: cib.FormatScore(r.promoScore),
 				Promotion: true})
 		}
 	}

@@ -102,14 +102,14 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 		if c := cmp.Or(failed[b]-failed[a], a.promoScore-b.promoScore, own[a]-own[b], cmp.Compare(instanceRole(a), instanceRole(b))); c != 0 {
 			return c > 0
 		}
-		x, y := w.besidePromoted(r, nodeOf(a)), w.besidePromoted(r, nodeOf(b))
+		x, y := w.besidePromoted(r, a.assigned), w.besidePromoted(r, b.assigned)
 		return x && !y
 	})
 	r.turns = order
 	perNode := map[*node]int{}
 	promoted, unknown := outOfReach(r), w.unknown(r)
 	for _, k := range order {
-		n, taken := nodeOf(k), promoted
+		n, taken := k.assigned, promoted
 		if instanceRole(k) < rolePromoted {
 			taken += unknown
 		}
@@ -127,7 +127,7 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 // demoted. Where that failed least comes first, whatever the scores say: else the role would go back, again and again, from where it works
 // to where it does not.
 func (w *world) failedPromotions(k *rsc) int {
-	n, l := nodeOf(k), firstLeaf(k)
+	n, l := k.assigned, firstLeaf(k)
 	if n == nil || l.role == rolePromoted && (!l.failed || !l.managed) || !n.failCounts || w.effective(l, n).count == 0 {
 		return 0
 	}
@@ -220,7 +220,7 @@ func (w *world) promotable(r, k *rsc, n *node, perNode map[*node]int) bool {
 
 // rate gives an instance its own promotion score: the agent's, with what constraints say of the promoted role.
 func (w *world) rate(r, k *rsc) {
-	n := nodeOf(k)
+	n := k.assigned
 	k.promoScore = -1
 	if n == nil {
 		return
@@ -286,7 +286,7 @@ func (w *world) nodesInRole(r *rsc, ro role) []*node {
 func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
 	table, best := copyScores(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
 	for _, k := range r.kids {
-		if n := nodeOf(k); n != nil {
+		if n := k.assigned; n != nil {
 			if table[n.idx] == absent {
 				table[n.idx] = 0 // containers are for what is in them alone
 			}
@@ -301,7 +301,7 @@ func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
 	}
 	w.rating = false
 	for _, k := range r.kids {
-		if n := nodeOf(k); n != nil && k.promoScore >= 0 && k.promoScore < infinity {
+		if n := k.assigned; n != nil && k.promoScore >= 0 && k.promoScore < infinity {
 			k.promoScore = max(table[n.idx], 0)
 		} else if n != nil && k.promoScore >= infinity && table[n.idx] < infinity {
 			own[k]-- // of several with an infinite score, one that its dependents can join comes first

@@ -29,7 +29,7 @@ func (w *world) withoutReaders(r *rsc) []int {
 // unreadable says whether an instance reports that it accepts no queries where it is placed, for example while it copies its data: the word
 // reads=no in its node's attribute copy-NAME (resources/cluster.Copy).
 func unreadable(instance *rsc) bool {
-	n := nodeOf(instance)
+	n := instance.assigned
 	return n != nil && instance.anyLeaf(func(l *rsc) bool {
 		words, _, _ := strings.Cut(n.attrs["copy-"+l.base], "note=")
 		return slices.Contains(strings.Fields(words), "reads=no")
