@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
+	"paceline/agent/store/quorum"
 )
 
 // A voter that shuts down gives up its vote, so that the others survive one more loss. When all nodes shut down together that would leave
@@ -28,11 +29,11 @@ func StoppedGracefully(st *cib.NodeState) bool {
 	return st != nil && st.Expected == "down" && st.Fenced == "" && st.Incarnation != ""
 }
 
-// IsVoteNeeded reports whether a reachable voter must not leave, because those that stay would not outnumber the unreachable ones.
+// IsVoteNeeded reports whether a reachable voter must not leave, because those that stay would not outnumber the unreachable or failed ones.
 func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) bool {
 	silent, staying := 0, 0
 	for _, other := range voters {
-		if m, _ := v.ByID(other); m.Status != membership.Alive {
+		if m, _ := v.ByID(other); m.Status != membership.Alive || quorum.ParseStanding(m.Standing).Fault != "" && other != id {
 			silent++
 		} else if other != id && !StoppedGracefully(c.NodeState(other)) {
 			staying++

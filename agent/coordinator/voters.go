@@ -14,7 +14,6 @@ func (c *Core) reconcileVoters(now time.Time) {
 	if c.changingVoters || !c.ready && !c.cold.released {
 		return
 	}
-	known := map[string]bool{} // voters that gossip knows
 	nodes := make([]quorum.Candidate, 0, len(c.view.Members))
 	for _, m := range c.view.Members {
 		st := c.nodes().state(m.ID)
@@ -32,11 +31,10 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if st != nil {
 			cand.Since = st.Since
 		}
-		known[m.ID] = cand.Voter
 		nodes = append(nodes, cand)
 	}
 	for id := range c.voters {
-		if known[id] {
+		if _, known := c.view.ByID(id); known {
 			continue
 		}
 		st := c.snap.CIB.NodeState(id)

@@ -47,7 +47,7 @@ func (n member) AskName(ctx context.Context, server, name string, types []string
 
 // Reach returns a transport to the API of another live member, or of a remote node.
 func (n member) Reach(_ context.Context, name string) (http.RoundTripper, error) {
-	if m, known := n.View().Member(name); known && m.Status == membership.Alive {
+	if m, _ := n.View().Member(name); m.Status == membership.Alive {
 		return n.Transport(name), nil
 	}
 	if r, ok := settings.RemoteNodeByName(n.currentState(), name); ok {

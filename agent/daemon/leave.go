@@ -97,10 +97,15 @@ func (n *node) goodbye(ctx context.Context) {
 	n.handOver(ctx)
 	limit := time.Now().Add(joinTimeout + settings.NodeTimeout(n.State()))
 	for needed := time.Now(); n.Voter() && clock.Sleep(ctx, 20*time.Millisecond); {
-		if n.lacksSuccessor() && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
+		name, _ := n.leadership.Coordinator()
+		wait, stays := votelessWait, slices.ContainsFunc(n.View().Members, n.stays)
+		if stays && !n.file.Witness {
+			wait = leaveQuiet
+		}
+		if stays && !n.stays(membership.Member{Name: name}) && (name != "" || !n.file.Witness) && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
 			n.handOver(ctx) // the role may come back from a voter that leaves too
 			needed = time.Now()
-		} else if len(n.leadership.Voters()) < 2 || time.Since(needed) > votelessWait {
+		} else if len(n.leadership.Voters()) < 2 || time.Since(needed) > wait {
 			break
 		}
 	}
@@ -115,13 +120,9 @@ func (n *node) goodbye(ctx context.Context) {
 	}
 }
 
-// lacksSuccessor reports whether a member stays, even one that is unreachable for now, and no such member coordinates yet.
-func (n *node) lacksSuccessor() bool {
-	name, _ := n.leadership.Coordinator()
-	stays := func(m membership.Member) bool {
-		return m.Status != membership.Left && lifecycle.IsMember(n.State().NodeState(m.Name))
-	}
-	return (name != "" || !n.file.Witness) && !stays(membership.Member{Name: name}) && slices.ContainsFunc(n.View().Members, stays)
+// stays reports whether a member is expected to keep running, even if it is unreachable for now.
+func (n *node) stays(m membership.Member) bool {
+	return m.Status != membership.Left && lifecycle.IsMember(n.State().NodeState(m.Name))
 }
 
 // handOver has another voter lead, if this node leads and there is one, and waits until it coordinates.

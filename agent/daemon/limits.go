@@ -11,7 +11,8 @@ const (
 	// leavePoll is how often a departing node asks whether it may go.
 	leavePoll = 200 * time.Millisecond
 	// votelessWait is how long a departing voter waits to hear that it is one no more. It may not hear it at all.
-	votelessWait = 2 * time.Second
+	// While another member stays, it waits for leaveQuiet, in case a replacement has to be admitted first.
+	votelessWait = time.Second
 	// closeTimeout bounds how long a daemon that ends waits for operations in flight; they then go on without it.
 	closeTimeout = 5 * time.Second
 	// announceMax bounds how long a daemon that is to start anew tries to have that committed: an election between two coordinators, with

@@ -18,12 +18,10 @@ import (
 // no reset.
 func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted func() bool) (net.Conn, error) {
 	m, known := n.View().Member(name)
-	if !known {
-		if _, remote := settings.RemoteNodeByName(n.State(), name); remote {
-			return nil, errors.New("it is a remote node, and live migration works only between cluster nodes: set meta allow-migrate=false to move the VM with a reboot")
-		}
+	if _, remote := settings.RemoteNodeByName(n.State(), name); remote && !known {
+		return nil, errors.New("it is a remote node, and live migration works only between cluster nodes: set meta allow-migrate=false to move the VM with a reboot")
 	}
-	if !known || m.Status != membership.Alive {
+	if m.Status != membership.Alive {
 		return nil, fmt.Errorf("%s is unreachable", name)
 	}
 	c, err := n.peer.Dial(ctx, m.PeerAddress(), protocol)
@@ -35,7 +33,7 @@ func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted fu
 	n.wg.Go(func() {
 		defer c.Close()
 		for {
-			if now, known := n.View().Member(name); !known || now.Status != membership.Alive || now.Incarnation != m.Incarnation || !wanted() {
+			if now, _ := n.View().Member(name); now.Status != membership.Alive || now.Incarnation != m.Incarnation || !wanted() {
 				return
 			}
 			select {

@@ -244,7 +244,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.Subscribe, FenceAgent: n.devices.How,
 		Dial: n.dialExecutor, DialRemote: n.dialRemote, Changed: d.notify.Notify, Uptime: d.opt.uptime, Logger: n.log,
 		Announce: n.members.SetStanding, CheckDisk: disk.check, RecordFence: n.fenceRecorder(),
-		DialPlain: n.links.Dial, TicketLease: n.ticketLease, CompactFrom: d.opt.compactFrom, Unusable: n.isWitnessUnusable,
+		DialPlain: n.links.Dial, TicketLease: n.ticketLease, CompactFrom: d.opt.compactFrom, Reaches: n.reaches, Unusable: n.isWitnessUnusable,
 	})
 	n.sites = sites.New(sites.Config{
 		Node: siteNode{n}, Dial: n.links.Dial, Uptime: d.opt.clock(), Changed: d.notify.Subscribe, Watch: n.store.Watch, Tokens: filepath.Join(data, "site-tokens.json"), Logger: n.log,

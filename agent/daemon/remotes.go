@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,7 +128,7 @@ func (n *node) reachRemote(ctx context.Context, r settings.RemoteNode, alpn stri
 	}
 	members := n.othersAlive()
 	slices.SortStableFunc(members, func(a, b membership.Member) int { // the connection's holders first
-		return cmp.Compare(index(r.Via, a.Name), index(r.Via, b.Name))
+		return slices.Index(r.Via, b.Name) - slices.Index(r.Via, a.Name)
 	})
 	for _, m := range members {
 		if len(routes) >= remoteWays {
@@ -173,13 +172,6 @@ func (n *node) relayRoutes(name, address string) []remote.Route {
 		}
 	}
 	return routes
-}
-
-func index(list []string, name string) int {
-	if i := slices.Index(list, name); i >= 0 {
-		return i
-	}
-	return len(list)
 }
 
 // redeemRemote redeems a remote node's token by asking each member whether it issued it.

@@ -133,12 +133,12 @@ func (w *whole) departAllBut(rng, mishaps *rand.Rand, staying ...*wholeNode) {
 // One voter has a full disk, or loses power too late for gossip to notice, when a vote is given up. A majority of the others remains.
 func TestADepartureBesideAFailingVoter(t *testing.T) {
 	skipIfShort(t)
-	for _, c := range []struct{ size, witnesses, fails int }{{2, 1, 1}, {4, 0, 2}} {
+	for _, c := range []struct{ size, witnesses, leaves, fails int }{{2, 1, 1, 1}, {4, 0, 1, 2}, {4, 0, 0, 1}} {
 		for _, fault := range []string{"disk", "power"} {
 			t.Run(fmt.Sprint(c, fault), func(t *testing.T) {
 				tellWithWitnesses(t, c.size, c.witnesses, func(w *whole) {
 					w.expectFencing()
-					leaves, fails := w.nodes[1], w.nodes[c.fails]
+					leaves, fails := w.nodes[c.leaves], w.nodes[c.fails]
 					if fault == "disk" {
 						fails.disk.set(syscall.ENOSPC, 0)
 					}
@@ -158,7 +158,7 @@ func TestADepartureBesideAFailingVoter(t *testing.T) {
 	}
 }
 
-// A node that joins through a relay cannot vote. Its peer alone must not come to depend on the witness.
+// A node that joins through a relay cannot vote. Its peer alone must not come to depend on the witness, but can hand over through it.
 func TestAWitnessIsNotTheSecondVoter(t *testing.T) {
 	tellWithWitness(t, func(w *whole) {
 		w.nodes[1].leave()
@@ -166,6 +166,21 @@ func TestAWitnessIsNotTheSecondVoter(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		w.nodes[1].on()
 		if time.Sleep(20 * time.Second); !slices.Equal(w.votersOf(), []string{"n1"}) {
+			w.violate("the voters are %v", w.votersOf())
+		}
+		w.nodes[0].leave()
+		w.votersBecome("n2")
+	})
+}
+
+func TestARelayedNodeDoesNotHoldUpOtherVoters(t *testing.T) {
+	skipIfShort(t)
+	tellWithWitnesses(t, 4, 0, func(w *whole) {
+		w.partition(w.nodes[:1], w.nodes[3:], true)
+		time.Sleep(5 * time.Second)
+		w.nodes[1].leave()
+		w.nodes[1].on()
+		if time.Sleep(10 * time.Second); !slices.Equal(w.votersOf(), []string{"n1", "n2", "n3"}) {
 			w.violate("the voters are %v", w.votersOf())
 		}
 	})

@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -44,11 +46,9 @@ func (n *node) checkWitnesses() {
 				continue
 			}
 			since, again := before[m.ID]
-			if !again {
-				failing[m.ID] = time.Now()
+			if failing[m.ID] = cmp.Or(since, time.Now()); !again {
 				continue
 			}
-			failing[m.ID] = since
 			found = append(found, api.Problem{
 				Name: "witness-lost", Severity: api.SeverityWarning, Object: m.Name, Since: since,
 				What: fmt.Sprintf("%s cannot reach witness %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
@@ -63,6 +63,8 @@ func (n *node) checkWitnesses() {
 
 // reaches reports whether a member responds on its peer port, and has a working log.
 func (n *node) reaches(m membership.Member) bool {
-	_, err := askLog.AskNode(n.ctx, n, m.Name, nodeapi.None{})
+	ctx, cancel := context.WithTimeout(n.ctx, n.profile.lease/5)
+	defer cancel()
+	_, err := askLog.AskNode(ctx, n, m.Name, nodeapi.None{})
 	return err == nil
 }

@@ -70,12 +70,17 @@ func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, nodes 
 		}
 	}
 	var err error
-	switch step = quorum.Next(c.ID, nodes); {
-	case step.Admit != "":
-		m, _ := c.View().ByID(step.Admit)
-		err = c.Store.Admit(ctx, step.Admit, m.PeerAddress())
+	step = quorum.Next(c.ID, nodes)
+	switch m, _ := c.View().ByID(step.Admit); {
 	case step.Remove != "":
 		err = c.Store.Remove(ctx, step.Remove)
+	case step.None():
+		clock.Sleep(ctx, c.Timing.Suspected) // the core asks again at once
+	case c.Reaches(m):
+		err = c.Store.Admit(ctx, m.ID, m.PeerAddress())
+	default: // its admission would hold up all other changes
+		nodes[slices.IndexFunc(nodes, func(n quorum.Candidate) bool { return n.ID == step.Admit })].Unusable = true
+		return e.ChangeVoters(ctx, quorum.Next(c.ID, nodes), nodes)
 	}
 	e.m.askTakeover(e.m.look)
 	return e.m.Voters(), err

@@ -56,6 +56,8 @@ type Config struct {
 	// View returns the membership, and Viewed signals its changes.
 	View   func() membership.View
 	Viewed func(ctx context.Context) <-chan struct{}
+	// Reaches reports, within a fifth of the lease, whether a member can receive the log.
+	Reaches func(membership.Member) bool
 	// Unusable is coordinator.Config.Unusable.
 	Unusable func(witness string) bool
 	// FenceAgent says how a fence agent fences; see stonith.Fencer.How.

@@ -17,7 +17,7 @@ type Candidate struct {
 	// Gone says that it is certain not to act as a voter any more: it left in good order, or its fencing is confirmed.
 	Gone     bool
 	Witness  bool  // votes, and never runs resources
-	Unusable bool  // a voter that is heard, but does not acknowledge the log
+	Unusable bool  // it is heard, but cannot receive the log
 	Since    int64 // Unix milliseconds since when it is alive without a break: the longest-stable is promoted first
 	Voter    bool  // is in the voter set now
 }
@@ -63,7 +63,7 @@ func Next(self string, nodes []Candidate) Step {
 		}
 		return a.ID < b.ID
 	})
-	voters, usable, working := 0, 0, 0
+	voters, usable, working, allVote := 0, 0, 0, true
 	for _, n := range nodes {
 		if n.Voter {
 			voters++
@@ -71,13 +71,13 @@ func Next(self string, nodes []Candidate) Step {
 		if n.Alive || n.Voter {
 			usable++
 			if !n.Witness && !n.Gone {
-				working++
+				working, allVote = working+1, allVote && n.Voter
 			}
 		}
 	}
 	// The last node that can run anything gains nothing from a witness, and would stop with it. A departing node still helps to remove it.
 	for _, n := range nodes {
-		if working <= 1 && n.Witness && n.Voter && n.Alive && n.ID != self && heardWithout(n.ID, self, nodes) >= Majority(voters-1) {
+		if working <= 1 && allVote && n.Witness && n.Voter && n.Alive && n.ID != self && heardWithout(n.ID, self, nodes) >= Majority(voters-1) {
 			return Step{Remove: n.ID}
 		}
 	}
@@ -96,7 +96,8 @@ func Next(self string, nodes []Candidate) Step {
 		want--
 	}
 	for _, n := range nodes {
-		if !n.Voter && n.Alive && !n.Gone && (replaces || voters < want && working > 1 && (voters > 1 || !n.Witness) || working == 1 && !n.Witness) {
+		if !n.Voter && n.Alive && !n.Gone && !n.Unusable && working > 0 &&
+			(replaces || voters < want && working > 1 && (voters > 1 || !n.Witness) || working == 1 && !n.Witness) {
 			return Step{Admit: n.ID}
 		}
 	}
