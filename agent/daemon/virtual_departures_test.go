@@ -149,8 +149,8 @@ func TestADepartureBesideAFailingVoter(t *testing.T) {
 					if time.Sleep(1900 * time.Millisecond); fault == "power" {
 						w.kill(fails)
 					}
-					if time.Sleep(15 * time.Second); w.coordinator() == nil {
-						w.violate("there is no coordinator")
+					if time.Sleep(15 * time.Second); w.coordinator() == nil || leaves.daemon() != nil {
+						w.violate("the coordinator is %p, and the departing daemon %p", w.coordinator(), leaves.daemon())
 					}
 				})
 			})
