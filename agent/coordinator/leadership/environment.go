@@ -60,8 +60,8 @@ func (e *environment) Views(ctx context.Context) <-chan membership.View {
 	return out
 }
 
-// ChangeVoters chooses the step again before a removal, without relying on voters that answer no heartbeat now. Gossip shows neither a failed
-// disk nor a recent loss of power, and a voter set whose majority does not respond cannot be changed back.
+// ChangeVoters chooses the step again before a removal, without relying on voters that answer no heartbeat now. Gossip shows neither a blocked
+// port nor a recent loss of power, and a voter set whose majority does not respond cannot be changed back.
 func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error) {
 	began, c := time.Now(), &e.m.c
 	for i, n := range nodes {
