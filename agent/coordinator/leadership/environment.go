@@ -127,7 +127,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 // open performs the handshake with a node's executor.
 func (e *environment) open(ctx context.Context, conn net.Conn, name string, hello executor.Hello) (coordinator.Session, coordinator.SessionUp, error) {
 	c := &e.m.c
-	hello.Coordinator, hello.Cluster, hello.NodeLease, hello.Uptime = c.Name, c.Cluster, c.Lease, c.Uptime
+	hello.Coordinator, hello.Cluster, hello.NodeLease, hello.Uptime = c.Name, c.Cluster, c.Timing.NodeLease, c.Uptime
 	s, w, err := executor.Dial(ctx, conn, hello)
 	if err != nil {
 		conn.Close()
@@ -250,7 +250,7 @@ func (e *environment) dialRemote(ctx context.Context, c *cib.CIB, r settings.Rem
 	}
 	silence := m.c.Detect // leaves time to try another route before its lease ends
 	if r.Guest != nil {
-		silence = m.c.Lease // its host may pause it for a few seconds
+		silence = m.c.Timing.NodeLease // its host may pause it for a few seconds
 	}
 	s, up, err := e.open(ctx, conn, r.Name, executor.Hello{
 		Term: term, Policy: m.policyOf(c, r.Name), Voteless: true,

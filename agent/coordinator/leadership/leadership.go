@@ -39,7 +39,6 @@ const (
 type Config struct {
 	Name, Cluster   string // of this node, and of its cluster
 	ID, Incarnation string // of this node
-	Lease           time.Duration
 	Timing          lifecycle.Timing
 	Detect          time.Duration // gossip's failure detection time with two nodes
 	Store           *store.Store

@@ -96,7 +96,7 @@ func TestElectedNodeCoordinates(t *testing.T) {
 		}}}
 		m := New(ctx, Config{
 			Name: "alpha", Cluster: "test", ID: "1", Incarnation: "i",
-			Lease: 2 * time.Second, Timing: lifecycle.TimingFor(time.Second, 2*time.Second), Detect: time.Second,
+			Timing: lifecycle.TimingFor(time.Second, 2*time.Second), Detect: time.Second,
 			Store: st, Exec: exec, View: func() membership.View { return here },
 			Viewed: func(context.Context) <-chan struct{} { return make(chan struct{}) },
 			Dial: func(context.Context, string) (*peer.Conn, bool, error) {
