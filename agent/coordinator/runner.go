@@ -23,7 +23,7 @@ type Outside interface {
 	Apply(ctx context.Context, ch cib.Change, base uint64) (Snapshot, error)
 	// Dial opens a session to the executor of a node.
 	Dial(ctx context.Context, node, addr string, term uint64) (Session, SessionUp, error)
-	// ChangeVoters makes one change of the voter set and returns the set.
+	// ChangeVoters makes at most one change of the voter set, and returns the set. It may choose another step if a node does not respond.
 	ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error)
 	// Views returns the views of the membership, latest wins.
 	Views(ctx context.Context) <-chan membership.View

@@ -44,7 +44,7 @@ func heardWithout(id, self string, nodes []Candidate) int {
 
 // Next returns the next change of the voter set that brings it towards what is wanted: up to VotersMax voters, an odd
 // number where there are three or more (an even one more survives nothing more), witnesses before others (and none beside a
-// single voter), the longest-stable first; voters that are Gone leave at once, so that a cluster shrinks with each confirmed death. A
+// single voter that stays), the longest-stable first; voters that are Gone leave at once, so that a cluster shrinks with each confirmed death. A
 // voter that is merely silent stays (safety rule 4). self is the leader and never removed here. None is removed where a
 // majority of those that would be left is not heard: self leads by a majority, so one that is taken for gone is part of it,
 // and without its vote no leader could be elected. Its replacement is admitted first.
