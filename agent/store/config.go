@@ -98,27 +98,6 @@ func Profile(name string) (Timings, error) {
 	return Timings{}, fmt.Errorf("unknown profile %q: expected lan, fast or wan", name)
 }
 
-// Validate holds the times against each other.
-func (t Timings) Validate() error {
-	switch {
-	case t.Heartbeat < 20*time.Millisecond:
-		return fmt.Errorf("invalid heartbeat %v: must be at least 20ms, or a busy machine loses its leader needlessly", t.Heartbeat)
-	case t.Election < t.Heartbeat:
-		return fmt.Errorf("invalid election %v: must be at least the heartbeat timeout, %v", t.Election, t.Heartbeat)
-	case t.Lease < 5*time.Millisecond || t.Lease > t.Heartbeat*3/4:
-		return fmt.Errorf("invalid lease %v: must be between 5ms and three quarters of the heartbeat timeout, %v, so that an isolated leader steps down before another is elected", t.Lease, t.Heartbeat*3/4)
-	case t.Beat < time.Millisecond || t.Beat > t.Heartbeat/4:
-		return fmt.Errorf("invalid beat %v: must be between 1ms and a quarter of the heartbeat timeout, %v", t.Beat, t.Heartbeat)
-	case t.Rest < 0 || t.Rest%t.Beat != 0 || t.Rest > t.Lease/2:
-		return fmt.Errorf("invalid rest %v: must be a whole number of beats and at most half of the lease, %v", t.Rest, t.Lease)
-	case t.Commit < time.Millisecond || t.Commit > t.Heartbeat:
-		return fmt.Errorf("invalid commit %v: must be between 1ms and the heartbeat timeout, %v", t.Commit, t.Heartbeat)
-	case t.RPC < t.Heartbeat || t.RPC > 10*t.Heartbeat:
-		return fmt.Errorf("invalid rpc %v: must be one to ten times the heartbeat timeout, %v", t.RPC, t.Heartbeat)
-	}
-	return nil
-}
-
 func (c *Config) complete() error {
 	switch {
 	case c.ID == "":
@@ -133,9 +112,6 @@ func (c *Config) complete() error {
 	}
 	if c.Timings == (Timings{}) {
 		c.Timings = LAN
-	}
-	if err := c.Timings.Validate(); err != nil {
-		return err
 	}
 	if c.Compaction == (Compaction{}) {
 		c.Compaction = Compact

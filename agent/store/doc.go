@@ -6,7 +6,7 @@
 //   - A command that Apply acknowledged is on the disks of a majority of the voters. It survives the loss of any minority
 //     and a power cut of all (safety rule 3). A command that does not apply changes nothing, on all nodes alike.
 //   - Revisions rise with every change, the configuration's with changes of the configuration; BaseRevision makes a
-//     compare-and-set of it, RequestID makes a repetition harmless.
+//     compare-and-set of it.
 //   - Whoever is told to lead by Leader sees in Snapshot all that was committed before.
 //   - The voter set changes one node at a time; two voters become one only by Takeover, after confirmed fencing and a live
 //     quorum in this incarnation, or by ForceQuorum, by a person (safety rules 4 and 5; see takeover.go).

@@ -18,8 +18,8 @@ type entry struct {
 	Base    uint64     `json:"base,omitempty"` // 0, or the configuration's revision that the change was made on
 	User    string     `json:"user,omitempty"`
 	Message string     `json:"message,omitempty"`
-	Time    int64      `json:"time,omitempty"` // Unix milliseconds, by the proposer's clock
-	Request string     `json:"request,omitempty"`
+	Time    int64      `json:"time,omitempty"`              // Unix milliseconds, by the proposer's clock
+	Request string     `json:"request,omitempty"`           // reserved by format 1
 	Secret  *Secret    `json:"secret,omitempty" format:"3"` // instead of Change
 }
 

@@ -11,7 +11,7 @@ var (
 	// command had no effect.
 	ErrNotLeader = errors.New("not the leader")
 	// ErrUncertain: the command was handed over, and it is not known whether it is or will be committed (leadership was
-	// lost, the context ended, the disk failed). Repeat it with the same request id.
+	// lost, the context ended, the disk failed).
 	ErrUncertain = errors.New("the outcome is unknown")
 	// ErrClosed: the store is closed or closing.
 	ErrClosed = errors.New("the store is closed")

@@ -20,7 +20,7 @@ import (
 func FuzzSnapshot(f *testing.F) {
 	s := newState()
 	for i, value := range []string{"1", "2", "3"} {
-		next, _, err := s.step(cib.Apply, &entry{Change: option("batch-limit", value), Request: value}, uint64(i+1), 1)
+		next, _, err := s.step(cib.Apply, &entry{Change: option("batch-limit", value)}, uint64(i+1), 1)
 		if err != nil {
 			f.Fatal(err)
 		}

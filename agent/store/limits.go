@@ -13,11 +13,6 @@ const (
 	HistoryBytesMax = 8 << 20
 	// FollowMax bounds the states that wait for a follower: a failover of a large cluster commits a few hundred.
 	FollowMax = 4096
-	// RequestsMax bounds the request ids that are remembered: a retry comes within seconds, and a busy cluster commits
-	// a hundred entries a second.
-	RequestsMax = 1024
-	// RequestIDMax bounds one request id.
-	RequestIDMax = 128
 	// snapshotsKept is one more than needed, should the newest be damaged.
 	snapshotsKept = 2
 	// letGoTimeout bounds the removal of one whose admission failed: one commit, with room.

@@ -22,7 +22,6 @@ type state struct {
 	cib            *cib.CIB
 	secrets        []Secret // sorted by name
 	history        history
-	requests       requests
 	time           time.Time // when the last command was proposed; not part of a snapshot
 }
 
@@ -35,8 +34,6 @@ type Applied struct {
 	Revision       uint64 // of the state after the command
 	ConfigRevision uint64
 	Index          uint64 // of the log entry
-	// Repeated: the request id was known; the revisions are those of its first time.
-	Repeated bool
 }
 
 // step applies an entry. With an error the new state differs from the old in index, term and format only.
@@ -44,11 +41,6 @@ func (s *state) step(apply func(*cib.CIB, cib.Change) (*cib.CIB, error), e *entr
 	next := *s
 	next.index, next.term, next.time = index, term, time.UnixMilli(e.Time)
 	next.format = max(s.format, e.Version)
-	if e.Request != "" {
-		if first, ok := s.requests.find(e.Request); ok {
-			return &next, Applied{Revision: first.Revision, ConfigRevision: first.ConfigRevision, Index: index, Repeated: true}, nil
-		}
-	}
 	if e.Base != 0 && e.Base != s.configRevision {
 		return &next, Applied{}, &Conflict{Have: s.configRevision, Want: e.Base}
 	}
@@ -73,9 +65,6 @@ func (s *state) step(apply func(*cib.CIB, cib.Change) (*cib.CIB, error), e *entr
 			Revision: next.configRevision, Time: e.Time, User: e.User, Message: e.Message,
 			Configuration: &changed.Configuration,
 		})
-	}
-	if e.Request != "" {
-		next.requests = s.requests.with(request{ID: e.Request, Revision: next.revision, ConfigRevision: next.configRevision})
 	}
 	return &next, Applied{Revision: next.revision, ConfigRevision: next.configRevision, Index: index}, nil
 }
@@ -106,31 +95,11 @@ type applyPanic struct{ value string }
 
 func (e *applyPanic) Error() string { return "apply the change: broken invariant: " + e.value }
 
-// request remembers what became of a command with a request id.
+// request is reserved by format 1. No release has written one.
 type request struct {
 	ID             string `json:"id"`
 	Revision       uint64 `json:"revision"`
 	ConfigRevision uint64 `json:"config_revision"`
-}
-
-// requests are the newest RequestsMax, oldest first. A list that is searched from its end is fast enough for a thousand,
-// and most commands carry no id.
-type requests []request
-
-func (r requests) find(id string) (request, bool) {
-	for _, known := range slices.Backward(r) {
-		if known.ID == id {
-			return known, true
-		}
-	}
-	return request{}, false
-}
-
-func (r requests) with(n request) requests {
-	if len(r) >= RequestsMax {
-		r = r[len(r)-RequestsMax+1:]
-	}
-	return append(slices.Clip(r), n) // clipped: states that share the front must not share the new end
 }
 
 type snapshotFile struct {
@@ -161,7 +130,7 @@ func (s *state) packed() (*state, *cib.StoppedTable) {
 func (s *state) encodeWith(stopped *cib.StoppedTable) ([]byte, error) {
 	data, err := json.Marshal(snapshotFile{
 		Version: s.format, Revision: s.revision, ConfigRevision: s.configRevision, Index: s.index, Term: s.term,
-		CIB: mapHistory(s.cib, packCause), Base: s.history.base, History: s.history.commits, Requests: s.requests, Secrets: s.secrets,
+		CIB: mapHistory(s.cib, packCause), Base: s.history.base, History: s.history.commits, Secrets: s.secrets,
 		Stopped: stopped,
 	})
 	if err != nil {
@@ -224,7 +193,7 @@ func decodeState(r io.Reader) (*state, error) {
 	}
 	s := &state{
 		revision: f.Revision, configRevision: f.ConfigRevision, index: f.Index, term: f.Term,
-		format: f.Version, cib: mapHistory(f.CIB, unpackCause), requests: f.Requests, secrets: f.Secrets,
+		format: f.Version, cib: mapHistory(f.CIB, unpackCause), secrets: f.Secrets,
 	}
 	s.history, err = restoreHistory(f.Base, f.History)
 	if err != nil {

@@ -43,30 +43,6 @@ func TestCompareAndSet(t *testing.T) {
 	}
 }
 
-func TestRequestIDsMakeRepetitionsHarmless(t *testing.T) {
-	s := newState()
-	s, first := mustStep(t, s, &entry{Change: option("batch-limit", "1"), Request: "r1"})
-	s, _ = mustStep(t, s, &entry{Change: option("batch-limit", "2")})
-	s, again := mustStep(t, s, &entry{Change: option("batch-limit", "1"), Request: "r1"})
-	if !again.Repeated || again.Revision != first.Revision || s.revision != 2 {
-		t.Fatalf("first %+v, again %+v, state %d", first, again, s.revision)
-	}
-	failing := option("batch-limit", "1")
-	failing.SetMeta = &cib.SetMeta{} // two fields set
-	if _, _, err := s.step(cib.Apply, &entry{Change: failing, Request: "r2"}, 10, 1); err == nil {
-		t.Fatal("a malformed change was applied")
-	}
-	if _, ok := s.requests.find("r2"); ok {
-		t.Fatal("a failed command is remembered")
-	}
-	for i := range RequestsMax + 10 {
-		s, _ = mustStep(t, s, &entry{Change: option("batch-limit", "7"), Request: fmt.Sprint("n", i)})
-	}
-	if len(s.requests) != RequestsMax || s.requests[0].ID != "n10" {
-		t.Fatalf("%d remembered, oldest %s", len(s.requests), s.requests[0].ID)
-	}
-}
-
 func TestPanicOfApplyIsARefusal(t *testing.T) {
 	s := newState()
 	next, _, err := s.step(func(*cib.CIB, cib.Change) (*cib.CIB, error) { panic("broken") }, &entry{}, 1, 1)
@@ -147,8 +123,7 @@ func drawEntry(t *rapid.T) *entry {
 	}
 	return &entry{
 		Change: change, User: "u", Time: int64(rapid.IntRange(0, 5).Draw(t, "time")),
-		Base:    uint64(rapid.IntRange(0, 3).Draw(t, "base")),
-		Request: rapid.SampledFrom([]string{"", "", "r1", "r2"}).Draw(t, "request"),
+		Base: uint64(rapid.IntRange(0, 3).Draw(t, "base")),
 	}
 }
 

@@ -77,8 +77,6 @@ type Command struct {
 	// Term, if not 0, is the term that the command was decided in: a leader of another term refuses it as not the leader. A
 	// coordinator that lost its leadership, and does not know it yet, commits nothing in the name of the next.
 	Term uint64
-	// RequestID makes a repetition of the command harmless: the first of the same id counts, among the last RequestsMax.
-	RequestID string
 }
 
 // Open opens the store in cfg.Dir and takes part in the cluster that it knows; it does not wait for a leader. A data
@@ -312,12 +310,9 @@ func (r *run) notLeader() *NotLeader {
 // may or may not take effect, now or later.
 func (s *Store) Apply(ctx context.Context, c Command) (Applied, error) {
 	const what = "commit"
-	if len(c.RequestID) > RequestIDMax {
-		return Applied{}, fmt.Errorf("%s: request ID of %d bytes exceeds the limit of %d", what, len(c.RequestID), RequestIDMax)
-	}
 	e := &entry{
 		Change: c.Change, Secret: c.Secret, Base: c.BaseRevision, User: c.User, Message: c.Message,
-		Time: time.Now().UnixMilli(), Request: c.RequestID,
+		Time: time.Now().UnixMilli(),
 	}
 	data, err := encodeEntry(e)
 	if err != nil {

@@ -129,7 +129,7 @@ func (s *story) do(i int, a act) error {
 		name := fmt.Sprint("site-", i)
 		ctx, cancel := within(2 * time.Second)
 		defer cancel()
-		if _, err := n.Apply(ctx, Command{Change: option(name, "yes"), RequestID: name}); err == nil {
+		if _, err := n.Apply(ctx, Command{Change: option(name, "yes")}); err == nil {
 			s.acked = append(s.acked, name)
 		}
 	case "cut":

@@ -386,7 +386,7 @@ func (p takeoverPlan) tell(l *lab) error {
 	give := func(n *node, name string) error {
 		ctx, cancel := within(5 * time.Second)
 		defer cancel()
-		_, err := n.Apply(ctx, Command{Change: option(name, "yes"), RequestID: name})
+		_, err := n.Apply(ctx, Command{Change: option(name, "yes")})
 		if err == nil {
 			acked = append(acked, name)
 		}

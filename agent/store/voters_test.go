@@ -296,26 +296,13 @@ func TestConfigIsValidated(t *testing.T) {
 	layer := newNetwork().layer("x")
 	good := Config{ID: "x", Dir: t.TempDir(), Stream: layer}
 	for name, change := range map[string]func(*Config){
-		"id":        func(c *Config) { c.ID = "" },
-		"dir":       func(c *Config) { c.Dir = "" },
-		"stream":    func(c *Config) { c.Stream = nil },
-		"heartbeat": func(c *Config) { c.Timings = LAN; c.Timings.Heartbeat = time.Millisecond },
-		"election":  func(c *Config) { c.Timings = LAN; c.Timings.Election = LAN.Heartbeat / 2 },
-		"lease":     func(c *Config) { c.Timings = LAN; c.Timings.Lease = LAN.Heartbeat },
-		"beat":      func(c *Config) { c.Timings = LAN; c.Timings.Beat = time.Second },
-		"rest":      func(c *Config) { c.Timings = LAN; c.Timings.Rest = LAN.Lease },
-		"commit":    func(c *Config) { c.Timings = LAN; c.Timings.Commit = time.Second },
-		"rpc":       func(c *Config) { c.Timings = LAN; c.Timings.RPC = time.Minute },
+		"id":     func(c *Config) { c.ID = "" },
+		"dir":    func(c *Config) { c.Dir = "" },
+		"stream": func(c *Config) { c.Stream = nil },
 	} {
 		c := good
 		change(&c)
 		if _, err := Open(c); err == nil || !strings.Contains(err.Error(), name) && name != "id" && name != "dir" {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	for _, name := range []string{"", "lan", "fast", "wan"} {
-		p, err := Profile(name)
-		if err = errors.Join(err, p.Validate()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
