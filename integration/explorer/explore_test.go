@@ -28,6 +28,7 @@ var (
 	shrinks = flag.Int("shrink", 1, "how many scenarios to shrink for each violated rule")
 	having  = flag.String("having", "", "skip the seeds whose scenario has too few of these texts, which are separated by commas")
 	least   = flag.Int("least", 1, "how many of the texts of -having a scenario needs")
+	vary    = flag.String("vary", "", "play neighbors of the scenario files that match this pattern, instead of new scenarios")
 	saveTo  = flag.String("save", "", "directory for the scenario, trace and plan input of each reported violation")
 	play    = flag.String("play", "", "a scenario file or a seed for TestPlay")
 	full    = flag.Bool("monitors", false, "trace monitors and notifications too")
@@ -70,16 +71,28 @@ func isSelected(scenario string) bool {
 	return len(found) >= *least
 }
 
+// generator returns the function that makes the scenario of a seed.
+func generator(t *testing.T) func(uint64) Scenario {
+	if *vary == "" {
+		return Draw
+	}
+	paths, err := filepath.Glob(*vary)
+	if must(t, err); len(paths) == 0 {
+		t.Fatalf("no file matches -vary %s", *vary)
+	}
+	return func(seed uint64) Scenario { return Vary(readScenario(t, paths[seed%uint64(len(paths))]), seed) }
+}
+
 func TestExplore(t *testing.T) {
 	from, count := cmp.Or(*first, 1), cmp.Or(*seeds, fixedSeeds)
 	if *seeds > 0 && *first == 0 {
 		from = 1_000_000 + rand.Uint64N(1<<40)
 	}
 	t.Logf("%d seeds from %d", count, from)
-	groups := map[string][]uint64{}
+	draw, groups := generator(t), map[string][]uint64{}
 	played, transitions, refused, cpu := 0, 0, 0, time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
-		s, began := Draw(seed), cpuTime(t)
+		s, began := draw(seed), cpuTime(t)
 		if !isSelected(s.String()) {
 			continue
 		}
@@ -144,7 +157,7 @@ func TestPlay(t *testing.T) {
 	name := cmp.Or(*play, "1")
 	var s Scenario
 	if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
-		s = Draw(seed)
+		s = generator(t)(seed)
 	} else {
 		s = readScenario(t, name)
 	}
