@@ -194,9 +194,6 @@ func (op *operation) end(interrupted bool) {
 	switch {
 	case !op.alive():
 	case op.failure != "":
-		if x := m.find(op.identity); x != nil && x.foreign && op.probe() && unmanagedOn(w.state(), x.resource, m.name) {
-			x.unseen = true // a commit that redefines it asks for confirmation, which the steps give
-		}
 		code = op.fail(m.find(op.identity))
 	case interrupted:
 		if x := m.find(op.identity); x != nil && op.changes() {
@@ -208,6 +205,9 @@ func (op *operation) end(interrupted bool) {
 		}
 	default:
 		code, score = op.succeed(m.find(op.identity))
+	}
+	if x := m.find(op.identity); x != nil && x.foreign && op.probe() && (op.failure != "" || x.sick) && unmanagedOn(w.state(), x.resource, m.name) {
+		x.unseen = true // a commit that redefines it asks for confirmation, which the steps give
 	}
 	if op.probe() && code != resources.NotRunning || op.changes() && code != resources.OK || w.options.Detail == FullTrace {
 		w.logf("  %s %s on %s = %d", op.label(), op.Resource, m.name, code)

@@ -62,12 +62,14 @@ func (c *check) starts() bool { return c.Operation == resources.Start && !c.x.ru
 func (c *check) others() []*instance {
 	return slices.DeleteFunc(c.w.running(c.service), func(y *instance) bool {
 		watched := settings.Online(c.then.NodeState(y.on.name)) && !unmanagedOn(c.then, c.leaf.ID, y.on.name)
+		watched = watched && (!y.on.upgraded || !c.old.NodeTrue(c.then.NodeByName(y.on.name), c.then.NodeState(y.on.name), "standby"))
 		watched = watched || y.leftBehind && !y.secondCopy
 		// Without fencing, the cluster only assumes that an unreachable node has stopped its resources: docs/explanation/failover.md.
 		assumed := !settings.FencingEnabled(c.then) && y.on.fenceable && (y.tainted || y.on.operations > 0 || y.on.executor == nil)
 		assumed = assumed && (!y.leftBehind || y.byHand || y.on.executor != nil) // but it knows what a daemon has left running
 		// What is renamed and also given other parameters in maintenance counts as another service: docs/reference/operations.md.
-		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID && c.w.isMaintained(c.then, y.on)
+		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID &&
+			slices.ContainsFunc(c.w.running(c.service), func(z *instance) bool { return c.w.isMaintained(c.then, z.on) || z.isLeftRunning() })
 		redefined := y.unseen && y.place != c.place
 		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed
 	})

@@ -87,9 +87,9 @@ func (c *check) checkStopOrder(o ordering) {
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			excused = excused || y.guest == c.m.name                                                                                                               // what runs in a guest stops before its container
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || y.on.isDetached(c.then) || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
-			excused = excused || y.on.member && y.on.executor == nil && len(c.leaf.ancestors) > 0 && k.clone != nil                                                // left running, like an unmanaged one
+			excused = excused || y.isLeftRunning() && len(c.leaf.ancestors) > 0 && k.clone != nil                                                                  // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
-			excused = excused || baseID(y) != k.ID && (y.on.member && y.on.executor == nil || !c.w.wasOrdered(baseID(y), o))
+			excused = excused || baseID(y) != k.ID && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || !c.w.wasOrdered(baseID(y), o))
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
 	"paceline/agent/scheduler"
@@ -26,9 +27,10 @@ func baseID(x *instance) string { return cib.BaseID(x.resource) }
 func (w *world) checkRest() {
 	c := w.state()
 	l := w.layout(c)
-	for _, m := range w.machines { // the cluster knows no definition with which it could find these: docs/reference/operations.md
+	for _, m := range w.machines { // the cluster has no connection or definition with which it could find these: docs/reference/operations.md
 		m.instances = slices.DeleteFunc(m.instances, func(x *instance) bool {
-			return x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
+			disconnected := x.byHand && !m.member && len(settings.ActiveOn(c, m.name)) == 0 && !history.On(c.NodeState(m.name), x.resource).MayBeActive()
+			return disconnected || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
 	if !w.restartCopied && len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
@@ -62,16 +64,16 @@ func (w *world) checkStatus(c *cib.CIB, l *layout) {
 		}
 		shown[x.service] = append(shown[x.service], p.Node)
 		matches := func(y *instance) bool { return y.on.name == p.Node && y.promoted == (p.Role == "Promoted") }
-		interrupted := l.freezes && w.ticketLost && l.migrates(x) // a migration is frozen on both of its nodes
-		if x.bundle == nil && !interrupted && !slices.ContainsFunc(w.running(x.service), matches) {
+		interrupted := l.freezes && w.ticketLost && l.migrates(x)                                                     // a migration is frozen on both of its nodes
+		stranded := p.Node == remoteNode && len(settings.ActiveOn(c, remoteNode)) == 0 && !settings.FencingEnabled(c) // it was lost while unmanaged
+		if x.bundle == nil && !interrupted && !stranded && !slices.ContainsFunc(w.running(x.service), matches) {
 			w.violate(RulePhantom, c, "the status shows %s as %s on %s", p.Resource, p.Role, p.Node)
 		}
 	}
 	for _, m := range w.machines {
 		for _, x := range m.instances {
-			disconnected := x.byHand && !m.member && !settings.InMembership(c.NodeState(m.name))
 			held := x.guest != "" && l.leafOf(x.service) == nil && l.freezes && w.ticketLost // a deleted container, by what is frozen in it
-			if x.configured && x.running() && !disconnected && !held && !slices.Contains(shown[x.service], m.name) {
+			if x.configured && x.running() && !held && !slices.Contains(shown[x.service], m.name) {
 				w.violate(RuleLeak, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
 			}
 		}
@@ -85,7 +87,7 @@ func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 		}
 		for _, item := range m.executor.Inventory() {
 			x := l.leaves[cib.BaseID(item.Resource)]
-			if x == nil || !x.monitored() || m.leaving && item.Role == executor.RoleUnsure { // its failed probe is repeated when it returns
+			if x == nil || !x.monitored() || (m.leaving || !m.member && len(settings.ActiveOn(c, m.name)) == 0) && item.Role == executor.RoleUnsure { // its failed probe is repeated when it returns
 				continue
 			}
 			has := func(interval time.Duration) bool {

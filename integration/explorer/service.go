@@ -85,6 +85,9 @@ type instance struct {
 func (x *instance) healthy() bool { return x != nil && !x.tainted && !x.sick }
 func (x *instance) running() bool { return x != nil && !x.crashed }
 
+// isLeftRunning reports whether an instance is on a member whose daemon is stopped.
+func (x *instance) isLeftRunning() bool { return x.on.member && x.on.executor == nil }
+
 // ghost is an instance that has ended without the cluster's doing, so the cluster may still count on it.
 type ghost struct {
 	*instance

@@ -70,6 +70,18 @@ func origin(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, pro
 	return ""
 }
 
+// reprobeOrigin marks the former name of a service as stale when the service stops, because an undo may bring that name back.
+func reprobeOrigin(st *cib.NodeState, last *cib.OpRecord) (out []cib.Change) {
+	if ref := transition.DefinitionOf(last).Origin; ref != "" {
+		for _, h := range st.Resources {
+			if transition.RefOf(h.ID) == ref {
+				out = append(out, Reprobe(st, h))
+			}
+		}
+	}
+	return out
+}
+
 func isPending(op *cib.OpRecord) bool { return op.OpStatus == strconv.Itoa(cib.OpPending) }
 
 func isStopped(op *cib.OpRecord) bool {

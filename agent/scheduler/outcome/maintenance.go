@@ -32,7 +32,7 @@ func isUnwatched(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.R
 func isUnanswered(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.Result) bool {
 	absent := r.RC == int(resources.NotInstalled) || r.RC == int(resources.InvalidArgument)
 	return Probe(r) && !r.Unasked && !absent && r.RC != int(resources.FailedPromoted) && r.Agent != settings.RemoteAgent && r.Agent.Class != "stonith" &&
-		(f.Resumed && f.WasStopped() || f.Latest() == nil) && isLeaving(c, st)
+		(f.WasStopped() || f.Latest() == nil) && isLeaving(c, st)
 }
 
 // isLeaving reports whether a node is shutting down, or is a remote node whose connection is to stop.
