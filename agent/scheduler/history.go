@@ -444,7 +444,7 @@ func (w *world) orderFormer() {
 		}
 		for _, stop := range old.acting(taskStop) {
 			for _, r := range configured {
-				if r == old || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0 && !r.isFirstProbedOn(stop.node)) {
+				if r == old || stop.node.hangsOn(r) && stop.node.isDetached() || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0 && !r.isFirstProbedOn(stop.node)) {
 					continue
 				}
 				beside := w.ranBeside(r, old)

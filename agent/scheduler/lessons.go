@@ -84,14 +84,14 @@ func (w *world) learnFromBlocks() {
 // that the target is fuller, the move restarts others, or it only balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
 	n := r.current()
-	if w.opts.placement == "default" || !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
+	if !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
 		return false
 	}
 	stops := forcedStops(r)
 	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && a.rsc.promotable() }) {
 		return true // their promotion scores end with them, and the next plan would distribute the load differently
 	}
-	return fitsOn(n, r.util) && (!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
+	return w.opts.placement != "default" && fitsOn(n, r.util) && (!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
 		len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(stops) > 0))
 }
 

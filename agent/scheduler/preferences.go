@@ -104,6 +104,11 @@ func (w *world) ticketFence(r *rsc, t *rscTicket, least role) {
 		for _, n := range l.running {
 			if !w.ticketSpares(t.ticket, l, n, least) {
 				w.mark(n, fmt.Sprintf("ticket %s was lost while %s was active there", t.ticket.id, l.id))
+				for _, hosted := range n.running {
+					if g := hosted.guest; g != nil { // it ends with its host
+						w.unpackRemote(g, g.stat, true)
+					}
+				}
 			}
 		}
 	})

@@ -93,7 +93,7 @@ func (w *world) mustFenceFirst(k *record) bool {
 // reconnectedSince reports whether a remote node has joined through another member, while the one that had lost it was away.
 func (w *world) reconnectedSince(k *record) bool {
 	n := w.byName[k.rsc.id]
-	return w.mustFenceFirst(k) && settings.InMembership(n.stat) && n.stat.Since/1000 > k.changed() && stoppedOn(k.rsc, k.node)
+	return w.mustFenceFirst(k) && settings.InMembership(n.stat) && n.stat.Since/1000 > k.changed() && !k.rsc.awaitsRecovery(k.node)
 }
 
 // loseConnection does what a connection's failure calls for: its node is fenced, and it is made again at once, or only

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 )
@@ -484,7 +485,7 @@ func (w *world) activate(r *rsc, n *node, as role) {
 // lostWith notes that a remote node is gone that something ran on. A guest is recovered with its container; another
 // remote node must be fenced, unless its connection did not fail itself and can be made again.
 func (w *world) lostWith(n *node, r *rsc) {
-	if n.isDetached() && !w.rebooted[n.name] {
+	if n.isDetached() && !w.rebooted[n.name] || n.conn == nil && facts.Container.Has(n.stat) { // no device fences a former guest
 		return
 	}
 	why := r.id + " may still be active there"

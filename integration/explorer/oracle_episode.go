@@ -43,7 +43,8 @@ func (c *check) recordChange() {
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0
 	} // a blocked start counts as load only while it is managed
-	vacant := c.Operation == resources.Promote && len(c.old.needs[s]) > 0 // it was blocked on the node that is now in maintenance
+	vacant := c.Operation == resources.Promote && len(c.old.needs[s]) > 0                               // it was blocked on the node that is now in maintenance
+	vacant = vacant || c.old.limited && len(w.running(s)) == 0 && slices.ContainsFunc(c.old.list, down) // and it takes capacity only then
 	if w.lastChange = time.Now(); w.neutral && s.name != bystander && !vacant && (!c.old.rebalances || !c.old.limited && !slices.ContainsFunc(c.old.list, down)) {
 		c.violate(RuleNeedless, "nothing had changed")
 	}

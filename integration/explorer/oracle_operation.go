@@ -117,7 +117,7 @@ func (w *world) checkOperation(op *operation, x *instance) {
 			c.violate(RuleUnfenced, "the node was not unfenced")
 		}
 	}
-	if c.leaf.bundle == nil && c.cur.leaves[id] != nil && !c.old.hasOrderCycle() {
+	if c.leaf.bundle == nil && c.cur.leaves[id] != nil && !c.old.hasOrderCycle() && !w.runsInsideDependent(c.old) {
 		c.checkOrder()
 	}
 }

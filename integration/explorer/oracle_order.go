@@ -113,10 +113,10 @@ func (w *world) wasOrdered(name string, o ordering) bool {
 	return false
 }
 
-// isDetached reports whether a guest's connection was stopped for a migration. If that is abandoned, its resources end with the container:
+// isDetached reports whether a guest's connection was stopped, for a migration or by an isolated host. Its resources end with the container:
 // docs/how-to/remote-nodes.md.
 func (m *machine) isDetached(c *cib.CIB) bool {
-	return m.w.migrated && len(settings.ActiveOn(c, m.name)) == 0
+	return (m.w.migrated || m.host.fenceable || m.w.faulted) && len(settings.ActiveOn(c, m.name)) == 0
 }
 
 // containerFailed reports whether a guest's container has failed. Its stop may have to follow the operation that is checked.

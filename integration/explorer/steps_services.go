@@ -135,7 +135,8 @@ func (w *world) resumeOn(node string) {
 
 // noteCommand notes the stop of a connection, before which the cluster must probe its node.
 func (w *world) noteCommand(s Step) {
-	if far := w.findMachine(s.arg(0)); far != nil && s.Verb == "stop" && far.reachable() && len(far.links) > 0 {
+	if far := w.findMachine(s.arg(0)); far != nil && s.Verb == "stop" && far.reachable() &&
+		len(far.links) > 0 && slices.ContainsFunc(settings.ActiveOn(w.state(), far.name), func(host string) bool { return w.machine(host).powered }) {
 		for _, x := range far.instances {
 			x.leftBehind = true
 		}
