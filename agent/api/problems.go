@@ -95,6 +95,7 @@ var ProblemKinds = []ProblemKind{
 	{ProblemOtherManager, "Pacemaker, or a keepalived that has one of the cluster's addresses, is running or enabled on a node.", false},
 	{"page-not-served", "A node cannot serve the web UI: the port is in use, or its certificate cannot be used.", false},
 	{"patch-unfinished", "A rolling patch is in progress, or was interrupted.", false},
+	{"peer-unreachable", "A node sends heartbeats, but a voter cannot reach its peer port, or its state disk has failed.", false},
 	{"peer-refused", "A node refused a connection to its peer port.", false},
 	{"pill-gap", "A node does not read the shared disks, so a poison pill cannot fence it.", true},
 	{"plan", "The scheduler found a problem while planning, such as an invalid value or conflicting constraints.", false},

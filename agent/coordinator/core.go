@@ -33,8 +33,8 @@ type Config struct {
 	FenceAgent func(agent string) (how string, asked bool)
 	// Compacts reports whether probes that found nothing are recorded in compact form (cib.RecordStopped). It must not block. Nil: never.
 	Compacts func(c *cib.CIB) bool
-	// Unusable reports whether a witness is known to be unable to receive the log. It must not block. Nil: never.
-	Unusable func(witness string) bool
+	// Unusable reports whether a node is known to be unable to receive the log. It must not block. Nil: never.
+	Unusable func(node string) bool
 }
 
 // Core makes the coordinator's decisions for one term. It runs the transitions, and connects the members' life cycles, the Fencer and the

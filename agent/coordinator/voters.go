@@ -17,10 +17,11 @@ func (c *Core) reconcileVoters(now time.Time) {
 	nodes := make([]quorum.Candidate, 0, len(c.view.Members))
 	for _, m := range c.view.Members {
 		st := c.nodes().state(m.ID)
-		cand := quorum.Candidate{ID: m.ID, Name: m.Name, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
+		cand := quorum.Candidate{ID: m.ID, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
 		cand.Heard = m.Status == membership.Alive
-		cand.Unusable = cand.Voter && quorum.ParseStanding(m.Standing).Fault != "" // a non-voter's damaged log is repaired by its admission
-		cand.Alive = cand.Heard && (cand.Witness && (cand.Voter || c.cfg.Unusable == nil || !c.cfg.Unusable(m.Name)) || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
+		// A non-voter's damaged log is a fault too, which its admission repairs.
+		cand.Unusable = cand.Voter && quorum.ParseStanding(m.Standing).Fault != "" || c.cfg.Unusable != nil && c.cfg.Unusable(m.Name)
+		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
 		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 
 	"paceline/agent/api"
 	"paceline/agent/network/membership"
@@ -50,7 +49,7 @@ func (n *node) announceLineage() {
 
 // dialExecutor connects the coordinator to a member's executor. A node that started as the only voter first makes sure that the member
 // has no newer log: otherwise it runs on an old copy of its data directory, and must give no orders.
-func (n *node) dialExecutor(ctx context.Context, address string) (c *peer.Conn, relayed bool, err error) {
+func (n *node) dialExecutor(ctx context.Context, address string) (*peer.Conn, error) {
 	if _, alone := n.store.Unchallenged(); alone {
 		other, err := askLog.Over(ctx, n.PeerPort(), address, nodeapi.None{})
 		if _, refused := errors.AsType[*nodeapi.Refusal](err); !refused { // an older release, or a node whose store is down, proves nothing
@@ -58,15 +57,11 @@ func (n *node) dialExecutor(ctx context.Context, address string) (c *peer.Conn, 
 				err = n.store.Challenge(cmp.Or(other.Started, other.End))
 			}
 			if err != nil {
-				return nil, false, err
+				return nil, err
 			}
 		}
 	}
-	c, err = n.peer.DialBy(ctx, func(ctx context.Context, address string) (raw net.Conn, err error) {
-		raw, relayed, err = n.dialOrRelay(ctx, address)
-		return raw, err
-	}, address, peer.ALPNExec)
-	return c, relayed, err
+	return n.peer.DialBy(ctx, n.dialOrRelay, address, peer.ALPNExec)
 }
 
 // lineageProblems reports each log that this node has set aside, until the operator removes it.

@@ -110,9 +110,9 @@ type node struct {
 
 	unscraped atomic.Pointer[error] // why nobody can read this node's figures; nil: somebody can, or nobody is to
 
-	mu            sync.Mutex
-	lostWitnesses []api.Problem // unreachable from here, although gossip reports them as alive
-	view          membership.View
+	mu        sync.Mutex
+	unreached []api.Problem // unreachable from here, although gossip reports them as alive
+	view      membership.View
 
 	confirmedOff map[string]time.Time // by ID; see unconfirmed
 }
@@ -234,7 +234,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.parts.onStop("membership", func() { n.members.Close() })
 	n.finders = []func() []api.Problem{
 		n.linkProblems, n.keys.Problems, n.contact.Problems, n.addressProblems, n.units.Problems,
-		n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.timeoutProblems, n.metricsProblems, n.witnessProblems,
+		n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.timeoutProblems, n.metricsProblems, n.reachProblems,
 	}
 	n.reportLibraries(n.store.CheckLibrary(), n.members.CheckLibrary())
 
@@ -244,7 +244,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		Store: n.store, Exec: n.exec, History: n.past, View: n.View, Viewed: n.viewed.Subscribe, FenceAgent: n.devices.How,
 		Dial: n.dialExecutor, DialRemote: n.dialRemote, Changed: d.notify.Notify, Uptime: d.opt.uptime, Logger: n.log,
 		Announce: n.members.SetStanding, CheckDisk: disk.check, RecordFence: n.fenceRecorder(),
-		DialPlain: n.links.Dial, TicketLease: n.ticketLease, CompactFrom: d.opt.compactFrom, Reaches: n.reaches, Unusable: n.isWitnessUnusable,
+		DialPlain: n.links.Dial, TicketLease: n.ticketLease, CompactFrom: d.opt.compactFrom, Reaches: n.reaches, Unusable: n.isUnusable,
 	})
 	n.sites = sites.New(sites.Config{
 		Node: siteNode{n}, Dial: n.links.Dial, Uptime: d.opt.clock(), Changed: d.notify.Subscribe, Watch: n.store.Watch, Tokens: filepath.Join(data, "site-tokens.json"), Logger: n.log,
@@ -267,7 +267,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.served = time.Now()
 	n.serve()
 	for _, run := range []func(){
-		n.watchViews, n.withdrawIfTwin, n.announceLineage, n.maintainWitnesses, n.checkWitnesses, n.notifyRemoved, n.leadership.Run, n.attributes.Run, n.serveMetrics,
+		n.watchViews, n.withdrawIfTwin, n.announceLineage, n.maintainWitnesses, n.checkPeers, n.notifyRemoved, n.leadership.Run, n.attributes.Run, n.serveMetrics,
 	} {
 		n.wg.Go(run)
 	}

@@ -10,39 +10,46 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
+	"paceline/agent/store/quorum"
 	"paceline/agent/sys/beat"
 )
 
-// Gossip reports a witness as alive while any node reaches it, and only the coordinator sends it the log. A node that cannot reach the
-// witness would find that out only when it needs the vote, so each voter checks for itself.
+// Gossip reports a node as alive while any other reaches it, and only the coordinator sends it the log. A broken path would show only when
+// the vote is needed, so each voter checks for itself. A cluster with all its voters can spare some, and checks only its witnesses.
 
-// witnessCheck is the time between two checks. A witness is reported after two failures in a row, which outlasts a reload.
-const witnessCheck = 10 * time.Second
+// peerCheck is the time between two checks. A node is reported after two failures in a row, which outlasts a reload.
+const peerCheck = 10 * time.Second
 
-func (n *node) witnessProblems() []api.Problem {
+func (n *node) reachProblems() []api.Problem {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.lostWitnesses)
+	return slices.Clone(n.unreached)
 }
 
-func (n *node) isWitnessUnusable(name string) bool {
-	return slices.ContainsFunc(n.witnessProblems(), func(p api.Problem) bool { return p.Object == name })
+func (n *node) isUnusable(name string) bool {
+	return slices.ContainsFunc(n.reachProblems(), func(p api.Problem) bool { return p.Object == name })
 }
 
-// checkWitnesses keeps lostWitnesses up to date until the node stops.
-func (n *node) checkWitnesses() {
+// checkPeers keeps unreached up to date until the node stops.
+func (n *node) checkPeers() {
 	var failing map[string]time.Time // since when, by ID
 	for {
 		select {
 		case <-n.ctx.Done():
 			return
-		case <-beat.Tick(witnessCheck):
+		case <-beat.Tick(peerCheck):
 		}
 		before := failing
 		failing = map[string]time.Time{}
 		var found []api.Problem
 		for _, m := range n.othersAlive() {
-			if m.Role != membership.RoleWitness || !n.Voter() || n.reaches(m) {
+			name := "peer-unreachable"
+			if m.Role == membership.RoleWitness {
+				name = "witness-lost"
+			} else if len(n.leadership.Voters()) >= quorum.VotersMax {
+				continue
+			}
+			if !n.Voter() || n.reaches(m) {
 				continue
 			}
 			since, again := before[m.ID]
@@ -50,13 +57,13 @@ func (n *node) checkWitnesses() {
 				continue
 			}
 			found = append(found, api.Problem{
-				Name: "witness-lost", Severity: api.SeverityWarning, Object: m.Name, Since: since,
-				What: fmt.Sprintf("%s cannot reach witness %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
-				Hint: fmt.Sprintf("check the witness's disk, and the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
+				Name: name, Severity: api.SeverityWarning, Object: m.Name, Since: since,
+				What: fmt.Sprintf("%s cannot replicate the log to %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
+				Hint: fmt.Sprintf("check that node's state disk, and the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
 			})
 		}
 		n.mu.Lock()
-		n.lostWitnesses = found
+		n.unreached = found
 		n.mu.Unlock()
 	}
 }

@@ -241,18 +241,17 @@ func (n *node) outfit() guest.Provisioner {
 	}}
 }
 
-// dialOrRelay connects to a member's peer port. A member without a vote needs nothing but its session from the coordinator, so where the
-// direct path is broken another member relays it. A voter also needs the log, which is not relayed.
-func (n *node) dialOrRelay(ctx context.Context, address string) (c net.Conn, relayed bool, err error) {
+// dialOrRelay connects to a member's peer port. Where the direct path is broken, another member relays the session. The log is
+// not relayed, so a voter then gives its vote to another node; see quorum.Next.
+func (n *node) dialOrRelay(ctx context.Context, address string) (net.Conn, error) {
 	members := n.View().Members
 	at := slices.IndexFunc(members, func(m membership.Member) bool { return m.Status == membership.Alive && m.PeerAddress() == address })
-	if at < 0 || slices.Contains(n.leadership.Voters(), members[at].ID) {
-		c, err = n.peer.NetDial(ctx, address)
-		return c, false, err
+	if at < 0 {
+		return n.peer.NetDial(ctx, address)
 	}
 	target := members[at].Name
 	routes := []remote.Route{{Dial: func(ctx context.Context) (net.Conn, error) { return n.peer.NetDial(ctx, address) }}}
 	routes = append(routes, slices.DeleteFunc(n.relayRoutes(target, address), func(w remote.Route) bool { return w.Via == target })...)
-	c, route, err := remote.DialFirst(ctx, n.profile.lease/10, routes)
-	return c, route.Via != "", err
+	c, _, err := remote.DialFirst(ctx, n.profile.lease/10, routes)
+	return c, err
 }

@@ -185,3 +185,31 @@ func TestARelayedNodeDoesNotHoldUpOtherVoters(t *testing.T) {
 		}
 	})
 }
+
+// One node has a full disk, or cannot reach the peer port of another, during a rolling restart. No node is fenced, the quorum is kept, and
+// no stopped node has a vote.
+func TestRandomRestartsBesideAnImpairedNode(t *testing.T) {
+	skipIfShort(t)
+	for seed := range *departureSeeds / 3 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 2))
+			tellWithWitnesses(t, 4+rng.IntN(3), 0, func(w *whole) {
+				nodes := w.shuffled(rng)
+				if seed%2 == 0 {
+					nodes[0].disk.set(syscall.ENOSPC, 0)
+				} else {
+					w.blockStreams(nodes[0].ip, nodes[1].ip, true)
+				}
+				time.Sleep(upTo(rng, 40*time.Second))
+				for _, n := range nodes[2:] {
+					n.leave()
+					if time.Sleep(5 * time.Second); w.coordinator() == nil || slices.ContainsFunc(w.votersOf(), func(name string) bool { return name[0] == '?' }) {
+						w.violate("the voters are %v without %s; %s is impaired", w.votersOf(), n.name, nodes[0].name)
+					}
+					n.on()
+					time.Sleep(8 * time.Second)
+				}
+			})
+		})
+	}
+}

@@ -128,7 +128,7 @@ func (anyRules) retime(leaderTimes)                  {}
 func (anyRules) committed() uint64                   { return 0 }
 func (anyRules) vouched(raft.ServerID) raft.ServerID { return "" }
 func (anyRules) hedge() time.Duration                { return time.Second }
-func (anyRules) offer(position) func() bool          { return func() bool { return false } }
+func (anyRules) offer(position) func(error) bool     { return func(error) bool { return false } }
 func (anyRules) trim(*raft.AppendEntriesRequest)     {}
 func (anyRules) addresses(_ raft.ServerID, at raft.ServerAddress) []raft.ServerAddress {
 	return []raft.ServerAddress{at}

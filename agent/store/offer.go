@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -27,12 +29,15 @@ type offered struct {
 }
 
 // offer is part of rules.
-func (r *run) offer(end position) func() bool {
+func (r *run) offer(end position) func(error) bool {
 	o := &offered{end: end}
 	r.mu.Lock()
 	r.offered = o
 	r.mu.Unlock()
-	return func() bool {
+	return func(err error) bool {
+		if strings.Contains(fmt.Sprint(err), syscall.ENOSPC.Error()) { // raft does not wrap errors
+			_ = r.disk.fail(syscall.ENOSPC)
+		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.offered = nil

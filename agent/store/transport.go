@@ -72,9 +72,9 @@ type rules interface {
 	lookForLeader()
 	// retime changes the times of a leader; one call at a time.
 	retime(leaderTimes)
-	// offer says that raft is about to be given a leader's snapshot that ends there. What it returns ends that, and tells
+	// offer says that raft is about to be given a leader's snapshot that ends there. What it returns ends that with raft's error, and tells
 	// whether the log was found to hold all of it, so that raft took none.
-	offer(end position) (held func() bool)
+	offer(end position) (held func(error) bool)
 	// trim leaves out of what a leader appends what a snapshot covers here.
 	trim(m *raft.AppendEntriesRequest)
 }
@@ -289,18 +289,18 @@ func (t *transport) install(rpc raft.RPC, m *raft.InstallSnapshotRequest) {
 	select {
 	case t.incoming <- own:
 	case <-t.done:
-		held()
+		held(nil)
 		reject(rpc, raft.ErrTransportShutdown)
 		return
 	}
 	select {
 	case a := <-answer:
-		if held() {
+		if held(a.Error) {
 			a = raft.RPCResponse{Response: &raft.InstallSnapshotResponse{RPCHeader: m.RPCHeader, Term: m.Term, Success: true}}
 		}
 		rpc.RespChan <- a
 	case <-t.done: // raft may still read the stream: nobody answers, and the connection ends with the transport
-		held()
+		held(nil)
 	}
 }
 

@@ -143,7 +143,8 @@ func (s *Store) LetGo(ctx context.Context) error {
 	return nil
 }
 
-// awaitCaughtUp waits until the node's log holds everything that is committed.
+// awaitCaughtUp waits until the node's log holds everything that is committed. It gives up on a silent node, because an admission
+// holds up all other changes of the voters.
 func (s *Store) awaitCaughtUp(ctx context.Context, id string) error {
 	r, err := s.enter()
 	if err != nil {
@@ -151,6 +152,7 @@ func (s *Store) awaitCaughtUp(ctx context.Context, id string) error {
 	}
 	r.leave()
 	node := r.raft.Load()
+	began := time.Now()
 	recheck := time.Tick(s.cfg.Timings.Heartbeat) // leadership may be lost without progress
 	for {
 		reached, moved := r.net.progress(raft.ServerID(id))
@@ -159,6 +161,9 @@ func (s *Store) awaitCaughtUp(ctx context.Context, id string) error {
 		}
 		if commit := node.CommitIndex(); commit != 0 && reached >= commit {
 			return nil
+		}
+		if silent := min(time.Since(began), time.Since(s.Heard(id))); silent > 2*s.cfg.Timings.RPC+s.streams.currentPatience().limit {
+			return errors.New("it does not answer heartbeats (hint: check its state disk)")
 		}
 		select {
 		case <-moved:

@@ -65,8 +65,10 @@ func (e *environment) Views(ctx context.Context) <-chan membership.View {
 func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error) {
 	began, c := time.Now(), &e.m.c
 	for i, n := range nodes {
-		for step.Remove != "" && step.Remove != n.ID && n.Voter && n.Heard && n.ID != c.ID && !nodes[i].Unusable && c.Store.Heard(n.ID).Before(began) {
-			nodes[i].Unusable = time.Since(began) > c.Timing.Suspected || !clock.Sleep(ctx, 5*time.Millisecond)
+		for step.Remove != "" && step.Remove != n.ID && n.Voter && nodes[i].Heard && n.ID != c.ID && !n.Unusable && c.Store.Heard(n.ID).Before(began) {
+			if time.Since(began) > c.Timing.Suspected || !clock.Sleep(ctx, 5*time.Millisecond) {
+				nodes[i].Heard, nodes[i].Alive = false, false
+			}
 		}
 	}
 	var err error
@@ -102,7 +104,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 		m.wg.Go(func() { _ = m.c.Exec.Serve(m.ctx, its) }) // Serve logs its own errors
 		conn = mine
 	} else {
-		p, relayed, err := m.c.Dial(ctx, addr)
+		p, err := m.c.Dial(ctx, addr)
 		if err != nil {
 			return nil, coordinator.SessionUp{}, err
 		}
@@ -111,8 +113,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 			return nil, coordinator.SessionUp{}, fmt.Errorf("%s responded at %s instead of %s", got, addr, name)
 		}
 		conn, heard = p, func() time.Time { return m.c.Store.Heard(p.Peer().ID) }
-		// A relayed session stays relayed when its node becomes a voter, and must be replaced in time if the relay fails.
-		relayable = func() bool { return relayed || !slices.Contains(m.Voters(), p.Peer().ID) }
+		relayable = func() bool { return len(m.c.View().Members) > 2 }
 		known = cmp.Or(c.NodeByID(p.Peer().ID), known) // it may have been renamed
 	}
 	hello := executor.Hello{Term: term, Heard: heard, Relayable: relayable}

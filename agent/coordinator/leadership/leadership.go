@@ -44,8 +44,8 @@ type Config struct {
 	Store           *store.Store
 	Exec            *executor.Executor
 	History         *timeline.Recorder // records this node's work as coordinator; may be nil
-	// Dial opens a stream to the executor of the node at that address. relayed is set if it passes through another member.
-	Dial func(ctx context.Context, address string) (c *peer.Conn, relayed bool, err error)
+	// Dial opens a stream to the executor of the node at that address, if necessary through another member.
+	Dial func(ctx context.Context, address string) (*peer.Conn, error)
 	// DialPlain opens a TCP connection to the node at that address, over any link and without a handshake.
 	DialPlain func(ctx context.Context, address string) (net.Conn, error)
 	// TicketLease returns the lease of the tickets that resources here depend on; 0 if there are none.
@@ -58,7 +58,7 @@ type Config struct {
 	// Reaches reports, within a fifth of the lease, whether a member can receive the log.
 	Reaches func(membership.Member) bool
 	// Unusable is coordinator.Config.Unusable.
-	Unusable func(witness string) bool
+	Unusable func(node string) bool
 	// FenceAgent says how a fence agent fences; see stonith.Fencer.How.
 	FenceAgent func(ctx context.Context, agent string, run func(func())) (how string, asked bool)
 	// Announce puts this node's quorum.Standing into the gossip. It may wait for the other nodes.

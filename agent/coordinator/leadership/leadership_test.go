@@ -99,8 +99,8 @@ func TestElectedNodeCoordinates(t *testing.T) {
 			Timing: lifecycle.TimingFor(time.Second, 2*time.Second), Detect: time.Second,
 			Store: st, Exec: exec, View: func() membership.View { return here },
 			Viewed: func(context.Context) <-chan struct{} { return make(chan struct{}) },
-			Dial: func(context.Context, string) (*peer.Conn, bool, error) {
-				return nil, false, errors.New("nobody is there")
+			Dial: func(context.Context, string) (*peer.Conn, error) {
+				return nil, errors.New("nobody is there")
 			},
 			FenceAgent: func(context.Context, string, func(func())) (string, bool) { return "", true },
 			Announce:   func(string) {},

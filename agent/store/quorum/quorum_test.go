@@ -72,7 +72,7 @@ func TestReasons(t *testing.T) {
 
 func TestNext(t *testing.T) {
 	alive := func(id string, voter bool, since int64) Candidate {
-		return Candidate{ID: id, Name: id, Alive: true, Voter: voter, Since: since}
+		return Candidate{ID: id, Alive: true, Voter: voter, Since: since}
 	}
 	for _, c := range []struct {
 		name  string
@@ -93,7 +93,7 @@ func TestNext(t *testing.T) {
 		{"the replacement of a leader stays", []Candidate{{ID: "a", Voter: true, Heard: true, Alive: true, Gone: true}, {ID: "b", Voter: true}, alive("c", true, 1), alive("d", true, 2)}, Step{}},
 		{"the last of two goes", []Candidate{alive("a", true, 1), {ID: "b", Voter: true, Gone: true}}, Step{Remove: "b"}},
 		{"a witness goes first", []Candidate{alive("a", true, 1), alive("b", true, 2), alive("c", false, 3), {ID: "w", Alive: true, Witness: true, Since: 9}}, Step{Admit: "w"}},
-		{"the last node lets its witness go", []Candidate{alive("a", true, 1), {ID: "b", Name: "b"}, {ID: "w", Alive: true, Voter: true, Witness: true}}, Step{Remove: "w"}},
+		{"the last node lets its witness go", []Candidate{alive("a", true, 1), {ID: "b"}, {ID: "w", Alive: true, Voter: true, Witness: true}}, Step{Remove: "w"}},
 		{"not one that is silent", []Candidate{alive("a", true, 1), {ID: "w", Voter: true, Witness: true}}, Step{}},
 		{"nor while the peer may come back", []Candidate{alive("a", true, 1), {ID: "b", Voter: true}, {ID: "w", Alive: true, Voter: true, Witness: true}}, Step{}},
 		{"a single node takes none in", []Candidate{alive("a", true, 1), {ID: "w", Alive: true, Witness: true}}, Step{}},

@@ -11,7 +11,6 @@ const VotersMax = 7
 // Candidate is a node that could vote.
 type Candidate struct {
 	ID    string
-	Name  string
 	Heard bool // gossip says that it is alive
 	Alive bool // heard, with a daemon that speaks our version
 	// Gone says that it is certain not to act as a voter any more: it left in good order, or its fencing is confirmed.
@@ -67,11 +66,11 @@ func Next(self string, nodes []Candidate) Step {
 		if n.Voter {
 			voters++
 		}
-		if n.Alive || n.Voter {
+		if n.Voter || n.Alive && !n.Unusable {
 			usable++
-			if !n.Witness && !n.Gone {
-				working, allVote = working+1, allVote && n.Voter
-			}
+		}
+		if (n.Alive || n.Voter) && !n.Witness && !n.Gone {
+			working, allVote = working+1, allVote && n.Voter
 		}
 	}
 	// The last node that can run anything gains nothing from a witness, and would stop with it. A departing node still helps to remove it.
@@ -90,6 +89,16 @@ func Next(self string, nodes []Candidate) Step {
 			leaving, replaces = true, replaces || needed && n.Heard
 		}
 	}
+	// A voter that has a session but cannot receive the log is demoted. One of only three waits for a replacement, unless it holds up a departure.
+	demotable := func(n Candidate) bool { return n.Voter && n.Alive && n.ID != self && !n.Witness }
+	for _, n := range nodes {
+		if n.Unusable && demotable(n) && heardWithout(n.ID, self, nodes) >= Majority(voters-1) {
+			if voters > 3 || replaces {
+				return Step{Remove: n.ID}
+			}
+			replaces = true
+		}
+	}
 	want := min(usable, VotersMax)
 	if want > 2 && want%2 == 0 {
 		want--
@@ -102,7 +111,7 @@ func Next(self string, nodes []Candidate) Step {
 	}
 	if voters > want && voters > 2 && !leaving { // an even number: demote the newest reachable voter that is not the leader
 		for _, n := range slices.Backward(nodes) {
-			if n.Voter && n.Alive && n.ID != self && !n.Witness {
+			if demotable(n) {
 				return Step{Remove: n.ID}
 			}
 		}
