@@ -323,7 +323,7 @@ func (e *Executor) Close(ctx context.Context) error {
 		e.tendWatch(r)
 		e.void(r, "the daemon is exiting")
 		if r.running != nil {
-			if r.running.kind == jobRecurring || r.running.kind == jobProbe && r.running.awaits == nil {
+			if r.running.isCheck() {
 				r.running.cancel()
 			}
 			waits = append(waits, r.running)

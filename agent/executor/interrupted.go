@@ -80,7 +80,7 @@ func (j *job) runningAs() *transition.Action {
 	case j.awaits != nil:
 		j.reported = true
 		return j.awaits.Action
-	case j.kind == jobRecurring, j.kind == jobProbe, j.answered:
+	case j.isCheck(), j.answered:
 		return nil
 	}
 	return j.action

@@ -282,7 +282,7 @@ func (e *Executor) outcome(j *job, out resources.Result, began time.Time) transi
 		res.RC, res.Status = int(resources.GenericError), cib.OpError
 		res.ExitReason = joinReason(res.ExitReason, "the agent returned exit code "+strconv.Itoa(int(out.Code)))
 	}
-	if j.preempted && j.kind == jobOrdered {
+	if j.preempted && (j.kind == jobOrdered || j.kind == jobProbe) {
 		// No failure of the agent's: the stop that follows says what came of it.
 		res.Status = cib.OpCancelled
 		res.ExitReason = joinReason("this node was isolated and aborted the operation", res.ExitReason)
@@ -314,7 +314,7 @@ func (e *Executor) settle(j *job, res transition.Result, began time.Time) {
 		entry.BeganMS = e.mono(began)
 	}
 	if j.kind == jobProbe {
-		entry.Quiet = j.role != RoleUnsure && res.Status == cib.OpDone && res.RC == res.TargetRC
+		entry.Quiet = res.Status == cib.OpCancelled || j.role != RoleUnsure && res.Status == cib.OpDone && res.RC == res.TargetRC
 	}
 	answered := e.joinsAnswer(j, &res)
 	entry.Quiet = entry.Quiet || answered

@@ -45,7 +45,7 @@ type job struct {
 	expiry    *time.Timer // while waiting
 	withdrawn bool        // see CancelMigration
 	unmanaged bool        // of jobProbe: an operator may be working on the resource
-	preempted bool        // of jobRecurring: something more important wants the resource
+	preempted bool        // something more important wants the resource
 }
 
 // resource is one resource instance: at most one job of it runs at a time.
@@ -102,7 +102,7 @@ func (e *Executor) enqueue(r *resource, j *job) {
 	if j.kind != jobOrdered {
 		return
 	}
-	if p := r.running; p != nil && p.kind == jobRecurring && (changes(j.action.Operation) || j.action.IsProbe()) {
+	if p := r.running; p != nil && p.isCheck() && (changes(j.action.Operation) || j.action.IsProbe()) {
 		p.preempted = true
 		p.cancel()
 	}
@@ -291,3 +291,6 @@ func (e *Executor) refusal(j *job) string {
 	}
 	return ""
 }
+
+// isCheck reports whether a job is a monitor that the coordinator does not know of, so that an order must not wait for it.
+func (j *job) isCheck() bool { return j.kind == jobRecurring || j.kind == jobProbe && j.awaits == nil }

@@ -14,9 +14,6 @@ import (
 func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 	oldBase, _ := splitInstance(old.id)
 	for _, r := range configured {
-		if r.agent != old.agent {
-			continue
-		}
 		for _, n := range old.running {
 			sibling := r.base == oldBase && r.inClone() != nil // another instance of its clone competes only for the promotion
 			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return sibling && a.task != taskPromote })
@@ -41,7 +38,7 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	for _, r := range configured {
-		if r.agent != old.agent || !w.sameService(r, old, old.unanswered) {
+		if !w.sameService(r, old, old.unanswered) {
 			continue
 		}
 		for _, a := range r.acts {
@@ -110,7 +107,7 @@ func (r *rsc) hasStarted() bool {
 }
 
 // sameService reports whether r has the parameters with which old runs on n (but for reloadable ones), one of its disks, its guest
-// node, or is a VM with its identity.
+// node, or is a VM with its identity. With another agent, there must be parameters, and all must be equal.
 func (w *world) sameService(r, old *rsc, n *node) bool {
 	guest := w.byName[r.meta["remote-node"]]
 	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id || guest != nil && guest.attrs[facts.Container.Name] == old.id {
@@ -118,7 +115,7 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 	}
 	return settings.DisksConflict(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
 		params := w.digestParams(r, n, k.task, 0)
-		return k.interval == 0 && (r.ranWith(params, k.op) || r.canReload(params, k.op))
+		return k.interval == 0 && (r.ranWith(params, k.op) && (r.agent == old.agent || len(params) > 0) || r.agent == old.agent && r.canReload(params, k.op))
 	})
 }
 

@@ -66,7 +66,8 @@ func TestNewNameWaitsForAFormerCopyThatIsNotStopped(t *testing.T) {
 		}{
 			{svc + "a=1", svc + "a=1", true},
 			{svc + "a=1", svc + "a=2", false},
-			{svc + "a=1", "ocf:test:other params a=1", false},
+			{svc + "a=1", "ocf:test:other params a=1", true},
+			{"ocf:test:svc", "ocf:test:other", false},
 			{vm + `disk="/a /b"`, vm + `disk="/a /b" identity=x`, true},
 			{vm + `disk="/a /b" memory=1G slots=s`, vm + `disk="/c /b" memory=2G`, true},
 			{vm + `disk="/a /b"`, vm + "disk=/./b", true},

@@ -66,10 +66,10 @@ func (n *node) isEnding() bool {
 	return !c.migrating && slices.ContainsFunc(c.acting(taskStop), func(a *action) bool { return a.done() && !a.isRemainder() })
 }
 
-// learnFromGuests finds the detached guests that end, so that their resources cannot be stopped through a connection.
+// learnFromGuests finds the detached guests that end or cannot be reconnected, so that their resources cannot be stopped through a connection.
 func (w *world) learnFromGuests() {
 	for _, n := range w.nodes {
-		if n.isDetached() && n.isEnding() && len(n.running) > 0 {
+		if n.isDetached() && len(n.running) > 0 && (n.isEnding() || slices.ContainsFunc(n.conn.acting(taskStart), (*action).isBlocked)) {
 			w.rebooted[n.name] = true
 		}
 	}

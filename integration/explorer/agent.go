@@ -77,6 +77,7 @@ type operation struct {
 	identity
 	failure    string // the outcome of an injected fault
 	begun      bool
+	beganAt    time.Time
 	ended      bool
 	sawNothing bool // a probe looks when it begins
 	result     chan resources.Result
@@ -96,7 +97,7 @@ func (op *operation) begin() {
 		op.end(true)
 		return
 	}
-	op.begun = true
+	op.begun, op.beganAt = true, time.Now()
 	op.identity = identity{service: w.service(cmp.Or(op.Params["svc"], op.Resource)), place: op.Params["place"]}
 	if op.Meta["globally_unique"] == "true" && strings.Contains(op.Resource, ":") {
 		op.number = op.Meta["clone"]
@@ -300,7 +301,7 @@ func (op *operation) started(x *instance) {
 func (op *operation) migrate(x *instance) bool {
 	w := op.m.w
 	target := w.machine(op.Meta["migrate_target"])
-	if !target.powered || target.isolated || op.m.isolated {
+	if !target.powered || target.bootedAt.After(op.beganAt) || target.isolated || op.m.isolated {
 		x.tainted, op.service.disturbed, w.faulted = true, true, true
 		op.m.excuseFailure(false)
 		return false

@@ -64,6 +64,9 @@ func hasJoin(before, after *cib.CIB) bool {
 
 // isolatedCase reports whether nothing but commands and its own faults can restart the service.
 func (c *check) isolatedCase() bool {
+	if far := c.w.findMachine(remoteNode); far != nil && !far.powered && c.old.rebalances {
+		return false // each attempt to connect changes the load
+	}
 	return c.leaf != nil && c.leaf.single() && !c.service.byHand && len(c.old.needs[c.service]) == 0 && !c.old.pathDependent && c.m.member && c.Meta["remote_node"] == "" &&
 		!slices.ContainsFunc(c.old.dependents(c.leaf), func(x *leaf) bool { return x.service.disturbed })
 }

@@ -88,7 +88,7 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 			})
 		}
 		connected := slices.Contains(plan.Initial, scheduler.Placement{Resource: guest, Node: p.Node, Role: p.Role})
-		if connected && plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !facts.ShuttingDown(c.NodeState(p.Node)) {
+		if connected && w.machine(guest).powered && plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !facts.ShuttingDown(c.NodeState(p.Node)) {
 			w.violate(RuleImpatient, c, "%s is disconnected, although %s keeps running", guest, vm.ID)
 		}
 	}

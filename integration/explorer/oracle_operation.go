@@ -127,6 +127,9 @@ func (c *check) checkCount() {
 	if paused != nil && paused.place != c.place && baseID(paused) != c.leaf.ID { // with another name and other parameters, it is another service
 		paused = nil
 	}
+	if paused != nil && baseID(paused) != c.leaf.ID && c.leaf.single() && !c.w.layout(c.w.states[paused.ordered]).leafOf(c.service).single() {
+		paused = nil // another instance of the former clone has become the new resource
+	}
 	switch {
 	case c.starts() && paused != nil && c.leaf.single():
 		c.violate(RuleHandsOff, "an operator works on it on %s", paused.on.name)

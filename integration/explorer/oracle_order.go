@@ -173,7 +173,7 @@ func (c *check) checkRemovedOrder() {
 			continue
 		}
 		if slices.ContainsFunc(c.w.machines, func(k *machine) bool {
-			recorded := k.runningOn(y.service) != nil || !k.powered && k.member || y.service.paused != nil || y.service.byHand // the cluster cannot know that it has ended
+			recorded := k.runningOn(y.service) != nil || !k.powered && k.member || y.service.paused != nil || y.service.disturbed // the cluster cannot know that it has ended
 			return recorded && c.w.isMaintained(c.now, k) || k.runningOn(y.service) != nil && k.executor == nil && !settings.FencingEnabled(c.then)
 		}) {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md

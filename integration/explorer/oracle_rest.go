@@ -82,12 +82,12 @@ func (w *world) checkStatus(c *cib.CIB, l *layout) {
 
 func (w *world) checkMonitors(c *cib.CIB, l *layout) {
 	for _, m := range w.machines {
-		if m.executor == nil {
+		if m.executor == nil || !m.member && len(settings.ActiveOn(c, m.name)) == 0 {
 			continue
 		}
 		for _, item := range m.executor.Inventory() {
 			x := l.leaves[cib.BaseID(item.Resource)]
-			if x == nil || !x.monitored() || (m.leaving || !m.member && len(settings.ActiveOn(c, m.name)) == 0) && item.Role == executor.RoleUnsure { // its failed probe is repeated when it returns
+			if x == nil || !x.monitored() || m.leaving && item.Role == executor.RoleUnsure { // its failed probe is repeated when it returns
 				continue
 			}
 			has := func(interval time.Duration) bool {
@@ -161,6 +161,9 @@ func (w *world) checkConstraints(c *cib.CIB, l *layout) {
 
 // compareWithNewCluster demands that every service runs that would run in a new cluster with the same configuration.
 func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
+	if slices.ContainsFunc(l.list, func(x *leaf) bool { return history.On(c.NodeState(remoteNode), x.ID).Unanswered }) {
+		return // it may be active on the disconnected node
+	}
 	fresh := *c
 	fresh.Status.Nodes = nil
 	for _, st := range c.Status.Nodes {

@@ -101,6 +101,9 @@ func (w *world) impaired() bool {
 }
 
 func (w *world) checkRepetition() {
+	if w.layout(w.state()).hasOrderCycle() {
+		return // the coordinator ends such a loop by keeping the resources as they are
+	}
 	for _, id := range w.progress().Kept { // the coordinator's last resort must not hide the cause
 		w.violate(RuleEndless, w.lastInput, "the coordinator has recognized a scheduling loop of %s", id)
 	}

@@ -40,7 +40,8 @@ func nodeCommand(action string) verb {
 
 // cleanup also serves refresh. The resource * stands for all.
 func (w *world) cleanup(s Step) error {
-	if id := s.arg(0); s.Verb == "refresh" && w.state().Configuration.Resource(id) == nil && len(w.running(w.service(serviceOf(id)))) > 0 {
+	if id := s.arg(0); s.Verb == "refresh" && w.state().Configuration.Resource(id) == nil &&
+		(len(w.running(w.service(serviceOf(id)))) > 0 || w.service(serviceOf(id)).paused != nil) {
 		return errNotNow // it would confirm that a deleted resource has stopped: docs/how-to/by-hand.md
 	}
 	if s.Verb == "refresh" {

@@ -70,5 +70,10 @@ func ClusterChanges(st *cib.NodeState, a *transition.Action, now time.Time) (cha
 
 // Expire returns the changes that delete the failure and the fail counts of a resource on a node.
 func Expire(st *cib.NodeState, resource string) []cib.Change {
-	return append(clearFailures(st, resource), clearRecord(st, inHistory(st, resource))...)
+	name := inHistory(st, resource)
+	changes := append(clearFailures(st, resource), clearRecord(st, name)...)
+	if last := instance.On(st, name).Last; isFailure(last) && isStopped(last) { // a rejected probe would go on banning the node
+		changes = append(changes, Reprobe(st, instance.History(st, name)))
+	}
+	return changes
 }
