@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("PACELINE_TEST_CLI") != "" {
 		os.Exit(command.Run(context.Background(), append([]string{"paceline"}, os.Args[1:]...), command.Standard()))
 	}
+	debug.SetGCPercent(400) // a simulated cluster is small, and short-lived
 	os.Exit(m.Run())
 }
 
