@@ -363,20 +363,7 @@ func reject(rpc raft.RPC, err error) {
 	if rpc.Reader != nil {
 		io.Copy(io.Discard, rpc.Reader) // the stream goes on behind it
 	}
-	var resp any
-	switch rpc.Command.(type) {
-	case *raft.AppendEntriesRequest:
-		resp = &raft.AppendEntriesResponse{}
-	case *raft.RequestVoteRequest:
-		resp = &raft.RequestVoteResponse{}
-	case *raft.RequestPreVoteRequest:
-		resp = &raft.RequestPreVoteResponse{}
-	case *raft.InstallSnapshotRequest:
-		resp = &raft.InstallSnapshotResponse{}
-	case *raft.TimeoutNowRequest:
-		resp = &raft.TimeoutNowResponse{}
-	}
-	rpc.Respond(resp, err)
+	rpc.Respond(nil, err)
 }
 
 // campaign makes raft stand for election now, as if a leader had asked it to take over.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -155,11 +156,9 @@ func NextCall(st *cib.NodeState) int64 {
 	return newest + 1
 }
 
-var connectionAgent = cib.Agent{Class: "ocf", Provider: "pacemaker", Type: "remote"}
-
 // connection lets a remote or guest node appear with its connection, fresh, and go with it.
 func connection(c *cib.CIB, a *transition.Action) (*cib.CIB, error) {
-	if a.Agent != connectionAgent {
+	if a.Agent != settings.RemoteAgent {
 		return c, nil
 	}
 	c = known(c, a.Resource)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 )
 
@@ -75,7 +76,7 @@ func (h *histories) set(resource string, list []*cib.ResourceHistory) {
 
 // play is end on the ledger's state.
 func (l *ledger) play(a *transition.Action, now time.Time, v Verdict) (Done, error) {
-	if a.Kind != transition.KindResource || a.Agent == connectionAgent { // these concern a whole node
+	if a.Kind != transition.KindResource || a.Agent == settings.RemoteAgent { // these concern a whole node
 		next, d, err := end(l.state(), a, now, v, 0)
 		l.c = next
 		return d, err
