@@ -37,7 +37,7 @@ func (w *world) actPrimitive(r *rsc) {
 	stay := n != nil && r.isRunningOn(n) && r.role >= roleStarted
 	multi := r.activeTwice()
 	if len(r.running) > 1 && r.partialTo != nil {
-		if r.assigned != r.partialTo { // the migration is given up
+		if r.assigned != r.partialTo || r.restart { // the migration is given up
 			r.partialTo, r.partialFrom = nil, nil
 		}
 		stay = false

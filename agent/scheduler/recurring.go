@@ -10,7 +10,7 @@ import (
 // actRecurring makes the recurring monitors of an instance where it shall run, and cancels those that are over.
 func (w *world) actRecurring(r *rsc) {
 	n := r.assigned
-	if r.maintenance || w.opts.maintenance || n != nil && n.maintenance {
+	if w.isUnmonitored(r) {
 		w.cancelAll(r)
 		return
 	}
@@ -28,6 +28,11 @@ func (w *world) actRecurring(r *rsc) {
 		}
 	}
 	w.cancelGone(r)
+}
+
+// isUnmonitored reports whether maintenance ends the monitors of all copies of an instance.
+func (w *world) isUnmonitored(r *rsc) bool {
+	return r.maintenance || w.opts.maintenance || r.assigned != nil && r.assigned.maintenance
 }
 
 // recurs reports whether an operation is a valid recurring one.
@@ -49,7 +54,7 @@ func (w *world) keepMonitors() {
 				a.need = a.need && (a.interval == 0 || a.targetRC != rcPromoted)
 			}
 		}
-		if len(r.running) > 1 && (!r.frozen && (!r.managed || r.partialTo != nil) || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || r.maintenance || w.opts.maintenance {
+		if len(r.running) > 1 && (!r.frozen && (!r.managed || r.partialTo != nil) || r.role == rolePromoted) || r.failed || r.blocked || r.pendingT != "" || w.isUnmonitored(r) {
 			continue
 		}
 		for _, n := range r.running {

@@ -241,6 +241,9 @@ func (w *world) endModes() {
 // failedResource returns the ID of a resource that has a fail count or a failure in its history, or "".
 func failedResource(c *cib.CIB) string {
 	for _, st := range c.Status.Nodes {
+		if st.Uname == remoteNode && !settings.InMembership(st) && !settings.FencingEnabled(c) {
+			continue // a cleanup keeps the failures of a node that cannot be probed
+		}
 		for _, set := range st.Attributes {
 			for _, p := range set.Pairs {
 				if rest, counts := strings.CutPrefix(p.Name, "fail-count-"); counts {

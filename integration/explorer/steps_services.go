@@ -91,7 +91,9 @@ func (w *world) changeByHand(s Step) error {
 		if l.previous != nil {
 			x.uses = l.previous.service
 		}
-		m.add(x)
+		if m.add(x); l.clone != nil {
+			service.paused = nil // the cluster may restart the instance that has taken its place
+		}
 	case action == "stop" && x != nil:
 		x.crashed = true
 		if x.healthy() && x.started && w.inMaintenance(c, m) {
