@@ -12,7 +12,7 @@ import (
 
 func (w *world) isOnline(node string) bool { return settings.Online(w.state(node)) }
 
-// Gossip calls a node dead that answers: it is believed when the node answers no more, and at last when a lease is over.
+// Gossip calls a node dead that answers: it is believed when the node answers no more, and at last after six leases.
 func TestFailureReportForARespondingNode(t *testing.T) {
 	for _, answers := range []bool{false, true} {
 		w := newWorld(t, "a", "b", "c")
@@ -32,7 +32,7 @@ func TestFailureReportForARespondingNode(t *testing.T) {
 		}
 		took, least, most := w.now.Sub(began), time.Duration(0), w.core.cfg.Timing.Suspected
 		if answers {
-			least = w.core.cfg.Timing.NodeLease
+			least = 6 * w.core.cfg.Timing.NodeLease
 			most += least
 		}
 		if took < least || took > most+100*time.Millisecond {

@@ -27,6 +27,9 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
+		if cand.Heard && m.Standing == quorum.Leaving {
+			cand.Gone, cand.Alive = true, false
+		}
 		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
 			cand.Gone = false
 		}

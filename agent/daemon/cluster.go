@@ -66,7 +66,13 @@ func (n *node) Transport(name string) http.RoundTripper {
 		if nodeapi.Kept(r) {
 			return n.kept.RoundTrip(r)
 		}
-		return n.peer.Transport().RoundTrip(r)
+		t := n.peer.Transport()
+		if coordinator, _ := n.leadership.Coordinator(); name == coordinator { // a node with a relayed session must be able to leave
+			t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+				return n.peer.DialBy(ctx, n.dialOrRelay, address, peer.ALPNHTTP)
+			}
+		}
+		return t.RoundTrip(r)
 	})
 }
 

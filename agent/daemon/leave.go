@@ -16,6 +16,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store"
+	"paceline/agent/store/quorum"
 	"paceline/resources/host/clock"
 )
 
@@ -94,7 +95,9 @@ func (n *node) depart(ctx context.Context) departure {
 
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip. Each step has its own time limit.
 func (n *node) goodbye(ctx context.Context) {
-	n.handOver(ctx)
+	if n.handOver(ctx); n.file.Witness {
+		n.members.SetStanding(quorum.Leaving)
+	}
 	limit := time.Now().Add(joinTimeout + settings.NodeTimeout(n.State()))
 	for needed := time.Now(); n.Voter() && clock.Sleep(ctx, 20*time.Millisecond); {
 		name, _ := n.leadership.Coordinator()

@@ -17,7 +17,8 @@ import (
 // Gossip reports a node as alive while any other reaches it, and only the coordinator sends it the log. A broken path would show only when
 // the vote is needed, so each voter checks for itself. A cluster with all its voters can spare some, and checks only its witnesses.
 
-// peerCheck is the time between two checks. A node is reported after two failures in a row, which outlasts a reload.
+// peerCheck is the time between two checks. A node is reported after two failures in a row, which outlasts a reload. The need
+// for a relay counts as the first.
 const peerCheck = 10 * time.Second
 
 func (n *node) reachProblems() []api.Problem {
@@ -33,8 +34,10 @@ func (n *node) isUnusable(name string) bool {
 // checkPeers keeps unreached up to date until the node stops.
 func (n *node) checkPeers() {
 	var failing map[string]time.Time // since when, by ID
-	for {
+	for relayed := n.relayed.Subscribe(n.ctx); ; {
+		suspect := false
 		select {
+		case _, suspect = <-relayed:
 		case <-n.ctx.Done():
 			return
 		case <-beat.Tick(peerCheck):
@@ -53,25 +56,27 @@ func (n *node) checkPeers() {
 				continue
 			}
 			since, again := before[m.ID]
-			if failing[m.ID] = cmp.Or(since, time.Now()); !again {
+			if failing[m.ID] = cmp.Or(since, time.Now()); !again && !suspect {
 				continue
 			}
 			found = append(found, api.Problem{
-				Name: name, Severity: api.SeverityWarning, Object: m.Name, Since: since,
+				Name: name, Severity: api.SeverityWarning, Object: m.Name, Since: failing[m.ID],
 				What: fmt.Sprintf("%s cannot replicate the log to %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
 				Hint: fmt.Sprintf("check that node's state disk, and the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
 			})
 		}
 		n.mu.Lock()
 		n.unreached = found
-		n.mu.Unlock()
+		if n.mu.Unlock(); len(before)+len(found) > 0 {
+			n.viewed.Notify() // the voters may have to change
+		}
 	}
 }
 
-// reaches reports whether a member responds on its peer port, and has a working log.
+// reaches reports whether a member responds on its peer port without a relay, and has a working log.
 func (n *node) reaches(m membership.Member) bool {
 	ctx, cancel := context.WithTimeout(n.ctx, n.profile.lease/5)
 	defer cancel()
-	_, err := askLog.AskNode(ctx, n, m.Name, nodeapi.None{})
+	_, err := askLog.Over(ctx, n.PeerPort(), m.PeerAddress(), nodeapi.None{})
 	return err == nil
 }

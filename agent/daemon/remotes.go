@@ -252,6 +252,9 @@ func (n *node) dialOrRelay(ctx context.Context, address string) (net.Conn, error
 	target := members[at].Name
 	routes := []remote.Route{{Dial: func(ctx context.Context) (net.Conn, error) { return n.peer.NetDial(ctx, address) }}}
 	routes = append(routes, slices.DeleteFunc(n.relayRoutes(target, address), func(w remote.Route) bool { return w.Via == target })...)
-	c, _, err := remote.DialFirst(ctx, n.profile.lease/10, routes)
+	c, route, err := remote.DialFirst(ctx, n.profile.lease/10, routes)
+	if route.Via != "" {
+		n.relayed.Notify()
+	}
 	return c, err
 }

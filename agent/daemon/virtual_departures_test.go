@@ -213,3 +213,25 @@ func TestRandomRestartsBesideAnImpairedNode(t *testing.T) {
 		})
 	}
 }
+
+// The coordinator reaches one voter only through a relay. That voter or the witness stops, and the coordinator keeps its quorum.
+func TestADepartureBesideARelayedVoter(t *testing.T) {
+	skipIfShort(t)
+	for _, c := range []struct{ size, witnesses, leaves int }{{3, 0, 1}, {4, 0, 1}, {2, 1, 2}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			tellWithWitnesses(t, c.size, c.witnesses, func(w *whole) {
+				w.blockStreams(w.nodes[0].ip, w.nodes[1].ip, true)
+				if time.Sleep(8 * time.Second); slices.Contains(w.votersOf(), w.nodes[1].name) != (c.size < 4) {
+					w.violate("the voters are %v", w.votersOf())
+				}
+				if c.witnesses > 0 {
+					w.expectFencing() // the witness is the only relay
+				}
+				w.nodes[c.leaves].leave()
+				if time.Sleep(20 * time.Second); len(w.activeOn("r2")) != 1 || w.coordinator() == nil {
+					w.violate("r2 runs on %v, and the coordinator is %p", w.activeOn("r2"), w.coordinator())
+				}
+			})
+		})
+	}
+}

@@ -32,11 +32,12 @@ var Waits = []*Wait{Response, Reload, Election, Switch, Refusal, Timeout, SelfSt
 
 // The waits.
 var (
-	// A node with a bad link takes the others for dead, and is believed where it gets through.
+	// A node with a bad link takes the others for dead, and is believed where it gets through. If the refutation is lost too, only a later
+	// exchange of the full state corrects that.
 	Response = &Wait{
-		Delays: loss, When: "Gossip reports it failed, but it responds to the coordinator.", Length: "one lease at most, after any overload", state: Online,
+		Delays: loss, When: "Gossip reports it failed, but it responds to the coordinator.", Length: "six leases at most, after any overload", state: Online,
 		end: func(n *Node) (time.Time, bool) {
-			return Earliest(n.Heard.Add(n.Responsive), Latest(n.Gossip.Since, n.OverloadEnds).Add(n.NodeLease)), n.failed() && n.Connected && !n.Heard.IsZero()
+			return Earliest(n.Heard.Add(n.Responsive), Latest(n.Gossip.Since, n.OverloadEnds).Add(6*n.NodeLease)), n.failed() && n.Connected && !n.Heard.IsZero()
 		},
 	}
 	Reload = &Wait{

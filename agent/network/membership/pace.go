@@ -70,11 +70,12 @@ func (p *pace) set(wanted time.Duration) {
 	if list == nil {
 		return
 	}
-	usual, early := p.profile.ProbeInterval, time.Duration(0)
+	usual, early, helpers := p.profile.ProbeInterval, time.Duration(0), p.profile.IndirectChecks
 	if p.wanted = max(min(wanted, slowestProbe), usual); p.members() < pacedFrom {
 		p.wanted, early = usual, p.profile.ProbeEarly
+		helpers *= 2 // with up to six nodes, one working path is then enough
 	}
-	times, helpers := p.wanted/usual, p.profile.IndirectChecks
+	times := p.wanted / usual
 	if times > 1 && p.late >= lateRun {
 		helpers = 0
 	}

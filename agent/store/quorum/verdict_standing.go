@@ -47,6 +47,9 @@ type Standing struct {
 	Rank  Rank // while it waits; Switching also while it does not
 }
 
+// Leaving is the gossip tag by which a witness asks to be removed from the voters, while its vote still helps with that.
+const Leaving = "leaving"
+
 // String returns the gossip tag.
 func (s Standing) String() string {
 	switch {
