@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -19,15 +20,15 @@ func (c *Core) reconcileVoters(now time.Time) {
 		st := c.nodes().state(m.ID)
 		cand := quorum.Candidate{ID: m.ID, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
 		cand.Heard = m.Status == membership.Alive
-		// A non-voter's damaged log is a fault too, which its admission repairs.
-		cand.Unusable = cand.Voter && quorum.ParseStanding(m.Standing).Fault != "" || c.cfg.Unusable != nil && c.cfg.Unusable(m.Name)
+		cand.Unusable = c.isUnusable(m)
 		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
 		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
-		if cand.Heard && m.Standing == quorum.Leaving {
+		// A witness normally keeps its vote until it has left, because all nodes may be shutting down. Beside an unusable voter, that is too late.
+		if cand.Heard && m.Standing == quorum.Leaving && slices.ContainsFunc(c.view.Members, c.isUnusable) {
 			cand.Gone, cand.Alive = true, false
 		}
 		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {
@@ -51,6 +52,11 @@ func (c *Core) reconcileVoters(now time.Time) {
 	}
 	c.changingVoters = true
 	c.emit(ChangeVoters{Step: step, Nodes: nodes})
+}
+
+// isUnusable reports whether a member cannot receive the log. A non-voter's damaged log does not count, because its admission repairs that.
+func (c *Core) isUnusable(m membership.Member) bool {
+	return c.voters[m.ID] && quorum.ParseStanding(m.Standing).Fault != "" || c.cfg.Unusable != nil && c.cfg.Unusable(m.Name)
 }
 
 func (c *Core) votersAre(e VotersAre) {

@@ -110,7 +110,6 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) (out leaseEffects) {
 		c.policy = e.policy
 	case leaseLost:
 		c.open = false
-	case leaseTick:
 	}
 	return out
 }

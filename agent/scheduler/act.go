@@ -101,14 +101,8 @@ func (w *world) mustRestart(r *rsc, n *node, multi bool) bool {
 	case multi:
 		r.restartWhy = "it is active on multiple nodes"
 		return true
-	case r.restart:
-		return true
-	case r.startPending && r.pendingT == taskStart:
-		return false
-	case n.unclean:
-		return true
 	}
-	return false
+	return r.restart || n.unclean && (!r.startPending || r.pendingT != taskStart)
 }
 
 // earlierMemberStops reports whether a member before r in its ordered group stops on n.
@@ -204,15 +198,12 @@ func (w *world) orderPrimitive(r *rsc) {
 	promotes, demotes := r.acting(taskPromote), r.acting(taskDemote)
 	for _, stop := range stops {
 		for _, start := range starts {
-			if !r.isRunningOn(stop.node) && len(r.running) > 0 {
-				w.order(stop, start, 0) // the remainder of a migration: nothing that runs depends on it
-				continue
+			flags := restarts | forcesThen
+			if !r.isRunningOn(stop.node) && len(r.running) > 0 || // the remainder of a migration: nothing that runs depends on it
+				r.recovery == multiStopUnexpected && stop.node != r.assigned && r.isRunningOn(start.node) {
+				flags = 0
 			}
-			if r.recovery == multiStopUnexpected && stop.node != r.assigned && r.isRunningOn(start.node) {
-				w.order(stop, start, 0)
-				continue
-			}
-			w.order(stop, start, restarts|forcesThen)
+			w.order(stop, start, flags)
 		}
 		for _, demote := range demotes {
 			if demote.node == stop.node {

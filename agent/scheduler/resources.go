@@ -326,9 +326,6 @@ func (w *world) operations(r *rsc) []*cib.Op {
 }
 
 func opInterval(op *cib.Op) int64 {
-	if op.Interval == "" {
-		return 0
-	}
 	ms, err := cib.ParseMilliseconds(op.Interval)
 	if err != nil || ms < 0 {
 		return 0
