@@ -16,7 +16,7 @@ import (
 func drawAction(t *rapid.T) *transition.Action {
 	a := &transition.Action{Kind: transition.KindResource, Node: rapid.SampledFrom([]string{"a", "b", "guest"}).Draw(t, "node")}
 	a.Resource = rapid.SampledFrom([]string{"web:3", "db", "vm", "guest"}).Draw(t, "resource")
-	a.Agent = map[string]cib.Agent{"vm": settings.VMAgent, "guest": connectionAgent}[a.Resource]
+	a.Agent = map[string]cib.Agent{"vm": settings.VMAgent, "guest": settings.RemoteAgent}[a.Resource]
 	a.Operation = rapid.SampledFrom([]string{"start", "stop", "monitor", "cancel", "delete", "notify", "reload-agent", "migrate_to", "migrate_from", "off"}).Draw(t, "operation")
 	switch a.Operation {
 	case "monitor", "cancel":
