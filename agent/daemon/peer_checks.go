@@ -46,24 +46,22 @@ func (n *node) checkPeers() {
 		failing = map[string]time.Time{}
 		var found []api.Problem
 		for _, m := range n.othersAlive() {
-			name := "peer-unreachable"
-			if m.Role == membership.RoleWitness {
-				name = "witness-lost"
-			} else if len(n.leadership.Voters()) >= quorum.VotersMax {
-				continue
-			}
-			if !n.Voter() || n.reaches(m) {
+			witness := m.Role == membership.RoleWitness
+			if !witness && len(n.leadership.Voters()) >= quorum.VotersMax || !n.Voter() || n.reaches(m) {
 				continue
 			}
 			since, again := before[m.ID]
-			if failing[m.ID] = cmp.Or(since, time.Now()); !again && !suspect {
-				continue
-			}
-			found = append(found, api.Problem{
-				Name: name, Severity: api.SeverityWarning, Object: m.Name, Since: failing[m.ID],
+			p := api.Problem{
+				Name: "peer-unreachable", Severity: api.SeverityWarning, Object: m.Name, Since: cmp.Or(since, time.Now()),
 				What: fmt.Sprintf("%s cannot replicate the log to %s: it may lose quorum when another node fails or shuts down", n.file.Node, m.Name),
 				Hint: fmt.Sprintf("check that node's state disk, and the route and the firewalls from %s to %s", n.file.Node, m.PeerAddress()),
-			})
+			}
+			if witness {
+				p.Name = "witness-lost"
+			}
+			if failing[m.ID] = p.Since; again || suspect {
+				found = append(found, p)
+			}
 		}
 		n.mu.Lock()
 		n.unreached = found
