@@ -99,7 +99,7 @@ func TestFaultyDevices(t *testing.T) {
 }
 
 // Links are cut in every shape. Two nodes that do not hear each other, in one direction or in both, but are heard by the
-// coordinator, are no reason for anything. A node that the coordinator does not hear is fenced, and its services go on. A
+// coordinator, are no reason for anything. A node that the coordinator does not hear is relayed, and keeps its services. A
 // link that comes and goes ends with a whole cluster.
 func TestLinkFaults(t *testing.T) {
 	c := start(t, cluster.Options{Lab: storyLab(t, 3)})
@@ -139,19 +139,12 @@ func TestLinkFaults(t *testing.T) {
 	prove(t, c)
 
 	// Now the coordinator does not hear the node that has the shop.
-	begin := len(c.Switch().Events())
 	must(t, c.Cut(lab.Direction{From: a, To: coordinator}))
-	ctx, cancel := context.WithTimeout(t.Context(), storyMax)
-	defer cancel()
-	off, err := c.Switch().Await(ctx, begin, func(e lab.PowerEvent) bool { return e.What == "off" })
-	must(t, err)
-	await(t, c, "the shop to open on another node", elsewhere(off.Node))
+	hold(t, 10*time.Second) // two leases
 	must(t, commit(t.Context(), c, "one-way"))
 	must(t, c.Heal())
-	must(t, c.Node(off.Node).Boot(t.Context()))
-	await(t, c, "three nodes, whole", three)
-	prove(t, c, off.Node)
-	t.Logf("%s is not heard by the coordinator %s: %s is fenced", a, coordinator, off.Node)
+	await(t, c, "the shop to stay on "+a, func(s *api.Status) bool { return three(s) && cluster.Where(s, "ip") == a })
+	prove(t, c)
 
 	// A link that flaps. Whether anybody is fenced for it depends on where the gaps fall: the one with the bad link, or the other that does
 	// not coordinate, which it took for dead and told so in a gap (docs/explanation/quorum.md).
@@ -183,7 +176,7 @@ func TestLinkFaults(t *testing.T) {
 	for _, n := range c.Nodes() {
 		must(t, committed(t.Context(), c, n.Name, "cut-0", "one-way", "flapped"))
 	}
-	prove(t, c, off.Node, a, b)
+	prove(t, c, a, b)
 }
 
 // A machine stands still and goes on. Its device refuses, so nothing but its own sense keeps it from doing harm. Shorter or
