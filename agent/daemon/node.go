@@ -104,7 +104,7 @@ type node struct {
 
 	stopExecutor func() // may be called again
 
-	viewed  watch.Signal // the view changed
+	viewed  watch.Signal // the view or unreached changed
 	relayed watch.Signal // a connection to a member needed a relay
 
 	served time.Time // since when the peer port is served

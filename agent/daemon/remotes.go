@@ -241,8 +241,8 @@ func (n *node) outfit() guest.Provisioner {
 	}}
 }
 
-// dialOrRelay connects to a member's peer port. Where the direct path is broken, another member relays the session. The log is
-// not relayed, so a voter then gives its vote to another node; see quorum.Next.
+// dialOrRelay connects to a member's peer port. Where the direct path is broken, another member relays the connection. The log is
+// not relayed, so a voter may then lose its vote to another node; see quorum.Next.
 func (n *node) dialOrRelay(ctx context.Context, address string) (net.Conn, error) {
 	members := n.View().Members
 	at := slices.IndexFunc(members, func(m membership.Member) bool { return m.Status == membership.Alive && m.PeerAddress() == address })

@@ -283,7 +283,7 @@ func (e *Executor) outcome(j *job, out resources.Result, began time.Time) transi
 		res.ExitReason = joinReason(res.ExitReason, "the agent returned exit code "+strconv.Itoa(int(out.Code)))
 	}
 	if j.preempted && (j.kind == jobOrdered || j.kind == jobProbe) {
-		// No failure of the agent's: the stop that follows says what came of it.
+		// No failure of the agent's: the operation that follows says what came of it.
 		res.Status = cib.OpCancelled
 		res.ExitReason = joinReason("this node was isolated and aborted the operation", res.ExitReason)
 	}

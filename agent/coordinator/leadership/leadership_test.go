@@ -32,7 +32,7 @@ func (s *silence) Accept() (net.Conn, error) { <-s.done; return nil, net.ErrClos
 func (s *silence) Close() error              { s.once.Do(func() { close(s.done) }); return nil }
 func (s *silence) Addr() net.Addr            { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 7947} }
 func (s *silence) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
-	return nil, errors.New("nobody is there")
+	return nil, errors.New("connection refused")
 }
 
 // service is a resource agent whose resources are only remembered.
@@ -100,7 +100,7 @@ func TestElectedNodeCoordinates(t *testing.T) {
 			Store: st, Exec: exec, View: func() membership.View { return here },
 			Viewed: func(context.Context) <-chan struct{} { return make(chan struct{}) },
 			Dial: func(context.Context, string) (*peer.Conn, error) {
-				return nil, errors.New("nobody is there")
+				return nil, errors.New("connection refused")
 			},
 			FenceAgent: func(context.Context, string, func(func())) (string, bool) { return "", true },
 			Announce:   func(string) {},
