@@ -42,17 +42,17 @@ func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) boo
 	return silent >= max(staying, 1) && slices.Contains(voters, id)
 }
 
-// Lingers returns until when a voter that was allowed to shut down stays and votes; zero if it does not. One whose vote is needed waits
+// Lingers returns until when a voter that has been free to shut down since a time stays and votes; zero if it does not. One whose vote is needed waits
 // for a fencing or a replacement, if either is possible.
-func Lingers(c *cib.CIB, st *cib.NodeState, voters int, needed bool, now time.Time) time.Time {
-	if voters < lingerVoters || !StoppedGracefully(st) || !slices.ContainsFunc(c.Status.Nodes, settings.Online) {
+func Lingers(c *cib.CIB, since time.Time, voters int, needed bool, now time.Time) time.Time {
+	if voters < lingerVoters || !slices.ContainsFunc(c.Status.Nodes, settings.Online) {
 		return time.Time{}
 	}
 	limit, waits := LingerMax, needed && (settings.FencingEnabled(c) || len(c.Configuration.Nodes) > voters)
 	if !waits && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool { return settings.Online(other) && !facts.ShuttingDown(other) }) {
 		limit = lingerBriefly
 	}
-	if since := time.UnixMilli(st.Since); now.Sub(since).Abs() < limit { // an earlier coordinator's clock may have been ahead
+	if now.Sub(since).Abs() < limit { // an earlier coordinator's clock may have been ahead
 		return since.Add(limit)
 	}
 	return time.Time{}
@@ -65,11 +65,10 @@ func (c *Core) isLastToExit() bool {
 	return self.released != "" && StoppedGracefully(self.Record) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
 }
 
-// keepsVote reports whether a voter that shuts down, or has done so, stays in the voter set.
+// keepsVote reports whether a voter that shuts down, or has done so, stays in the voter set. A witness has no st.
 func (c *Core) keepsVote(now time.Time, st *cib.NodeState, reachable bool) bool {
-	if until := Lingers(c.snap.CIB, st, len(c.voters), false, now); reachable && !until.IsZero() {
-		c.wakeAt(until)
+	if StoppedGracefully(st) && reachable && c.before(now, Lingers(c.snap.CIB, time.UnixMilli(st.Since), len(c.voters), false, now)) {
 		return true
 	}
-	return len(c.voters) >= lingerVoters && StoppedGracefully(st) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
+	return len(c.voters) >= lingerVoters && (st == nil || StoppedGracefully(st)) && !slices.ContainsFunc(c.snap.CIB.Status.Nodes, settings.Online)
 }

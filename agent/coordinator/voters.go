@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -27,8 +26,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
-		// A witness normally keeps its vote until it has left, because all nodes may be shutting down. Beside an unusable voter, that is too late.
-		if cand.Heard && m.Standing == quorum.Leaving && slices.ContainsFunc(c.view.Members, c.isUnusable) {
+		if cand.Heard && m.Standing == quorum.Leaving {
 			cand.Gone, cand.Alive = true, false
 		}
 		if c.outvoices(now, m) || cand.Voter && c.keepsVote(now, st, cand.Heard) {

@@ -57,7 +57,7 @@ func (n *node) isVoteNeeded(id string) bool {
 	return coordinator.IsVoteNeeded(n.State(), n.View(), n.leadership.Voters(), id)
 }
 
-// awaitSpareVote is coordinator.Lingers for a witness, which no coordinator releases.
+// awaitSpareVote waits until the others can do without the vote of this witness, which no coordinator releases.
 func (n *node) awaitSpareVote(ctx context.Context) error {
 	for until := time.Now().Add(coordinator.LingerMax); n.leadership.Verdict().Quorate && n.isVoteNeeded(n.id.ID); {
 		if time.Now().After(until) || !clock.Sleep(ctx, leavePoll) {
@@ -96,6 +96,10 @@ func (n *node) depart(ctx context.Context) departure {
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip. Each step has its own time limit.
 func (n *node) goodbye(ctx context.Context) {
 	if n.handOver(ctx); n.file.Witness {
+		lingers := true
+		for since := time.Now(); lingers && n.Voter() && clock.Sleep(ctx, leavePoll); {
+			lingers = n.leadership.Verdict().Quorate && !coordinator.Lingers(n.State(), since, len(n.leadership.Voters()), false, time.Now()).IsZero()
+		}
 		n.members.SetStanding(quorum.Leaving)
 	}
 	limit := time.Now().Add(joinTimeout + settings.NodeTimeout(n.State()))

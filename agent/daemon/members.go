@@ -87,7 +87,8 @@ func (n *node) handleState(ctx context.Context, from peer.Identity, _ nodeapi.No
 		st = &cib.NodeState{ID: from.ID}
 	}
 	expected, voters := st.Expected, n.leadership.Voters()
-	if slices.Contains(voters, from.ID) && !coordinator.Lingers(c, st, len(voters), n.isVoteNeeded(from.ID), time.Now()).IsZero() {
+	if slices.Contains(voters, from.ID) && coordinator.StoppedGracefully(st) &&
+		!coordinator.Lingers(c, time.UnixMilli(st.Since), len(voters), n.isVoteNeeded(from.ID), time.Now()).IsZero() {
 		expected = "member" // keeps a node that is shutting down waiting
 	}
 	return &cib.NodeState{

@@ -235,3 +235,23 @@ func TestADepartureBesideARelayedVoter(t *testing.T) {
 		})
 	}
 }
+
+// A pair and its witness shut down together. All keep their votes, so either node can start with the witness.
+func TestAMajorityStartsAfterAPairStopsWithItsWitness(t *testing.T) {
+	skipIfShort(t)
+	for first := range 2 {
+		tellWithWitnesses(t, 2, 1, func(w *whole) {
+			var leaving sync.WaitGroup
+			for _, n := range slices.Backward(w.nodes) {
+				leaving.Go(func() { n.leave() })
+			}
+			leaving.Wait()
+			w.expectFencing()
+			w.nodes[first].on()
+			w.nodes[2].on()
+			if time.Sleep(10 * time.Second); w.coordinator() == nil {
+				w.violate("%s and the witness elect no coordinator", w.nodes[first].name)
+			}
+		})
+	}
+}
