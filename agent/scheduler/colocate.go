@@ -152,7 +152,7 @@ func (c *colocation) dependentIsPlaced() bool {
 	promoted := func(l *rsc) bool { return l.next == rolePromoted }
 	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil)
 	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
-	return benefits && getsRole && (goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+	return benefits && (getsRole && goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
 		return k.priRole == rolePromoted && !k.pri.anyLeaf(promoted) && needsAny(k.pri, taskStart, nil)
 	}))
 }
@@ -324,7 +324,7 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 		if !c.pri.placed {
 			if nodes = w.required(firstLeaf(c.pri).scores); nodes == nil {
 				nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool {
-					return firstLeaf(c.pri).at(n) <= banned || w.isBoundAway(firstLeaf(c.pri), target, n)
+					return firstLeaf(c.pri).at(n) <= banned || c.pri.anyLeaf(func(l *rsc) bool { return w.isBoundAway(l, target, n) })
 				})
 			}
 		}

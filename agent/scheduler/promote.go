@@ -144,7 +144,8 @@ func outOfReach(r *rsc) int {
 		k.leaves(func(l *rsc) {
 			for _, n := range l.running {
 				promoted := l.role == rolePromoted || l.failedOn[n] && l.failedTask == taskDemote
-				held = held || promoted && n.online && n.pending && !n.unclean && l.assigned != n
+				partial := n.maintenance && firstLeaf(k).role < l.role // nothing would block the promotion of the first member elsewhere
+				held = held || promoted && !n.unclean && (n.online && n.pending && l.assigned != n || partial)
 			}
 		})
 		if held {

@@ -126,18 +126,21 @@ func (w *world) keepOffRemotes() {
 	}
 }
 
-// keepOutOfGuests bans from each guest the primitives and groups that its container is ordered after: neither could start first.
+// keepOutOfGuests bans from each guest the primitives and groups that its container is ordered after, directly or not: neither could start first.
 func (w *world) keepOutOfGuests() {
-	for _, o := range w.orderings {
-		if o.first == nil || o.then == nil || o.flags&needsFirst == 0 || o.thenTask != taskStart || o.first.hasInstances() {
-			continue
-		}
-		o.then.leaves(func(l *rsc) {
-			if g := guestIn(l); g != nil && !g.bundle {
-				o.first.exclude(g)
-				o.first.banWhy(g, l.id+" is ordered after it")
+	for _, container := range w.all {
+		g, chain := guestIn(container), []*rsc{container}
+		for i := 0; g != nil && !g.bundle && i < len(chain); i++ {
+			for _, o := range w.orderings {
+				awaited := o.first != nil && o.flags&needsFirst != 0 && o.thenTask == taskStart && (inside(chain[i], o.then) || inside(o.then, chain[i]))
+				if !awaited || slices.Contains(chain, o.first) {
+					continue
+				}
+				if chain = append(chain, o.first); !o.first.hasInstances() {
+					o.first.excludeFor(g, container.id+" is ordered after it")
+				}
 			}
-		})
+		}
 	}
 }
 

@@ -13,14 +13,15 @@ import (
 // layout is what the oracles read in a configuration. It shares no code with the scheduler.
 type layout struct {
 	*settings.Settings
-	list        []*leaf            // in the order of the configuration
-	leaves      map[string]*leaf   // by ID
-	under       map[string][]*leaf // by the ID of any resource, tag or template
-	tagged      map[string]string  // the resource of each tag that has only one
-	orders      []ordering         // the mandatory ones
-	serialized  []ordering
-	colocations []colocation
-	needs       map[*service][]*leaf // through any constraint or group
+	list         []*leaf            // in the order of the configuration
+	leaves       map[string]*leaf   // by ID
+	under        map[string][]*leaf // by the ID of any resource, tag or template
+	tagged       map[string]string  // the resource of each tag that has only one
+	orders       []ordering         // the mandatory ones
+	alternatives []ordering         // from the members of a set of which one is enough
+	serialized   []ordering
+	colocations  []colocation
+	needs        map[*service][]*leaf // through any constraint or group
 
 	fencesOnFailure bool // some operation has on-fail=fence
 	ticketFences    bool // a ticket has loss-policy=fence
@@ -247,6 +248,10 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 			if i > 0 && (o.Sets[i-1].RequireAll != "false" && !broken || o.Kind == "Serialize") {
 				for _, first := range o.Sets[i-1].Resources {
 					add(first, o.Sets[i-1].Action, id, set.Action)
+				}
+			} else if i > 0 && !broken {
+				for _, first := range o.Sets[i-1].Resources {
+					l.alternatives = append(l.alternatives, ordering{first: first, then: id, thenPromoted: set.Action == "promote"})
 				}
 			}
 		}

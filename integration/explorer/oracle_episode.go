@@ -120,11 +120,14 @@ func (w *world) checkEpisode(step Step) {
 // causesTimedStandby reports whether an operation has failed with on-fail=standby and a failure-timeout.
 func (l *layout) causesTimedStandby(c change) bool {
 	x := l.leafOf(c.service)
-	if x == nil || *c.failure == "" {
+	if x == nil {
 		return false
 	}
 	_, expires := l.Meta(x.Resource, x.ancestors, "failure-timeout")
-	return expires && slices.ContainsFunc(x.Operations.Ops, func(op *cib.Op) bool { return op.Name == c.operation && op.OnFail == "standby" })
+	return expires && slices.ContainsFunc(x.Operations.Ops, func(op *cib.Op) bool {
+		failed := op.Name == c.operation && *c.failure != "" || op.Name == resources.Monitor && c.operation == resources.Stop && !c.healthy
+		return failed && op.OnFail == "standby"
+	})
 }
 
 // checkBounce demands that a healthy service is not restarted in place, unless something happened to what it depends on, or the source of its

@@ -54,7 +54,7 @@ func (l *layout) hasOrderCycle() bool {
 		later := []*leaf{x}
 		for i := 0; i < len(later); i++ {
 			next := []*leaf{later[i].next}
-			for _, o := range l.orders {
+			for _, o := range slices.Concat(l.orders, l.alternatives) {
 				if !o.thenPromoted && slices.Contains(l.under[o.first], later[i]) {
 					next = append(next, l.under[o.then]...)
 				}
