@@ -23,6 +23,8 @@ type Config struct {
 	Timing lifecycle.Timing
 	// Plan is the scheduler.
 	Plan func(c *cib.CIB, now time.Time) *scheduler.Result
+	// Earlier returns the configuration of a revision. It must not block.
+	Earlier func(revision uint64) (*cib.Configuration, error)
 	// Clock says what the machine's clock shows at a moment, where moments have a time of their own; nil: they are the clock's. By it runs of
 	// jobs begin.
 	Clock func(now time.Time) time.Time
@@ -59,12 +61,11 @@ type Core struct {
 	heard    map[string]time.Time // by node name: when it responded over its session
 	tied     map[string]time.Time // by node name: when its last session of this term began or ended
 
-	fencer      *fencer.Fencer
-	policies    policies
-	jobs        jobTracker
-	remotes     remoteTracker
-	definitions definitions
-	handovers   map[string]handover // by resource
+	fencer    *fencer.Fencer
+	policies  policies
+	jobs      jobTracker
+	remotes   remoteTracker
+	handovers map[string]handover // by resource
 }
 
 // replicated is the committed state, and the commits in flight.
@@ -93,19 +94,21 @@ type election struct {
 
 // planning is the newest plan, and when the next one is due.
 type planning struct {
-	plan       *scheduler.Result
-	planned    uint64 // its revision
-	looked     uint64 // revision that lookAhead has seen
-	recheck    time.Time
-	unwatched  scheduler.Unwatched // see probeResumed
-	resumed    uint64              // revision of the last plan that resumed responsibility for something
-	unsafe     UnsafePlan
-	dirty      string    // why a new plan is needed; empty if none is
-	dirtySince time.Time // when transition-delay began
-	plans      int       // plans since the last new cause
-	failures   []string  // operations that have failed in those plans
-	calmTill   time.Time
-	cycle      cycle
+	plan          *scheduler.Result
+	planned       uint64               // its revision
+	plannedConfig uint64               // and that of its configuration
+	skipped       []*cib.Configuration // see noteRemovals
+	looked        uint64               // revision that lookAhead has seen
+	recheck       time.Time
+	unwatched     scheduler.Unwatched // see probeResumed
+	resumed       uint64              // revision of the last plan that resumed responsibility for something
+	unsafe        UnsafePlan
+	dirty         string    // why a new plan is needed; empty if none is
+	dirtySince    time.Time // when transition-delay began
+	plans         int       // plans since the last new cause
+	failures      []string  // operations that have failed in those plans
+	calmTill      time.Time
+	cycle         cycle
 }
 
 // transitions are those that have not ended.
@@ -121,17 +124,16 @@ type transitions struct {
 // NewCore returns a Core that waits for Elected.
 func NewCore(cfg Config) *Core {
 	c := &Core{
-		cfg:         cfg,
-		replicated:  replicated{commits: map[uint64]func(time.Time, error){}, busy: map[string]bool{}, recording: map[string][]func(time.Time){}},
-		planning:    planning{unwatched: new(scheduler.Result).Unwatched()},
-		cluster:     lifecycle.Cluster{Timing: cfg.Timing},
-		members:     map[string]*tracked{},
-		sessions:    map[string]*session{},
-		tied:        map[string]time.Time{},
-		jobs:        jobTracker{dispatched: map[string]string{}, pause: map[string]time.Time{}, read: map[string]readState{}},
-		remotes:     remoteTracker{idle: map[string]time.Time{}, waiting: map[string][]pendingConnect{}},
-		definitions: definitions{migrating: map[string]*transition.Action{}},
-		handovers:   map[string]handover{},
+		cfg:        cfg,
+		replicated: replicated{commits: map[uint64]func(time.Time, error){}, busy: map[string]bool{}, recording: map[string][]func(time.Time){}},
+		planning:   planning{unwatched: new(scheduler.Result).Unwatched()},
+		cluster:    lifecycle.Cluster{Timing: cfg.Timing},
+		members:    map[string]*tracked{},
+		sessions:   map[string]*session{},
+		tied:       map[string]time.Time{},
+		jobs:       jobTracker{dispatched: map[string]string{}, pause: map[string]time.Time{}, read: map[string]readState{}},
+		remotes:    remoteTracker{idle: map[string]time.Time{}, waiting: map[string][]pendingConnect{}},
+		handovers:  map[string]handover{},
 	}
 	c.fencer = c.newFencer()
 	return c

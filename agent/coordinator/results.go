@@ -78,9 +78,6 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		c.sayOf(r, "warn", text)
 		c.replan(text)
 	}
-	if r.Stays {
-		c.noteArrival(r)
-	}
 	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource), r.Stays); len(batch) > 0 {
 		c.commitAll(done, batch...)
 		return
@@ -140,7 +137,6 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 		r.StopTimeoutMS, r.DemoteTimeoutMS, r.Definition = action.StopTimeoutMS, action.DemoteTimeoutMS, action.Definition
 
 	}
-	c.noteArrival(r)
 	good, premature := outcome.Succeeded(r), c.isPremature(st, r)
 	recorded := func(now time.Time, err error) {
 		if err != nil {

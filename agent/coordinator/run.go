@@ -82,7 +82,7 @@ func (c *Core) schedule(now time.Time) {
 		c.dirty = why
 		return
 	}
-	c.plan, c.planned, c.looked = plan, c.snap.Revision, c.snap.Revision
+	c.plan, c.planned, c.looked, c.plannedConfig = plan, c.snap.Revision, c.snap.Revision, c.snap.ConfigRevision
 	c.recordLeftAlone()
 	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
@@ -271,6 +271,10 @@ func (c *Core) intent(now time.Time, o transition.Order) []cib.Change {
 	rec.SetEndTimeouts(a.StopTimeoutMS, a.DemoteTimeoutMS)
 	instance.On(st, name).Carry(&rec)
 	outcome.Define(c.snap.CIB, st, name, a.Agent, a.Definition, &rec)
+	if d := transition.DefinitionOf(&rec); a.Operation == resources.MigrateTo && a.Agent != settings.RemoteAgent {
+		d.MigratedAt = c.plannedConfig
+		d.Store(&rec)
+	}
 	return []cib.Change{{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: name, Agent: a.Agent, Record: rec}}}
 }
 

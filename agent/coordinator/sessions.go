@@ -96,7 +96,6 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.jobs.resetNode(e.Node)
 	c.tied[e.Node] = now
 	c.inherit(now, s, e)
-	c.inheritMigrations(e)
 	for _, o := range e.FenceOrders {
 		if !s.remote {
 			c.fencer.Track(now, e.Node, o)

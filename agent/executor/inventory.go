@@ -43,7 +43,7 @@ func itemOf(a Active) Item {
 	return Item{
 		Resource: a.Resource, Agent: a.Action.Agent, Role: a.Role, Unmanaged: a.Unmanaged, Digest: a.Action.Digest,
 		RestartDigest: a.Action.RestartDigest,
-		StopTimeoutMS: a.Action.StopTimeoutMS, DemoteTimeoutMS: a.Action.DemoteTimeoutMS, Migration: a.Migration,
+		StopTimeoutMS: a.Action.StopTimeoutMS, DemoteTimeoutMS: a.Action.DemoteTimeoutMS,
 	}
 }
 

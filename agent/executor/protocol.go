@@ -164,8 +164,6 @@ type Item struct {
 	// The timeouts are those of the order that started it.
 	StopTimeoutMS   int64 `json:"stop_timeout_ms,omitempty"`
 	DemoteTimeoutMS int64 `json:"demote_timeout_ms,omitempty"`
-	// Migration is the migrate_to by which it is leaving, or has left.
-	Migration *transition.Action `json:"migration,omitempty"`
 }
 
 // RecurringItem is a recurring monitor that runs on the node.

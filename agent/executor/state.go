@@ -116,8 +116,6 @@ type Active struct {
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Ended is the operation, demote or migrate_to, by which what some of its recurring monitors watch has ended: they rest.
 	Ended string `json:"ended,omitempty"`
-	// Migration is the migrate_to by which it is leaving, or has left.
-	Migration *transition.Action `json:"migration,omitempty"`
 }
 
 // Recurring is a recurring monitor.
@@ -328,9 +326,6 @@ func (s *State) begin(e Entry) {
 		}
 	}
 	if x := s.find(e.Resource); x != nil {
-		if e.Operation == resources.MigrateTo {
-			x.Migration = e.Action
-		}
 		x.Promotable = x.Promotable || e.Operation == resources.Promote || e.Operation == resources.Demote
 		// An order to change something is only given to what is managed; a monitor tells nothing if it says nothing.
 		x.Unmanaged = s.unmanaged(e.Action, x.Unmanaged && e.Operation == resources.Monitor)
@@ -399,8 +394,6 @@ func (s *State) learn(e Entry, action *transition.Action, r transition.Result) {
 	case resources.MigrateTo:
 		if x != nil && ok {
 			x.Ended = resources.MigrateTo
-		} else if x != nil && r.Stays {
-			x.Migration = nil
 		}
 	case resources.ReloadAgent:
 		if x != nil && ok && action != nil {

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/transition"
 )
 
 // Parameters resolves the parameters of resources as a plan does, without making one: with rules, references, the template, and what is
@@ -35,6 +36,21 @@ func (p *Parameters) Of(r *cib.Resource) map[string]string {
 		}
 		return ""
 	})
+}
+
+// Redefine gives an action the agent and the parameters of its resource. Those of the operation itself stay.
+func (p *Parameters) Redefine(a *transition.Action) {
+	r := p.w.cib.Configuration.Resource(cib.BaseID(a.Resource))
+	if r == nil {
+		return
+	}
+	params := p.On(r, a.Node)
+	for _, name := range a.Own {
+		params[name] = a.Params[name]
+	}
+	a.Agent, a.Params, a.Args, a.Digest = p.w.agentOf(r), params, nil, cib.ParametersDigest(params)
+	a.RestartDigest = a.Digest
+	splitArgs(a)
 }
 
 // resolve calls nodeName only if the result can depend on the node.

@@ -22,6 +22,8 @@ type Definition struct {
 	Disks []string
 	// Origin is the resource that started the service, if a probe found it running after a rename.
 	Origin Ref
+	// MigratedAt is the revision of the configuration with which a migration began, until its target knows the service; else 0.
+	MigratedAt uint64
 }
 
 // Ref is a digest of a resource's name. A user who may read a record may not be allowed to know the resources that it refers to.
@@ -59,6 +61,7 @@ const (
 	disksAttribute        = "paceline-disks"
 	sparesAttribute       = "paceline-spares-node"
 	originAttribute       = "paceline-origin"
+	migratedAttribute     = "paceline-migrated-at"
 )
 
 // DefinitionOf returns the definition in a record, which may be nil.
@@ -84,6 +87,8 @@ func DefinitionOf(op *cib.OpRecord) (d Definition) {
 			d.Disks = strings.Fields(a.Value)
 		case originAttribute:
 			d.Origin = Ref(a.Value)
+		case migratedAttribute:
+			d.MigratedAt, _ = strconv.ParseUint(a.Value, 10, 64)
 		}
 	}
 	return d
@@ -118,6 +123,9 @@ func (d Definition) attributes() []cib.Attr {
 	add(dependenciesAttribute, dependencies...)
 	add(disksAttribute, d.Disks...)
 	add(originAttribute, string(d.Origin))
+	if d.MigratedAt > 0 {
+		add(migratedAttribute, strconv.FormatUint(d.MigratedAt, 10))
+	}
 	if d.UsesCapacity {
 		add(capacityAttribute, "true")
 	}

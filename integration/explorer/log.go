@@ -38,6 +38,7 @@ func (w *world) apply(change cib.Change, base uint64) (coordinator.Snapshot, err
 	}
 	if next.Header.Epoch != w.state().Header.Epoch {
 		w.configRevision++
+		w.revisions[w.configRevision] = &next.Configuration
 	}
 	w.states = append(w.states, next)
 	return w.snapshot(), nil

@@ -38,6 +38,7 @@ func newTerm(leader *machine, number uint64) *term {
 	t := &term{w: w, leader: leader, number: number, sessions: map[string]*session{}}
 	t.core = coordinator.NewCore(coordinator.Config{
 		Self: leader.name, SelfID: leader.name, Timing: lifecycle.TimingFor(detectTime, nodeLease), Rand: rand.New(rand.NewPCG(w.seed, number)),
+		Earlier:  func(revision uint64) (*cib.Configuration, error) { return w.revisions[revision], nil },
 		Compacts: func(*cib.CIB) bool { return w.seed%4 == 0 },
 		Plan: func(c *cib.CIB, now time.Time) *scheduler.Result {
 			plan := scheduler.Plan(c, now)

@@ -41,9 +41,10 @@ type world struct {
 
 	states         []*cib.CIB // the log, by revision
 	configRevision uint64
-	configurations []cib.Configuration // before each edit, for undo
-	layouts        map[int64]*layout   // by epoch
-	lastNode       string              // see node
+	revisions      map[uint64]*cib.Configuration // by their revision
+	configurations []cib.Configuration           // before each edit, for undo
+	layouts        map[int64]*layout             // by epoch
+	lastNode       string                        // see node
 
 	services map[string]*service
 	ghosts   []ghost
@@ -59,7 +60,7 @@ type world struct {
 func newWorld(s Scenario, dir string, options Options) *world {
 	w := &world{
 		loop: loop{wake: make(chan struct{}, 1)}, seed: s.Seed, dir: dir, began: time.Now(), options: options, configRevision: 1,
-		layouts: map[int64]*layout{}, services: map[string]*service{}, devices: map[string]*device{},
+		revisions: map[uint64]*cib.Configuration{}, layouts: map[int64]*layout{}, services: map[string]*service{}, devices: map[string]*device{},
 	}
 	w.ctx, w.end = context.WithCancel(context.Background())
 	w.api = newAPI(w)

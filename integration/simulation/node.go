@@ -430,7 +430,7 @@ func (n *node) startCore() {
 	n.coreTerm, n.coreSince = n.log.term, n.w.now
 	n.core = coordinator.NewCore(coordinator.Config{
 		Self: n.name, SelfID: n.id, Timing: n.w.timing(), Plan: n.plan, Rand: n.rand(), Clock: n.jobClock, FenceAgent: n.w.device.describe,
-		Compacts: n.w.compacts,
+		Compacts: n.w.compacts, Earlier: n.w.configurationAt,
 	})
 	n.sessions, n.dialling = map[string]*session{}, map[string]bool{}
 	fenced := n.fenced

@@ -3,8 +3,10 @@ package simulation
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/invariants"
@@ -321,4 +323,10 @@ func (w *world) build() {
 		n.executor.reset()
 		w.powerOn(n, w.between(0, 200*time.Millisecond))
 	}
+}
+
+// configurationAt returns the committed configuration of a revision.
+func (w *world) configurationAt(revision uint64) (*cib.Configuration, error) {
+	i := slices.IndexFunc(w.states, func(s coordinator.Snapshot) bool { return s.ConfigRevision == revision })
+	return &w.states[i].CIB.Configuration, nil
 }

@@ -276,7 +276,7 @@ func inventoryOf(items []executor.Item, unsettled []string) *outcome.Inventory {
 		}
 		inv.Active = append(inv.Active, outcome.Held{
 			Resource: i.Resource, Agent: i.Agent, Promoted: i.Role == executor.RolePromoted, Digest: i.Digest,
-			StopTimeoutMS: i.StopTimeoutMS, DemoteTimeoutMS: i.DemoteTimeoutMS, Migration: i.Migration,
+			StopTimeoutMS: i.StopTimeoutMS, DemoteTimeoutMS: i.DemoteTimeoutMS,
 		})
 	}
 	return inv

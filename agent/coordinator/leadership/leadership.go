@@ -197,7 +197,7 @@ func (m *Monitor) lead(ctx context.Context, term uint64) {
 	out := &environment{m, term}
 	r := coordinator.NewRunner(coordinator.Config{
 		Self: m.c.Name, SelfID: m.c.ID, Timing: m.c.Timing, Plan: scheduler.Plan, Rand: newRand(), Compacts: m.compacts, Unusable: m.c.Unusable,
-		FenceAgent: func(agent string) (string, bool) { return m.c.FenceAgent(m.ctx, agent, m.wg.Go) },
+		Earlier: m.c.Store.At, FenceAgent: func(agent string) (string, bool) { return m.c.FenceAgent(m.ctx, agent, m.wg.Go) },
 	}, out, coordinator.Supervision{
 		Times: &m.stepTimes, StepDown: func(ctx context.Context) error { return m.c.Store.TransferLeadership(ctx, "") },
 	}, m.log, m.c.Changed)

@@ -22,10 +22,8 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	if rec.Operation == resources.MigrateFrom && (last == nil || last.Operation != resources.MigrateFrom || !isPending(last)) {
 		last = instance.On(c.NodeState(rec.MigrateSource), resource).Latest()
 	}
-	for i := 0; rec.Operation == resources.Stop && (last == nil || isStopped(last)) && i < len(c.Status.Nodes); i++ { // before its migrate_from
-		if left := Departure(c.Status.Nodes[i], resource); left != nil && left.MigrateTarget == st.Uname {
-			last = left
-		}
+	if rec.Operation == resources.Stop || rec.Operation == resources.Monitor && isFailure(rec) {
+		last = Defining(c, st, resource)
 	}
 	d := transition.DefinitionOf(rec)
 	switch {
@@ -38,6 +36,9 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	}
 	if rec.Operation == resources.Monitor && instance.StateAfter(rec) != instance.Failed && (isStopped(last) || NewestCall(st, resource) == 0) {
 		d.Origin = origin(c, st, resource, agent, rec)
+	}
+	if rec.Operation != resources.MigrateTo && !isPending(rec) && !isFailure(rec) {
+		d.MigratedAt = 0
 	}
 	if settings.DiskParameters[agent] != "" && len(d.Disks) == 0 {
 		if r := c.Configuration.Resource(cib.BaseID(resource)); r != nil {

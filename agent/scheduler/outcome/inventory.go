@@ -7,7 +7,6 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
-	"paceline/agent/transition"
 	"paceline/resources"
 )
 
@@ -29,8 +28,6 @@ type Held struct {
 	// Digest and the timeouts are those of the order that started it.
 	Digest                         string
 	StopTimeoutMS, DemoteTimeoutMS int64
-	// Migration is the migrate_to by which it is leaving, or has left.
-	Migration *transition.Action
 }
 
 // Mismatch is a resource on which the status and a node's inventory disagree, with the changes that have it probed again.

@@ -21,6 +21,17 @@ func Departure(source *cib.NodeState, resource string) *cib.OpRecord {
 	return op
 }
 
+// Defining returns the last operation of a resource on a node or, if it is not known to be active there, the migration that may have brought it.
+func Defining(c *cib.CIB, st *cib.NodeState, resource string) *cib.OpRecord {
+	last := instance.On(st, resource).Latest()
+	for i := 0; st != nil && (last == nil || isStopped(last)) && i < len(c.Status.Nodes); i++ {
+		if left := Departure(c.Status.Nodes[i], resource); left != nil && left.MigrateTarget == st.Uname {
+			return left
+		}
+	}
+	return last
+}
+
 // reprobeTarget returns the changes that must accompany the removal of a resource's last operation on a node. If a migration's target still
 // shows the resource as stopped, it counts as active there until a probe or a stop has answered.
 func reprobeTarget(c *cib.CIB, source *cib.NodeState, resource string) []cib.Change {
