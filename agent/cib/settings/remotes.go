@@ -68,7 +68,8 @@ func RemoteNodes(c *cib.CIB) []RemoteNode {
 		}
 	}
 	fillContainerStates(c, out)
-	fillConnectionStates(c, out, at)
+	fillConnectionStates(c, out, at, true)
+	fillConnectionStates(c, out, at, false)
 	return out
 }
 
@@ -93,19 +94,19 @@ func (s *Settings) formerRemote(st *cib.NodeState) (RemoteNode, bool) {
 	return r, r.Address != "" || r.Guest != nil
 }
 
-// fillConnectionStates sets Via and Lost. at maps node names to indexes in out.
-func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int) {
+// fillConnectionStates sets Via and Lost from the present members, or else from the absent ones. at maps node names to indexes in out.
+func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int, present bool) {
 	if len(out) == 0 {
 		return
 	}
 	for _, st := range c.Status.Nodes {
-		if _, far := at[st.Uname]; far || st.RemoteNode != "" {
+		if _, far := at[st.Uname]; far || st.RemoteNode != "" || InMembership(st) != present {
 			continue // remote nodes hold no connections
 		}
 		for _, h := range st.Resources {
 			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) {
 				far := c.NodeState(out[i].ID) // once fenced, it does not join through a lost member, or it would be fenced again
-				if active, lost := connected(h); active && (InMembership(st) || far == nil || far.Fenced == "") {
+				if active, lost := connected(h); active && (present || out[i].Via == nil && (far == nil || far.Fenced == "")) {
 					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost && !instance.Of(h).Recovered
 				}
 			}
