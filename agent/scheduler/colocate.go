@@ -317,7 +317,7 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 		list = slices.Concat(list, g.kids[0].withList()) // those of the whole group
 	}
 	for _, c := range list {
-		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed && c.pri.hasInstances() || c.pri.uber() == target.uber() || r.next == roleStopped {
+		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed && c.pri.hasInstances() || c.pri.uber() == target.uber() || c.pri.merging || r.next == roleStopped {
 			continue
 		}
 		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
@@ -327,6 +327,9 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 					return firstLeaf(c.pri).at(n) <= banned || c.pri.anyLeaf(func(l *rsc) bool { return w.isBoundAway(l, target, n) })
 				})
 			}
+		}
+		if first := firstLeaf(c.pri); first.target == roleStopped { // it may be restarting
+			nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return first.bannedWhy(n) != "" })
 		}
 		if w.applyNodes(r, nodes, c); !w.anyAvailable(r.scores) {
 			r.scores = own
