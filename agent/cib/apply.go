@@ -110,8 +110,7 @@ func apply(c *CIB, ch *Change, depth int) (*CIB, error) {
 
 // clone returns a copy of the root that may be written to; what its fields point at may not.
 func (c *CIB) clone() *CIB {
-	out := *c
-	return &out
+	return new(*c)
 }
 
 // with returns a copy of the list with element i replaced, or appended when i is -1.

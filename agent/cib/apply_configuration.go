@@ -127,7 +127,8 @@ func replaceResource(list []*Resource, id string, change func(*Resource) *Resour
 	return list, false
 }
 
-func (c *Configuration) resourceIDs() []string {
+// ResourceIDs returns the IDs of the resources at any depth.
+func (c *Configuration) ResourceIDs() []string {
 	var ids []string
 	for r := range c.Walk() {
 		ids = append(ids, r.ID)
@@ -135,7 +136,8 @@ func (c *Configuration) resourceIDs() []string {
 	return ids
 }
 
-func (c *Configuration) nodeNames() []string {
+// NodeNames returns the names of the configured nodes.
+func (c *Configuration) NodeNames() []string {
 	var names []string
 	for _, n := range c.Nodes {
 		names = append(names, n.Uname)
@@ -160,9 +162,7 @@ func (c *CIB) setNodeAttr(ch *SetNodeAttr) (*CIB, error) {
 	if ch.Value == nil {
 		next.Attributes = c.Configuration.withoutEmpty(next.Attributes)
 	}
-	out := c.clone()
-	out.Configuration.Nodes = with(c.Configuration.Nodes, at, &next)
-	return out, nil
+	return c.withNode(at, &next), nil
 }
 
 func (c *CIB) putNode(ch *PutNode) (*CIB, error) {
@@ -188,9 +188,7 @@ func (c *CIB) putNode(ch *PutNode) (*CIB, error) {
 		}
 	}
 	next.Uname, next.Type = ch.Uname, ch.Type
-	out := c.clone()
-	out.Configuration.Nodes = with(c.Configuration.Nodes, at, &next)
-	return out, nil
+	return c.withNode(at, &next), nil
 }
 
 // replaceNode gives the node at that place another ID, and forgets the state of the old one: a machine came back under
@@ -199,8 +197,7 @@ func (c *CIB) replaceNode(at int, ch *PutNode) (*CIB, error) {
 	next := *c.Configuration.Nodes[at]
 	old := next.ID
 	next.ID, next.Type = ch.ID, ch.Type
-	out := c.clone()
-	out.Configuration.Nodes = with(c.Configuration.Nodes, at, &next)
+	out := c.withNode(at, &next)
 	out.Status.Nodes = without(c.Status.Nodes, func(n *NodeState) bool { return n.ID == old })
 	return out, nil
 }
@@ -214,7 +211,7 @@ func (c *CIB) dropNode(ch *DropNode) (*CIB, error) {
 	}
 	gone := func(n *NodeState) bool { return ids[n.ID] || n.Uname == ch.Uname }
 	if len(ids) == 0 && !slices.ContainsFunc(c.Status.Nodes, gone) {
-		return nil, fmt.Errorf("remove node %q: there is no such node%s", ch.Uname, didYouMean(ch.Uname, c.Configuration.nodeNames()))
+		return nil, fmt.Errorf("remove node %q: there is no such node%s", ch.Uname, didYouMean(ch.Uname, c.Configuration.NodeNames()))
 	}
 	out := c.clone()
 	out.Configuration.Nodes = without(out.Configuration.Nodes, func(n *Node) bool { return n.Uname == ch.Uname })
@@ -241,9 +238,8 @@ func (c *CIB) putConstraint(k *Constraint) (*CIB, error) {
 			}
 		}
 	}
-	next := *k
 	out := c.clone()
-	out.Configuration.Constraints = with(c.Configuration.Constraints, at, &next)
+	out.Configuration.Constraints = with(c.Configuration.Constraints, at, new(*k))
 	return out, nil
 }
 
@@ -255,4 +251,11 @@ func (c *CIB) dropConstraint(id string) (*CIB, error) {
 	out := c.clone()
 	out.Configuration.Constraints = without(c.Configuration.Constraints, gone)
 	return out, nil
+}
+
+// withNode returns a copy that has the node at an index, or at the end if that is negative.
+func (c *CIB) withNode(at int, n *Node) *CIB {
+	out := c.clone()
+	out.Configuration.Nodes = with(c.Configuration.Nodes, at, n)
+	return out
 }

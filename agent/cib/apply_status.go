@@ -34,20 +34,12 @@ func (c *CIB) nodeStatus(ch *NodeStatus) (*CIB, error) {
 	if at >= 0 {
 		next = *c.Status.Nodes[at]
 	}
-	for _, field := range []struct {
-		to   *string
-		text string
-	}{
-		{&next.Uname, ch.Uname}, {&next.InCCM, ch.InCCM}, {&next.CRMD, ch.CRMD}, {&next.Join, ch.Join},
-		{&next.Expected, ch.Expected}, {&next.Boot, ch.Boot}, {&next.Incarnation, ch.Incarnation}, {&next.Cause, ch.Cause},
-		{&next.Fenced, ch.Fenced},
+	for field, text := range map[*string]string{
+		&next.Uname: ch.Uname, &next.InCCM: ch.InCCM, &next.CRMD: ch.CRMD, &next.Join: ch.Join, &next.Expected: ch.Expected,
+		&next.Boot: ch.Boot, &next.Incarnation: ch.Incarnation, &next.Cause: ch.Cause, &next.Fenced: ch.Fenced,
 	} {
-		switch field.text {
-		case "":
-		case "-":
-			*field.to = ""
-		default:
-			*field.to = field.text
+		if *field = cmp.Or(text, *field); text == "-" {
+			*field = ""
 		}
 	}
 	if ch.Since != 0 {
@@ -108,7 +100,7 @@ func (c *CIB) forgetOps(ch *ForgetOps) (*CIB, error) {
 		return c, nil
 	}
 	return c.replaceState(ch.NodeID, "clear operation history", func(n *NodeState) {
-		kept := make([]*ResourceHistory, 0, len(n.Resources))
+		var kept []*ResourceHistory
 		for _, h := range n.Resources {
 			if affected(h) {
 				if ch.Operation == "" {
@@ -122,9 +114,7 @@ func (c *CIB) forgetOps(ch *ForgetOps) (*CIB, error) {
 			}
 			kept = append(kept, h)
 		}
-		if n.Resources = kept; len(kept) == 0 {
-			n.Resources = nil
-		}
+		n.Resources = kept
 	})
 }
 
@@ -197,7 +187,7 @@ func forgetFence(list []*FenceEvent) []*FenceEvent {
 		}
 		oldest = i
 	}
-	return slices.Delete(slices.Clone(list), oldest, oldest+1)
+	return slices.Concat(list[:oldest], list[oldest+1:])
 }
 
 func (c *CIB) setQuorum(ch *SetQuorum) (*CIB, error) {

@@ -30,6 +30,8 @@ func (s *StorageMap) XMLAttributes(v visit)     { visitStrings(s, v) }
 func (t *RscTicket) XMLAttributes(v visit)      { visitStrings(t, v) }
 func (s *ResourceSet) XMLAttributes(v visit)    { visitStrings(s, v) }
 func (l *FencingLevel) XMLAttributes(v visit)   { visitStrings(l, v) }
+func (t *ACLTarget) XMLAttributes(v visit)      { visitStrings(t, v) }
+func (r *ACLRole) XMLAttributes(v visit)        { visitStrings(r, v) }
 func (p *ACLPermission) XMLAttributes(v visit)  { visitStrings(p, v) }
 func (a *Alert) XMLAttributes(v visit)          { visitStrings(a, v) }
 func (r *AlertRecipient) XMLAttributes(v visit) { visitStrings(r, v) }

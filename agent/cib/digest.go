@@ -3,15 +3,13 @@ package cib
 import (
 	"crypto/md5"
 	"encoding/hex"
-	"maps"
-	"slices"
 	"strings"
 )
 
 // ParametersDigest is the fingerprint of parameters that is kept with the result of an operation (OpRecord.OpDigest): MD5
 // over a small XML element, as Pacemaker makes it.
 func ParametersDigest(params map[string]string) string {
-	names := slices.Sorted(maps.Keys(params))
+	names := sortedKeys(params)
 	var b strings.Builder
 	b.WriteString(" <parameters")
 	for _, k := range names {

@@ -87,10 +87,10 @@ func (c *Configuration) WithNodeUtilization(node, name string, value *string) (*
 }
 
 func (c *Configuration) nodeIndex(name string) (int, error) {
-	if at := slices.Index(c.nodeNames(), name); at >= 0 {
+	if at := slices.Index(c.NodeNames(), name); at >= 0 {
 		return at, nil
 	}
-	return 0, fmt.Errorf("there is no node %q%s", name, didYouMean(name, c.nodeNames()))
+	return 0, fmt.Errorf("there is no node %q%s", name, didYouMean(name, c.NodeNames()))
 }
 
 func withPair(sets []NVSet, id, name string, value *string, ids idSource) ([]NVSet, error) {
@@ -118,7 +118,7 @@ func (c *Configuration) changeResource(id string, change func(*Resource) error) 
 		out.Templates, found = replaceResource(c.Templates, id, copied)
 	}
 	if !found {
-		return nil, fmt.Errorf("there is no resource %q%s", id, didYouMean(id, c.resourceIDs()))
+		return nil, fmt.Errorf("there is no resource %q%s", id, didYouMean(id, c.ResourceIDs()))
 	}
 	return &out, failed
 }

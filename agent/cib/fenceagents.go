@@ -1,8 +1,6 @@
 package cib
 
 import (
-	"maps"
-	"slices"
 	"strings"
 )
 
@@ -71,7 +69,7 @@ func (c *CIB) FenceAgentFacts() map[string]string {
 // FenceAgentsText returns the value of FenceAgentsAttribute for these facts.
 func FenceAgentsText(facts map[string]string) string {
 	var words []string
-	for _, agent := range slices.Sorted(maps.Keys(facts)) {
+	for _, agent := range sortedKeys(facts) {
 		fact, switching, switches := strings.Cut(facts[agent], "/")
 		how, scope, scoped := strings.Cut(fact, " ")
 		if words = append(words, agent+"="+how); scoped {

@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,10 +51,7 @@ func FitID(text string) string {
 			b.WriteByte('_')
 		}
 	}
-	if b.Len() == 0 {
-		return "_"
-	}
-	return b.String()
+	return cmp.Or(b.String(), "_")
 }
 
 // ValidID tells whether the text can be an ID of a document.
@@ -101,11 +99,11 @@ func (c *Configuration) ids() []namedID {
 		l.constraint(k)
 	}
 	l.at = ""
-	for i := range c.Topology {
-		l.add("fencing-level", c.Topology[i].ID)
+	for _, level := range c.Topology {
+		l.add("fencing-level", level.ID)
 	}
-	for i := range c.Tags {
-		l.add("tag", c.Tags[i].ID)
+	for _, t := range c.Tags {
+		l.add("tag", t.ID)
 	}
 	for _, t := range c.ACLs.Groups {
 		l.add("acl_group", t.ID)
@@ -144,11 +142,11 @@ func (l *idLister) owner(sort, id string) {
 }
 
 func (l *idLister) sets(sort string, sets []NVSet) {
-	for i := range sets {
-		l.add(sort, sets[i].ID)
-		l.rule(sets[i].Rule)
-		for j := range sets[i].Pairs {
-			l.add("nvpair", sets[i].Pairs[j].ID)
+	for _, s := range sets {
+		l.add(sort, s.ID)
+		l.rule(s.Rule)
+		for _, p := range s.Pairs {
+			l.add("nvpair", p.ID)
 		}
 	}
 }
@@ -181,14 +179,12 @@ func (l *idLister) rule(r *Rule) {
 
 func (l *idLister) resource(r *Resource) {
 	l.owner(string(r.Kind), r.ID)
-	l.sets("meta_attributes", r.Meta)
-	l.sets("instance_attributes", r.Params)
+	l.attributes(r.Meta, r.Params)
 	l.sets("utilization", r.Utilization)
 	l.add("operations", r.Operations.ID)
 	for _, op := range r.Operations.Ops {
 		l.add("op", op.ID)
-		l.sets("meta_attributes", op.Meta)
-		l.sets("instance_attributes", op.Params)
+		l.attributes(op.Meta, op.Params)
 	}
 	if b := r.Bundle; b != nil {
 		if b.Network != nil {
@@ -254,18 +250,15 @@ func (c *Constraint) Rules() []*Rule {
 
 func (l *idLister) alert(a *Alert) {
 	l.owner("alert", a.ID)
-	l.sets("meta_attributes", a.Meta)
-	l.sets("instance_attributes", a.Params)
+	l.attributes(a.Meta, a.Params)
 	if a.Select != nil {
 		for _, attribute := range a.Select.Attributes {
 			l.add("attribute", attribute.Name)
 		}
 	}
-	for i := range a.Recipients {
-		r := &a.Recipients[i]
+	for _, r := range a.Recipients {
 		l.add("recipient", r.ID)
-		l.sets("meta_attributes", r.Meta)
-		l.sets("instance_attributes", r.Params)
+		l.attributes(r.Meta, r.Params)
 	}
 }
 
@@ -273,4 +266,9 @@ func (l *idLister) alert(a *Alert) {
 func BaseID(instance string) string {
 	id, _, _ := strings.Cut(instance, ":")
 	return id
+}
+
+func (l *idLister) attributes(meta, params []NVSet) {
+	l.sets("meta_attributes", meta)
+	l.sets("instance_attributes", params)
 }

@@ -55,11 +55,10 @@ func NewIndex(c *Configuration) *Index {
 	for i := range c.Tags {
 		first(x.Tags, c.Tags[i].ID, &c.Tags[i])
 	}
-	for i := range c.Alerts {
-		a := &c.Alerts[i]
+	for _, a := range c.Alerts {
 		x.sets(a.Meta, a.Params)
-		for j := range a.Recipients {
-			x.sets(a.Recipients[j].Meta, a.Recipients[j].Params)
+		for _, r := range a.Recipients {
+			x.sets(r.Meta, r.Params)
 		}
 	}
 	return x

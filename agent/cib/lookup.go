@@ -2,8 +2,8 @@ package cib
 
 import (
 	"iter"
+	"maps"
 	"slices"
-	"sort"
 )
 
 // Resource returns the resource or template of that ID at any depth, or nil.
@@ -153,7 +153,7 @@ func setOrder(sets []NVSet) []int {
 			rank[i], _ = ParseScore(sets[i].Score) // a bad score counts as 0; Validate reports it
 		}
 	}
-	sort.SliceStable(order, func(a, b int) bool { return rank[order[a]] > rank[order[b]] })
+	slices.SortStableFunc(order, func(a, b int) int { return rank[b] - rank[a] })
 	return order
 }
 
@@ -252,4 +252,18 @@ func (c *Configuration) Tickets() (names []string) {
 		}
 	}
 	return names
+}
+
+func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }
+
+// Transient returns the first value of a transient attribute. The state may be nil.
+func (st *NodeState) Transient(name string) (value string, ok bool) {
+	if st != nil {
+		for i := range st.Attributes {
+			if value, ok := st.Attributes[i].Get(name); ok {
+				return value, true
+			}
+		}
+	}
+	return "", false
 }

@@ -1,5 +1,7 @@
 package cib
 
+import "slices"
+
 // optionAliases lists the names of options that have had several, newest first.
 var optionAliases = [][]string{
 	{"fencing-enabled", "stonith-enabled", "stonith_enabled"},
@@ -28,10 +30,8 @@ var optionAliases = [][]string{
 // OptionNames returns all names of a cluster option, the newest first; of an unknown option, its one name.
 func OptionNames(name string) []string {
 	for _, names := range optionAliases {
-		for _, n := range names {
-			if n == name {
-				return names
-			}
+		if slices.Contains(names, name) {
+			return names
 		}
 	}
 	return []string{name}

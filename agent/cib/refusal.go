@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 )
@@ -46,7 +47,7 @@ func (r *OpRecord) SetRefusals(list []Refusal) {
 	list = list[:min(len(list), refusalsMax)]
 	words := make([]string, len(list))
 	for i, x := range list {
-		words[i] = strconv.Itoa(x.Count) + "@" + strconv.FormatInt(x.At, 10) + "@" + x.Node
+		words[i] = fmt.Sprintf("%d@%d@%s", x.Count, x.At, x.Node)
 	}
 	r.Extra = append(r.Extra, Attr{Name: RefusalsAttribute, Value: strings.Join(words, " ")})
 }

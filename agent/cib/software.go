@@ -59,10 +59,6 @@ func ParseSoftware(text string) Software {
 
 // Software returns what the node last reported.
 func (st *NodeState) Software() Software {
-	for _, set := range st.Attributes {
-		if text, ok := set.Get(SoftwareAttribute); ok {
-			return ParseSoftware(text)
-		}
-	}
-	return Software{}
+	text, _ := st.Transient(SoftwareAttribute)
+	return ParseSoftware(text)
 }

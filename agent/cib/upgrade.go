@@ -3,7 +3,6 @@ package cib
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -122,7 +121,7 @@ func (r *Resource) upgradeRequires(c *Configuration) []string {
 			op.Requires = ""
 		}
 	}
-	at := slices.IndexFunc(r.Operations.Ops, func(op *Op) bool { return op.Name == "start" && op.Requires != "" })
+	at := slices.IndexFunc(r.Operations.Ops, func(op *Op) bool { return op.Requires != "" })
 	if at < 0 {
 		return nil
 	}
@@ -130,10 +129,8 @@ func (r *Resource) upgradeRequires(c *Configuration) []string {
 	value := op.Requires
 	op.Requires = ""
 	if home, _ := homeOf(r.Meta, []string{"requires"}); home >= 0 {
-		return []string{fmt.Sprintf("%s %s: requires=%s on its start operation was dropped: its requires meta attribute takes precedence",
-			r.Kind, strconv.Quote(r.ID), value)}
+		return []string{fmt.Sprintf("%s %q: requires=%s on its start operation was dropped: its requires meta attribute takes precedence", r.Kind, r.ID, value)}
 	}
 	r.Meta = setPair(r.Meta, []string{"requires"}, value, r.ID+"-meta_attributes", c.idSource())
-	return []string{fmt.Sprintf("%s %s: requires=%s on its start operation was converted to a meta attribute",
-		r.Kind, strconv.Quote(r.ID), value)}
+	return []string{fmt.Sprintf("%s %q: requires=%s on its start operation was converted to a meta attribute", r.Kind, r.ID, value)}
 }

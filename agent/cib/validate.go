@@ -3,7 +3,6 @@ package cib
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -114,7 +113,7 @@ func (j *judge) required(attribute, value, message string) {
 func lookup[T any](j *judge, attribute, sort, id string, objects map[string]T) (T, bool) {
 	target, found := objects[id]
 	if !found {
-		j.error(attribute, "there is no %s %q%s", sort, id, didYouMean(id, slices.Sorted(maps.Keys(objects))))
+		j.error(attribute, "there is no %s %q%s", sort, id, didYouMean(id, sortedKeys(objects)))
 	}
 	return target, found
 }

@@ -62,11 +62,14 @@ func hasPair(sets []NVSet, name, value string) bool {
 
 func (j *judge) alertParams(path, where string, sets []NVSet) {
 	known, native := alertParams[path]
-	for i := range sets {
-		for _, p := range sets[i].Pairs {
-			if native && p.IDRef == "" && !slices.Contains(known, p.Name) {
+	for _, s := range sets {
+		for _, p := range s.Pairs {
+			if !native || p.IDRef != "" {
+				continue
+			}
+			if !slices.Contains(known, p.Name) {
 				j.warn(where+p.Name, "%s has no such attribute, only %s%s", path, strings.Join(known, ", "), didYouMean(p.Name, known))
-			} else if values := alertValues[p.Name]; native && values != nil && p.IDRef == "" && !slices.Contains(values, p.Value) {
+			} else if values := alertValues[p.Name]; values != nil && !slices.Contains(values, p.Value) {
 				j.warn(where+p.Name, "%q is not one of %s%s", p.Value, strings.Join(values, ", "), didYouMean(p.Value, values))
 			}
 		}
@@ -79,8 +82,7 @@ func isWebURL(text string) bool {
 }
 
 func (j *judge) alerts() {
-	for i := range j.c.Alerts {
-		a := &j.c.Alerts[i]
+	for _, a := range j.c.Alerts {
 		j.on("alert", a.ID)
 		j.required("id", a.ID, "the alert has no ID")
 		if a.Path == "" {
@@ -93,8 +95,7 @@ func (j *judge) alerts() {
 		j.freeSets("meta ", a.Meta)
 		j.freeSets("params ", a.Params)
 		j.alertParams(a.Path, "params ", a.Params)
-		for k := range a.Recipients {
-			r := &a.Recipients[k]
+		for _, r := range a.Recipients {
 			j.alertParams(a.Path, "recipient params ", r.Params)
 			if r.Value == "" {
 				j.error("recipient "+r.ID, "the recipient has no value")

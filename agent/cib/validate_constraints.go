@@ -3,7 +3,6 @@ package cib
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,9 +13,7 @@ import (
 
 func (j *judge) constraint(k *Constraint) {
 	j.on(string(k.Kind())+" constraint", k.ID())
-	if k.ID() == "" {
-		j.error("id", "the constraint has no ID")
-	}
+	j.required("id", k.ID(), "the constraint has no ID")
 	switch {
 	case k.Location != nil:
 		j.location(k.Location)
@@ -38,7 +35,7 @@ func (j *judge) ref(attribute, id string) {
 	if id == "" || j.index.Resources[id] != nil || j.index.Templates[id] != nil || j.index.Tags[id] != nil || j.full() {
 		return
 	}
-	known := append(append(slices.Sorted(maps.Keys(j.index.Resources)), slices.Sorted(maps.Keys(j.index.Templates))...), slices.Sorted(maps.Keys(j.index.Tags))...)
+	known := slices.Concat(sortedKeys(j.index.Resources), sortedKeys(j.index.Templates), sortedKeys(j.index.Tags))
 	j.error(attribute, "there is no resource, template or tag %q%s", id, didYouMean(id, known))
 }
 
@@ -71,7 +68,7 @@ func (j *judge) node(attribute, name string) {
 	if name == "" || len(j.c.Nodes) == 0 || j.index.Nodes[name] != nil || j.index.Resources[name] != nil || j.full() || j.isGuest(name) {
 		return
 	}
-	j.warn(attribute, "unknown node %q%s", name, didYouMean(name, j.c.nodeNames()))
+	j.warn(attribute, "unknown node %q%s", name, didYouMean(name, j.c.NodeNames()))
 }
 
 func (j *judge) isGuest(name string) bool {
@@ -132,7 +129,7 @@ func (j *judge) order(o *Order) {
 		j.error("score", "it has both kind and score")
 	}
 	j.pair("first", o.First, "then", o.Then, len(o.Sets))
-	if o.First != "" && o.First == o.Then && strings.EqualFold(cmp.Or(o.FirstAction, "start"), cmp.Or(o.ThenAction, cmp.Or(o.FirstAction, "start"))) {
+	if o.First != "" && o.First == o.Then && strings.EqualFold(cmp.Or(o.FirstAction, "start"), cmp.Or(o.ThenAction, o.FirstAction, "start")) {
 		j.error("then", "it relates %q to itself", o.First)
 	}
 }
@@ -174,8 +171,7 @@ func (j *judge) resourceSet(where string, s *ResourceSet) {
 
 func (j *judge) topology() {
 	seen := map[string]bool{}
-	for i := range j.c.Topology {
-		l := &j.c.Topology[i]
+	for _, l := range j.c.Topology {
 		j.on("fencing level", l.ID)
 		if !exactlyOne(l.Target != "", l.TargetPattern != "", l.TargetAttribute != "") {
 			j.error("target", "exactly one of target, target-pattern and target-attribute is required")
@@ -220,7 +216,7 @@ func (j *judge) tags() {
 		}
 		for _, id := range t.Refs {
 			if !known[id] {
-				j.error("", "there is no object %q%s", id, didYouMean(id, slices.Sorted(maps.Keys(j.index.Resources))))
+				j.error("", "there is no object %q%s", id, didYouMean(id, sortedKeys(j.index.Resources)))
 			}
 		}
 	}

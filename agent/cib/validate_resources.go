@@ -3,7 +3,6 @@ package cib
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,7 +87,7 @@ func (j *judge) agent(r *Resource) {
 func (j *judge) operations(r *Resource) {
 	o := &r.Operations
 	if o.IDRef != "" && j.index.Operations[o.IDRef] == nil {
-		j.error("operations id-ref", "there are no operations %q%s", o.IDRef, didYouMean(o.IDRef, slices.Sorted(maps.Keys(j.index.Operations))))
+		j.error("operations id-ref", "there are no operations %q%s", o.IDRef, didYouMean(o.IDRef, sortedKeys(j.index.Operations)))
 	}
 	seen := map[string]bool{}
 	for _, op := range o.Ops {
@@ -104,12 +103,12 @@ func (j *judge) operations(r *Resource) {
 		if op.Interval != "" && op.Interval != "0" {
 			where += " interval=" + op.Interval
 		}
-		for _, a := range []struct{ name, value string }{
+		for _, a := range []Attr{
 			{"interval", op.Interval}, {"timeout", op.Timeout}, {"start-delay", op.StartDelay}, {"role", op.Role}, {"on-fail", op.OnFail},
 			{"requires", op.Requires}, {"enabled", op.Enabled}, {"record-pending", op.RecordPending},
 		} {
-			known, _ := Find(operationAttributes, a.name)
-			j.value(where+": "+a.name, a.value, known)
+			known, _ := Find(operationAttributes, a.Name)
+			j.value(where+": "+a.Name, a.Value, known)
 		}
 		for _, a := range op.Extra {
 			j.warn(where+": "+a.Name, "unknown operation attribute%s", didYouMean(a.Name, Names(operationAttributes)))
@@ -140,9 +139,7 @@ func (j *judge) bundle(r *Resource) {
 	if len(r.Children) > 1 {
 		j.error("", "the bundle contains %d resources: at most one primitive is allowed", len(r.Children))
 	}
-	if attrValue(b.Options, "image") == "" {
-		j.error(b.Runtime+" image", "the container has no image")
-	}
+	j.required(b.Runtime+" image", attrValue(b.Options, "image"), "the container has no image")
 	for _, count := range []struct{ name, least string }{{"replicas", "1"}, {"replicas-per-host", "1"}, {"promoted-max", "0"}, {"masters", "0"}} {
 		j.value(b.Runtime+" "+count.name, attrValue(b.Options, count.name), Known{Type: TypeInteger, Min: count.least, Max: strconv.Itoa(InstancesMax)})
 	}

@@ -31,17 +31,15 @@ func ParseScore(text string) (int, error) {
 
 // leadingInteger returns the integer that the text begins with, sign included, or "".
 func leadingInteger(t string) string {
-	digits := 0
-	for i := range len(t) {
-		if t[i] < '0' || t[i] > '9' {
-			if i == 0 && (t[i] == '+' || t[i] == '-') {
-				continue
-			}
-			break
-		}
-		digits = i + 1
+	digits := t
+	if strings.HasPrefix(t, "+") || strings.HasPrefix(t, "-") {
+		digits = t[1:]
 	}
-	return t[:digits]
+	rest := strings.TrimLeft(digits, "0123456789")
+	if rest == digits {
+		return ""
+	}
+	return strings.TrimSuffix(t, rest)
 }
 
 // FormatScore is the inverse of ParseScore.

@@ -110,9 +110,9 @@ func DecodeObjects(text string) (*cib.Configuration, []Warning, error) {
 		case e.Tag == "configuration":
 			d.configuration(e, c)
 		case e.Tag == "cib":
-			return nil, nil, &DocumentError{d.line(e), d.path(e), "expected a single object, but got a whole document"}
+			return nil, nil, d.errorAt(e, "expected a single object, but got a whole document")
 		case !d.section(e, c) && !d.object(e, c):
-			return nil, nil, &DocumentError{d.line(e), d.path(e), "not a known configuration object"}
+			return nil, nil, d.errorAt(e, "not a known configuration object")
 		}
 	}
 	if d.err != nil {
@@ -140,7 +140,7 @@ func parse(document string) (*decoder, *etree.Element, error) {
 	}
 	text, err := encoding.Decode([]byte(document))
 	if err != nil {
-		if wrong := (*encoding.Error)(nil); errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*encoding.Error](err); ok {
 			return nil, nil, &DocumentError{wrong.Line, "", fmt.Sprintf("column %d: %s; %s", wrong.Column, wrong.Message, wrong.Hint)}
 		}
 		return nil, nil, &DocumentError{0, "", err.Error()}
@@ -200,7 +200,7 @@ func scan(text []byte) ([]int, error) {
 			break
 		}
 		if err != nil {
-			if syntax := (*xml.SyntaxError)(nil); errors.As(err, &syntax) {
+			if syntax, ok := errors.AsType[*xml.SyntaxError](err); ok {
 				return nil, &DocumentError{syntax.Line, strings.Join(open, "/"), syntax.Msg}
 			}
 			return nil, &DocumentError{line(), strings.Join(open, "/"), err.Error()}
@@ -266,11 +266,8 @@ func (d *decoder) warn(e *etree.Element, format string, args ...any) {
 	}
 }
 
-// fail records the first error.
-func (d *decoder) fail(e *etree.Element, format string, args ...any) {
-	if d.err == nil {
-		d.err = &DocumentError{d.line(e), d.path(e), fmt.Sprintf(format, args...)}
-	}
+func (d *decoder) errorAt(e *etree.Element, message string) *DocumentError {
+	return &DocumentError{d.line(e), d.path(e), message}
 }
 
 // visit is called for each attribute of an object's element, with the field that holds it.
@@ -363,8 +360,8 @@ func (d *decoder) number64(e *etree.Element, name string) int64 {
 		return 0
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		d.fail(e, "attribute %s=%q is not an integer", name, text)
+	if err != nil && d.err == nil {
+		d.err = d.errorAt(e, fmt.Sprintf("attribute %s=%q is not an integer", name, text))
 	}
 	return n
 }

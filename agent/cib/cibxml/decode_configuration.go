@@ -179,12 +179,12 @@ func (d *decoder) dateExpr(e *etree.Element) *cib.DateExpr {
 func (d *decoder) node(e *etree.Element) *cib.Node {
 	n := &cib.Node{Comment: commentOf(e)}
 	d.attrs(e, n.XMLAttributes, nil)
-	d.nvsets(e, map[string]*[]cib.NVSet{"instance_attributes": &n.Attributes, "utilization": &n.Utilization})
+	d.nvsets(e, setsByTag{"instance_attributes": &n.Attributes, "utilization": &n.Utilization})
 	return n
 }
 
 // nvsets reads what holds nothing but sets, each kind into its list.
-func (d *decoder) nvsets(e *etree.Element, lists map[string]*[]cib.NVSet) {
+func (d *decoder) nvsets(e *etree.Element, lists setsByTag) {
 	for _, child := range e.ChildElements() {
 		if list := lists[child.Tag]; list != nil {
 			*list = append(*list, d.nvset(child))
@@ -232,7 +232,7 @@ func (d *decoder) operations(e *etree.Element, o *cib.Operations) {
 	for child := range d.children(e, "op") {
 		op := &cib.Op{}
 		d.attrs(child, op.XMLAttributes, &op.Extra)
-		d.nvsets(child, map[string]*[]cib.NVSet{"meta_attributes": &op.Meta, "instance_attributes": &op.Params})
+		d.nvsets(child, setsByTag{"meta_attributes": &op.Meta, "instance_attributes": &op.Params})
 		o.Ops = append(o.Ops, op)
 	}
 }
@@ -329,14 +329,14 @@ func (d *decoder) refs(e *etree.Element, tag string) []string {
 
 func (d *decoder) aclTarget(e *etree.Element) cib.ACLTarget {
 	t := cib.ACLTarget{Comment: commentOf(e)}
-	d.attrs(e, func(v visit) { v("id", &t.ID); v("name", &t.Name) }, nil)
+	d.attrs(e, t.XMLAttributes, nil)
 	t.Roles = d.refs(e, "role")
 	return t
 }
 
 func (d *decoder) aclRole(e *etree.Element) cib.ACLRole {
 	r := cib.ACLRole{Comment: commentOf(e)}
-	d.attrs(e, func(v visit) { v("id", &r.ID); v("description", &r.Description) }, nil)
+	d.attrs(e, r.XMLAttributes, nil)
 	for _, child := range e.ChildElements() {
 		if p, ok := d.aclPermission(child); ok {
 			r.Permissions = append(r.Permissions, p)
@@ -420,7 +420,7 @@ func (d *decoder) alert(e *etree.Element) cib.Alert {
 func (d *decoder) recipient(e *etree.Element) cib.AlertRecipient {
 	var r cib.AlertRecipient
 	d.attrs(e, r.XMLAttributes, nil)
-	d.nvsets(e, map[string]*[]cib.NVSet{"meta_attributes": &r.Meta, "instance_attributes": &r.Params})
+	d.nvsets(e, setsByTag{"meta_attributes": &r.Meta, "instance_attributes": &r.Params})
 	return r
 }
 
@@ -459,3 +459,6 @@ func childTags(e *etree.Element) []string {
 	}
 	return tags
 }
+
+// setsByTag tells where the sets below an element belong.
+type setsByTag map[string]*[]cib.NVSet

@@ -43,7 +43,7 @@ func (d *decoder) nodeState(e *etree.Element) *cib.NodeState {
 			}
 		case "transient_attributes":
 			d.attrs(child, none, nil, "id")
-			d.nvsets(child, map[string]*[]cib.NVSet{"instance_attributes": &n.Attributes, "utilization": &n.Utilization})
+			d.nvsets(child, setsByTag{"instance_attributes": &n.Attributes, "utilization": &n.Utilization})
 		default:
 			d.unknown(child)
 		}

@@ -18,8 +18,7 @@ import (
 // character, text that is not UTF-8) is an error that names it; nothing is written then.
 func Encode(w io.Writer, c *cib.CIB) error {
 	x := &encoder{}
-	root := x.cib(c)
-	return x.write(w, root)
+	return x.write(w, x.cib(c))
 }
 
 // SchemaName names the schema of what Export writes, where the CIB names none itself.
@@ -47,8 +46,7 @@ func Exported(c *cib.CIB) *cib.CIB {
 // EncodeConfiguration writes the configuration alone, with <configuration> as the root.
 func EncodeConfiguration(w io.Writer, c *cib.Configuration) error {
 	x := &encoder{}
-	root := x.configuration(c)
-	return x.write(w, root)
+	return x.write(w, x.configuration(c))
 }
 
 // EncodeObjects writes the objects of the configuration without their sections, one element per object, each on one line.

@@ -184,8 +184,8 @@ func (x *encoder) lifetime(e *etree.Element, rules []*cib.Rule) {
 }
 
 func (x *encoder) resourceSets(e *etree.Element, sets []cib.ResourceSet) {
-	for i := range sets {
-		x.refs(x.child(e, "resource_set", sets[i].XMLAttributes, nil), "resource_ref", sets[i].Resources)
+	for _, s := range sets {
+		x.refs(x.child(e, "resource_set", s.XMLAttributes, nil), "resource_ref", s.Resources)
 	}
 }
 
@@ -198,7 +198,7 @@ func (x *encoder) refs(e *etree.Element, tag string, ids []string) {
 func (x *encoder) acls(root *etree.Element, a *cib.ACLs) {
 	targets := func(tag string, targets []cib.ACLTarget) {
 		for _, t := range targets {
-			e := x.child(container(root, "acls"), tag, func(v visit) { v("id", &t.ID); v("name", &t.Name) }, nil)
+			e := x.child(container(root, "acls"), tag, t.XMLAttributes, nil)
 			x.comment(e, t.Comment)
 			x.refs(e, "role", t.Roles)
 		}
@@ -206,10 +206,10 @@ func (x *encoder) acls(root *etree.Element, a *cib.ACLs) {
 	targets("acl_target", a.Targets)
 	targets("acl_group", a.Groups)
 	for _, r := range a.Roles {
-		e := x.child(container(root, "acls"), "acl_role", func(v visit) { v("id", &r.ID); v("description", &r.Description) }, nil)
+		e := x.child(container(root, "acls"), "acl_role", r.XMLAttributes, nil)
 		x.comment(e, r.Comment)
-		for j := range r.Permissions {
-			x.child(e, "acl_permission", r.Permissions[j].XMLAttributes, nil)
+		for _, p := range r.Permissions {
+			x.child(e, "acl_permission", p.XMLAttributes, nil)
 		}
 	}
 }

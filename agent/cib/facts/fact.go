@@ -30,14 +30,8 @@ func flag(name string) Fact[bool] {
 }
 
 func (f Fact[T]) stored(st *cib.NodeState) string {
-	if st != nil {
-		for i := range st.Attributes {
-			if text, ok := st.Attributes[i].Get(f.Name); ok {
-				return text
-			}
-		}
-	}
-	return ""
+	text, _ := st.Transient(f.Name)
+	return text
 }
 
 // Has reports whether a node has the fact. Here and below, st may be nil.

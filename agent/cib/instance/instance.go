@@ -213,16 +213,16 @@ func (f Facts) Uninstalled() bool {
 func (f Facts) Carry(next *cib.OpRecord) {
 	switch {
 	case next.Operation == "monitor" && next.RC == "5" && f.WasStopped() && (f.Uninstalled() || f.Last.RC != "5" && f.Last.LastRun != ""):
-		next.Extra = append(slices.Clip(next.Extra), stoppedNote)
+		addNote(next, stoppedNote)
 	case StateAfter(next) != Failed:
 	case next.Operation != "start" && MayBePromoted(f.Latest()):
-		next.Extra = append(slices.Clip(next.Extra), promotedNote)
+		addNote(next, promotedNote)
 	case next.Operation == "monitor" && next.RC != "9" && f.WasStopped(),
 		(next.RC == "2" || next.RC == "5") && (next.Operation == "start" && f.State == Stopped || IsInconclusive(f.Last)):
-		next.Extra = append(slices.Clip(next.Extra), stoppedNote)
+		addNote(next, stoppedNote)
 	}
 	if f.Recovered && !NotesRecovery(next, f.Failure) {
-		next.Extra = append(slices.Clip(next.Extra), cib.Attr{Name: recoveredAttribute, Value: f.Failure.CallID})
+		addNote(next, cib.Attr{Name: recoveredAttribute, Value: f.Failure.CallID})
 	}
 }
 
@@ -255,7 +255,7 @@ func (f Facts) Hold(next *cib.OpRecord) {
 		held = max(held, Started)
 	}
 	if held != Unknown && held != StateAfter(next) && !f.Released {
-		next.Extra = append(slices.Clip(next.Extra), heldNote(held))
+		addNote(next, heldNote(held))
 	}
 }
 
@@ -284,3 +284,6 @@ func Transition(op *cib.OpRecord) []int {
 	number, _ := strconv.Atoi(parts[1])
 	return []int{term, number}
 }
+
+// addNote leaves the list that the record may share with others as it is.
+func addNote(op *cib.OpRecord, note cib.Attr) { op.Extra = append(slices.Clip(op.Extra), note) }

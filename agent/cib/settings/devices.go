@@ -25,11 +25,11 @@ func isWatchdogAgent(agent string) bool { return agent == WatchdogDevice || agen
 // DeviceIDs returns the IDs of all configured fence devices in document order, including stopped ones but not the watchdog.
 func DeviceIDs(c *cib.Configuration) []string {
 	s, out := Of(c), []string{}
-	s.Primitives(func(r *cib.Resource, _ []*cib.Resource) {
+	for _, r := range c.Primitives() {
 		if a := s.Agent(r); a.Class == "stonith" && !isWatchdogAgent(a.Type) {
 			out = append(out, r.ID)
 		}
-	})
+	}
 	return out
 }
 

@@ -63,7 +63,7 @@ func RemoteNodes(c *cib.CIB) []RemoteNode {
 		if _, configured := at[st.Uname]; configured {
 			continue
 		}
-		if r, was := s.formerRemote(st); was {
+		if r, was := formerRemote(st); was {
 			add(r)
 		}
 	}
@@ -86,7 +86,7 @@ func RemoteNodeByName(c *cib.CIB, name string) (RemoteNode, bool) {
 }
 
 // formerRemote recovers a remote node from its transient attributes.
-func (s *Settings) formerRemote(st *cib.NodeState) (RemoteNode, bool) {
+func formerRemote(st *cib.NodeState) (RemoteNode, bool) {
 	r := RemoteNode{Name: st.Uname, Former: true, Address: facts.Address.Of(st)}
 	if id := facts.Container.Of(st); id != "" {
 		r.Guest = &Guest{Container: id}

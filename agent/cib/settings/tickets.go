@@ -169,8 +169,10 @@ func (h TicketDependency) Covers(instance, role string) bool {
 
 // Ticket returns the state of a ticket; an empty one if the status has none.
 func Ticket(c *cib.CIB, id string) *cib.TicketState {
-	if at := slices.IndexFunc(c.Status.Tickets, func(t *cib.TicketState) bool { return t.ID == id }); at >= 0 {
-		return c.Status.Tickets[at]
+	for _, t := range c.Status.Tickets {
+		if t.ID == id {
+			return t
+		}
 	}
 	return &cib.TicketState{ID: id}
 }

@@ -136,17 +136,19 @@ func Hazards(c *cib.CIB, nodes []Vitals) []Hazard {
 
 // AddressOwner returns the first primitive that adds and removes an IP address; empty if there is none.
 func (s *Settings) AddressOwner(ip netip.Addr) (id string) {
-	s.Primitives(func(r *cib.Resource, _ []*cib.Resource) {
+	for _, r := range s.c.Primitives() {
 		a := s.Agent(r)
 		name := addressParameters[a.Provider+":"+a.Type]
-		if id != "" || name == "" || leavesAddress(a, s.Params(r)["manage_ip"]) {
-			return
+		if name == "" || leavesAddress(a, s.Params(r)["manage_ip"]) {
+			continue
 		}
-		if slices.ContainsFunc(s.possibleValues(r, name), func(value string) bool { return addressIn(value) == ip.Unmap() }) {
-			id = r.ID
+		for _, value := range s.possibleValues(r, name) {
+			if addressIn(value) == ip.Unmap() {
+				return r.ID
+			}
 		}
-	})
-	return id
+	}
+	return ""
 }
 
 // possibleValues lists what a parameter of a primitive is without rules, and then under each rule.

@@ -79,15 +79,15 @@ func WatchdogObstacle(c *cib.CIB, node string, voters int) string {
 
 // watchdogFor says whether the watchdog of a node counts: it does unless a device for it is configured that lists other nodes only.
 func watchdogFor(c *cib.CIB, node string) bool {
-	s, counts := Of(&c.Configuration), true
-	s.Primitives(func(r *cib.Resource, _ []*cib.Resource) {
+	s := Of(&c.Configuration)
+	for _, r := range c.Primitives() {
 		if a := s.Agent(r); a.Class != "stonith" || !isWatchdogAgent(a.Type) {
-			return
+			continue
 		}
 		list := fencing.HostList(fencing.Device{Params: s.Params(r)})
 		if len(list) > 0 && !containsNode(list, node) {
-			counts = false
+			return false
 		}
-	})
-	return counts
+	}
+	return true
 }
