@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -120,7 +121,7 @@ func (d *disk) empty(term uint64) error {
 	return d.change(func(tx *bbolt.Tx, next *tail, debt *position) error {
 		*next, *debt = tail{}, position{}
 		return errors.Join(
-			dropRange(tx.Bucket(bucketLog), 0, ^uint64(0)), tx.Bucket(bucketMeta).Delete(keyGhost),
+			dropRange(tx.Bucket(bucketLog), 0, math.MaxUint64), tx.Bucket(bucketMeta).Delete(keyGhost),
 			putSealed(tx, bucketStable, []byte(keyTerm), encodeWords(term)),
 		)
 	})

@@ -58,8 +58,7 @@ func mapHistory(c *cib.CIB, convert func(cib.FenceEvent) cib.FenceEvent) *cib.CI
 	out.Status.Fencing = slices.Clone(c.Status.Fencing)
 	for i, e := range out.Status.Fencing {
 		if e != nil {
-			converted := convert(*e)
-			out.Status.Fencing[i] = &converted
+			out.Status.Fencing[i] = new(convert(*e))
 		}
 	}
 	return &out

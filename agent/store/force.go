@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -99,5 +100,5 @@ func (s *Store) fork(voters []string) (err error) {
 		return err
 	}
 	// Last, so that a node that crashes before it may still not vote freely.
-	return errors.Join(d.remove(bucketMeta, keyGhost), d.settle(position{Term: ^uint64(0)}))
+	return errors.Join(d.remove(bucketMeta, keyGhost), d.settle(position{Term: math.MaxUint64}))
 }

@@ -42,7 +42,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 		return outcome{err: err}
 	}
 	e, err := decodeEntry(l.Data)
-	if v := (*versionError)(nil); errors.As(err, &v) {
+	if v, ok := errors.AsType[*versionError](err); ok {
 		return outcome{err: f.halt(fmt.Errorf("log entry %d: %w", l.Index, v))}
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 		return outcome{err: err}
 	}
 	next, applied, err := f.current.Load().step(f.apply, e, l.Index, l.Term)
-	if p := (*applyPanic)(nil); errors.As(err, &p) {
+	if p, ok := errors.AsType[*applyPanic](err); ok {
 		f.logger.Error("skipping a log entry that caused a panic", "index", l.Index, "cause", p.value)
 	}
 	f.current.Store(next)
@@ -95,7 +95,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 
 func (f *fsm) Restore(r io.ReadCloser) error {
 	s, err := decodeState(r)
-	if v := (*versionError)(nil); errors.As(err, &v) {
+	if v, ok := errors.AsType[*versionError](err); ok {
 		return f.halt(v)
 	}
 	if err != nil {

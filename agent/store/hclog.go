@@ -39,14 +39,12 @@ func (s *sink) repeated(msg string) bool {
 }
 
 func (s *sink) Accept(name string, level hclog.Level, msg string, args ...any) {
-	var to slog.Level
+	to := slog.LevelDebug
 	switch {
 	case level >= hclog.Error:
 		to = slog.LevelWarn
 	case level == hclog.Warn:
 		to = slog.LevelInfo
-	default:
-		to = slog.LevelDebug
 	}
 	if !s.logger.Enabled(context.Background(), to) || to > slog.LevelDebug && s.repeated(msg) {
 		return

@@ -166,10 +166,8 @@ func (t *transport) sendHeartbeat(p *heartbeater) {
 func (t *transport) chooseLink(p *heartbeater, ways []raft.ServerAddress) raft.ServerAddress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at := ways[0]
-	if i := slices.IndexFunc(ways, func(a raft.ServerAddress) bool { return !slices.Contains(p.links, a) }); i > 0 {
-		at = ways[i]
-	}
+	unused := slices.IndexFunc(ways, func(a raft.ServerAddress) bool { return !slices.Contains(p.links, a) })
+	at := ways[max(unused, 0)]
 	p.links = append(p.links, at)
 	return at
 }

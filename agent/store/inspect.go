@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"runtime/debug"
 
 	"github.com/hashicorp/raft"
@@ -76,9 +77,9 @@ func inspect(db *bbolt.DB, covered, lost position, logger *slog.Logger) (*disk, 
 		*next, *debt = cut, owed
 		bucket := tx.Bucket(bucketLog)
 		if cut.last == 0 {
-			return dropRange(bucket, 0, ^uint64(0))
+			return dropRange(bucket, 0, math.MaxUint64)
 		}
-		return errors.Join(dropRange(bucket, 0, cut.first-1), dropRange(bucket, cut.last+1, ^uint64(0)))
+		return errors.Join(dropRange(bucket, 0, cut.first-1), dropRange(bucket, cut.last+1, math.MaxUint64))
 	})
 }
 

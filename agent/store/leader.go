@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,7 +13,7 @@ func (s *Store) follow(r *run) {
 	node := r.raft.Load()
 	var led uint64 // term in which the barrier has passed
 	handed := 0    // attempts to hand leadership over
-	last := Leadership{Term: ^uint64(0)}
+	last := Leadership{Term: math.MaxUint64}
 	for {
 		var retry <-chan time.Time
 		addr, id := node.LeaderWithID()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math"
 	"os"
 	"time"
 )
@@ -29,7 +30,7 @@ const (
 
 	metaLength = 64
 	metaMagic  = 0xED0CDAED
-	metaNoList = ^uint64(0) // in place of the free list's page: it is made anew when the file is opened
+	metaNoList = math.MaxUint64 // in place of the free list's page: it is made anew when the file is opened
 )
 
 // meta is what a meta page says.
@@ -76,11 +77,10 @@ func readMetas(f io.ReaderAt, size uint64) (meta, error) {
 		}
 		sum := fnv.New64a()
 		sum.Write(b[:metaLength-8])
-		word := binary.NativeEndian
-		if word.Uint32(b) != metaMagic || word.Uint64(b[metaLength-8:]) != sum.Sum64() {
+		if native.Uint32(b) != metaMagic || native.Uint64(b[metaLength-8:]) != sum.Sum64() {
 			return meta{}, fmt.Errorf("meta page %d: %w", page, errChecksum)
 		}
-		m := meta{uint64(word.Uint32(b[8:])), word.Uint64(b[16:]), word.Uint64(b[32:]), word.Uint64(b[40:]), word.Uint64(b[48:])}
+		m := meta{uint64(native.Uint32(b[8:])), native.Uint64(b[16:]), native.Uint64(b[32:]), native.Uint64(b[40:]), native.Uint64(b[48:])}
 		if m.pageSize < 512 || m.pages > size/m.pageSize {
 			return meta{}, fmt.Errorf("the file is truncated: %d bytes for %d pages", size, m.pages)
 		}
@@ -147,10 +147,10 @@ func readPage(f io.ReaderAt, m meta, page uint64) ([]byte, error) {
 	if _, err := f.ReadAt(head, int64(page*m.pageSize)); err != nil {
 		return nil, err
 	}
-	if own := binary.NativeEndian.Uint64(head); own != page {
+	if own := native.Uint64(head); own != page {
 		return nil, fmt.Errorf("its header has page number %d", own)
 	}
-	more := uint64(binary.NativeEndian.Uint32(head[12:]))
+	more := uint64(native.Uint32(head[12:]))
 	if more >= m.pages-page {
 		return nil, fmt.Errorf("invalid overflow of %d pages", more)
 	}
@@ -161,7 +161,7 @@ func readPage(f io.ReaderAt, m meta, page uint64) ([]byte, error) {
 
 // pagesBelow returns the pages that a branch or a leaf names.
 func pagesBelow(b []byte) ([]uint64, error) {
-	if binary.NativeEndian.Uint16(b[8:]) == pageBranch {
+	if native.Uint16(b[8:]) == pageBranch {
 		return branchPages(b)
 	}
 	return leafPages(b, true)
@@ -169,27 +169,27 @@ func pagesBelow(b []byte) ([]uint64, error) {
 
 // freePages returns the pages of a free list. One that is in use, too, would be written over.
 func freePages(b []byte) ([]uint64, error) {
-	if kind := binary.NativeEndian.Uint16(b[8:]); kind != pageFreelist {
+	if kind := native.Uint16(b[8:]); kind != pageFreelist {
 		return nil, fmt.Errorf("unexpected page type %#x", kind)
 	}
 	numbers := b[pageHeader:]
-	count := uint64(binary.NativeEndian.Uint16(b[10:]))
+	count := uint64(native.Uint16(b[10:]))
 	if count == freeCounted {
-		count, numbers = binary.NativeEndian.Uint64(numbers), numbers[freeNumber:]
+		count, numbers = native.Uint64(numbers), numbers[freeNumber:]
 	}
 	if count > uint64(len(numbers)/freeNumber) {
 		return nil, fmt.Errorf("invalid entry count %d", count)
 	}
 	var free []uint64
 	for i := range count {
-		free = append(free, binary.NativeEndian.Uint64(numbers[i*freeNumber:]))
+		free = append(free, native.Uint64(numbers[i*freeNumber:]))
 	}
 	return free, nil
 }
 
 // elements returns how many elements a page of the kind has, if they fit into it.
 func elements(b []byte, kind uint16) (int, error) {
-	have, count := binary.NativeEndian.Uint16(b[8:]), int(binary.NativeEndian.Uint16(b[10:]))
+	have, count := native.Uint16(b[8:]), int(native.Uint16(b[10:]))
 	switch {
 	case have != kind:
 		return 0, fmt.Errorf("unexpected page type %#x", have)
@@ -208,7 +208,7 @@ func branchPages(b []byte) ([]uint64, error) {
 	var below []uint64
 	for i := 0; i < count && err == nil; i++ {
 		at := pageHeader + i*pageElement
-		below = append(below, binary.NativeEndian.Uint64(b[at+8:]))
+		below = append(below, native.Uint64(b[at+8:]))
 		_, err = part(b, at, b[at:], b[at+4:])
 	}
 	return below, err
@@ -222,14 +222,14 @@ func leafPages(b []byte, buckets bool) ([]uint64, error) {
 	for i := 0; i < count && err == nil; i++ {
 		at := pageHeader + i*pageElement
 		var value []byte
-		if value, err = part(b, at, b[at+4:], b[at+8:], b[at+12:]); err != nil || binary.NativeEndian.Uint32(b[at:])&elementBucket == 0 {
+		if value, err = part(b, at, b[at+4:], b[at+8:], b[at+12:]); err != nil || native.Uint32(b[at:])&elementBucket == 0 {
 			continue
 		}
 		switch {
 		case !buckets || len(value) < bucketHeader:
 			err = fmt.Errorf("element %d is not a bucket", i)
-		case binary.NativeEndian.Uint64(value) != 0:
-			below = append(below, binary.NativeEndian.Uint64(value))
+		case native.Uint64(value) != 0:
+			below = append(below, native.Uint64(value))
 		case len(value) < bucketHeader+pageHeader:
 			err = fmt.Errorf("the bucket in element %d is too short", i)
 		default:
@@ -244,10 +244,13 @@ func leafPages(b []byte, buckets bool) ([]uint64, error) {
 func part(b []byte, at int, parts ...[]byte) ([]byte, error) {
 	from, to := uint64(at), uint64(at)
 	for _, p := range parts {
-		from, to = to, to+uint64(binary.NativeEndian.Uint32(p))
+		from, to = to, to+uint64(native.Uint32(p))
 	}
 	if to > uint64(len(b)) {
 		return nil, fmt.Errorf("the data at byte %d extends beyond the page", at)
 	}
 	return b[from:to], nil
 }
+
+// native is the byte order of a database's pages.
+var native = binary.NativeEndian

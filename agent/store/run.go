@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -134,10 +135,10 @@ func (s *Store) start() (*run, error) {
 		return nil, err
 	}
 	r.disk.shared = r.stallIsShared
-	if err := r.disk.probe(); err != nil {
-		return nil, errors.Join(err, r.disk.close())
+	if err = r.disk.probe(); err == nil {
+		err = s.preview(r)
 	}
-	if err := s.preview(r); err != nil {
+	if err != nil {
 		return nil, errors.Join(err, r.disk.close())
 	}
 	r.fsm = newFSM(s.cfg.Apply, s.cfg.Logger, s.publish)
@@ -272,7 +273,7 @@ func (r *run) term() uint64 {
 	if node := r.raft.Load(); node != nil {
 		return node.CurrentTerm()
 	}
-	return ^uint64(0)
+	return math.MaxUint64
 }
 
 // debt returns what the node owes still: a snapshot from the leader may have brought it.

@@ -10,18 +10,15 @@ func same(a, b any) bool {
 }
 
 func sameValue(a, b reflect.Value) bool {
-	if a.IsValid() != b.IsValid() || a.IsValid() && a.Type() != b.Type() {
-		return false
+	if !a.IsValid() || !b.IsValid() {
+		return a.IsValid() == b.IsValid()
 	}
-	if !a.IsValid() {
-		return true
+	if a.Type() != b.Type() {
+		return false
 	}
 	switch a.Kind() {
 	case reflect.Pointer:
-		if a.UnsafePointer() == b.UnsafePointer() {
-			return true
-		}
-		return !a.IsNil() && !b.IsNil() && sameValue(a.Elem(), b.Elem())
+		return a.UnsafePointer() == b.UnsafePointer() || sameValue(a.Elem(), b.Elem())
 	case reflect.Slice:
 		if a.Len() != b.Len() {
 			return false
@@ -49,8 +46,7 @@ func sameValue(a, b reflect.Value) bool {
 			return false
 		}
 		for _, k := range a.MapKeys() {
-			v := b.MapIndex(k)
-			if !v.IsValid() || !sameValue(a.MapIndex(k), v) {
+			if !sameValue(a.MapIndex(k), b.MapIndex(k)) {
 				return false
 			}
 		}

@@ -41,34 +41,30 @@ func (d damaged) discard(logger *slog.Logger) error {
 
 // openSnapshots opens the snapshot store, removes what interrupted snapshots left, and returns the position of the newest
 // snapshot that loads, and those newer ones that do not.
-func openSnapshots(cfg *Config) (*raft.FileSnapshotStore, position, damaged, error) {
-	fail := func(err error) (*raft.FileSnapshotStore, position, damaged, error) {
-		return nil, position{}, nil, fmt.Errorf("open snapshots: %w", err)
-	}
+func openSnapshots(cfg *Config) (snaps *raft.FileSnapshotStore, covered position, lost damaged, err error) {
+	defer wrap(&err, "open snapshots")
 	if err := makePrivateDir(cfg.snapshotDir()); err != nil {
-		return fail(err)
+		return nil, covered, nil, err
 	}
 	names, err := os.ReadDir(cfg.snapshotDir())
 	if err != nil {
-		return fail(err)
+		return nil, covered, nil, err
 	}
 	for _, n := range names {
 		if strings.HasSuffix(n.Name(), ".tmp") {
 			if err := os.RemoveAll(filepath.Join(cfg.snapshotDir(), n.Name())); err != nil {
-				return fail(err)
+				return nil, covered, nil, err
 			}
 		}
 	}
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, snapshotsKept, raftLogger(cfg.Logger))
+	snaps, err = raft.NewFileSnapshotStoreWithLogger(cfg.Dir, snapshotsKept, raftLogger(cfg.Logger))
 	if err != nil {
-		return fail(err)
+		return nil, covered, nil, err
 	}
 	listed, err := snaps.List()
 	if err != nil {
-		return fail(err)
+		return nil, covered, nil, err
 	}
-	var covered position
-	var lost damaged
 	known := map[string]bool{}
 	for _, meta := range listed {
 		known[meta.ID] = true

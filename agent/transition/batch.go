@@ -78,10 +78,9 @@ func (m *Machine) handOutBatch(now time.Time, first *Action, slots int) []Order 
 	batch := &Batch{Width: min(slots, len(probes))}
 	out := make([]Order, len(probes))
 	for i, a := range probes {
-		m.state[a.ID], m.flying[a.ID], m.batches[a.ID] = inFlight, a, batch
+		m.batches[a.ID] = batch
 		m.deadline[a.ID] = now.Add(ProbeWindow + a.Budget() + m.limits.Grace)
-		out[i] = Order{Numbers: m.numbers, Action: a, Batch: batch}
-		out[i].Numbers.Action = a.ID
+		out[i] = m.handOut(a)
 	}
 	return out
 }

@@ -46,7 +46,7 @@ func (g *Graph) RealBefore(a *Action) []*Action {
 		}
 	}
 	visit(a)
-	slices.SortFunc(out, func(a, b *Action) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(out, compareIDs)
 	return out
 }
 
@@ -191,3 +191,5 @@ func (a *Action) Label() string {
 	}
 	return strings.Join(append(words, "on", a.Node), " ")
 }
+
+func compareIDs(a, b *Action) int { return cmp.Compare(a.ID, b.ID) }

@@ -104,7 +104,7 @@ func NewGatedMachine(g *Graph, term, revision, number uint64, limits Limits, gat
 			m.next[p] = append(m.next[p], a.ID)
 		}
 	}
-	slices.SortFunc(m.order, func(a, b *Action) int { return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(m.order, func(a, b *Action) int { return cmp.Or(cmp.Compare(b.Priority, a.Priority), compareIDs(a, b)) })
 	if id, ok := m.cycle(); ok {
 		return nil, fmt.Errorf("transition %d: action %d waits for itself", number, id)
 	}
@@ -211,11 +211,7 @@ func (m *Machine) Ready(now time.Time) []Order {
 			}
 			m.deadline[a.ID] = now.Add(a.Budget() + m.limits.Grace)
 		}
-		m.state[a.ID] = inFlight
-		m.flying[a.ID] = a
-		n := m.numbers
-		n.Action = a.ID
-		out = append(out, Order{Numbers: n, Action: a})
+		out = append(out, m.handOut(a))
 	}
 }
 
@@ -267,11 +263,8 @@ func (m *Machine) InFlight(n Numbers) (*Action, bool) {
 	if n.Term != m.numbers.Term || n.Graph != m.numbers.Graph {
 		return nil, false
 	}
-	a := m.byID[n.Action]
-	if a == nil || m.state[a.ID] != inFlight {
-		return nil, false
-	}
-	return a, true
+	a, ok := m.flying[n.Action]
+	return a, ok
 }
 
 // Confirm says that the action's success is committed. What comes after it may now become ready. It does nothing for an
@@ -343,7 +336,7 @@ func (m *Machine) inAir(want func(*Action) bool) []*Action {
 			out = append(out, a)
 		}
 	}
-	slices.SortFunc(out, func(a, b *Action) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(out, compareIDs)
 	return out
 }
 
@@ -375,13 +368,7 @@ func (m *Machine) Settled() bool {
 
 // Left returns how many actions other than pseudo ones are not confirmed.
 func (m *Machine) Left() int {
-	n := 0
-	for _, a := range m.order {
-		if a.Kind != KindPseudo && m.state[a.ID] != confirmed {
-			n++
-		}
-	}
-	return n
+	return len(m.inState(waiting, inFlight, failed))
 }
 
 // Real counts the actions of a graph that change or ask something: all but pseudo ones.
@@ -397,31 +384,29 @@ func (g *Graph) Real() int {
 
 // Pending returns the real actions that are in flight and those that wait, each by ID.
 func (m *Machine) Pending() (flying, waits []*Action) {
-	for _, a := range m.graph.Actions {
-		switch {
-		case a.Kind == KindPseudo:
-		case m.state[a.ID] == inFlight:
-			flying = append(flying, a)
-		case m.state[a.ID] == waiting:
-			waits = append(waits, a)
-		}
-	}
-	return flying, waits
+	return m.inState(inFlight), m.inState(waiting)
 }
 
 // Outcome returns the real actions by how they stand: confirmed, failed, and those that did not run or whose end is not
 // known; each by ID.
 func (m *Machine) Outcome() (done, broken, rest []*Action) {
+	return m.inState(confirmed), m.inState(failed), m.inState(waiting, inFlight)
+}
+
+// handOut notes that an action is in flight, and returns its order.
+func (m *Machine) handOut(a *Action) Order {
+	m.state[a.ID], m.flying[a.ID] = inFlight, a
+	n := m.numbers
+	n.Action = a.ID
+	return Order{Numbers: n, Action: a, Batch: m.batches[a.ID]}
+}
+
+// inState returns the real actions that are in one of the states, in the order of the graph.
+func (m *Machine) inState(states ...state) (out []*Action) {
 	for _, a := range m.graph.Actions {
-		switch {
-		case a.Kind == KindPseudo:
-		case m.state[a.ID] == confirmed:
-			done = append(done, a)
-		case m.state[a.ID] == failed:
-			broken = append(broken, a)
-		default:
-			rest = append(rest, a)
+		if a.Kind != KindPseudo && slices.Contains(states, m.state[a.ID]) {
+			out = append(out, a)
 		}
 	}
-	return done, broken, rest
+	return out
 }
