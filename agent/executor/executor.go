@@ -16,14 +16,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"paceline/agent/cib"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
 	"paceline/resources/host/output"
-
-	"golang.org/x/sys/unix"
-
 	"paceline/resources/host/secret"
 )
 
@@ -202,7 +201,7 @@ func (e *Executor) mono(t time.Time) int64 { return (e.uptime + t.Sub(e.started)
 // Clock returns the present moment by the wall clock and by the one that journals count by, since the machine's boot.
 func (e *Executor) Clock() (wall time.Time, mono time.Duration) {
 	now := time.Now()
-	return now, time.Duration(e.mono(now)) * time.Millisecond
+	return now, milliseconds(e.mono(now))
 }
 
 func (e *Executor) fill(x *Entry) {
@@ -360,9 +359,8 @@ func (e *Executor) Inventory() []Item {
 		item := itemOf(a)
 		if r := e.resources[a.Resource]; r != nil {
 			if r.last != nil {
-				last := *r.last
-				last.Output = ""
-				item.Last = &last
+				item.Last = new(*r.last)
+				item.Last.Output = ""
 			}
 			for _, key := range r.keys() {
 				m := r.monitors[key]

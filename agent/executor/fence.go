@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 	"paceline/resources/host/clock"
 )
@@ -123,5 +123,5 @@ func (e *Executor) fenced(o fencing.Order, arrived time.Time, err error) {
 func (e *Executor) fenceSent(r fencing.Result) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.fenceOut = slices.DeleteFunc(e.fenceOut, func(x fencing.Result) bool { return x == r })
+	e.fenceOut = lists.Without(e.fenceOut, r)
 }

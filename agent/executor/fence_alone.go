@@ -33,9 +33,9 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 		case <-e.ctx.Done():
 			return errClosing
 		}
-	}
-	if o.Delay > 0 && !due() {
-		return fmt.Errorf("refused: %s came back during the fencing delay of %v", o.Target, o.Delay)
+		if !due() {
+			return fmt.Errorf("refused: %s came back during the fencing delay of %v", o.Target, o.Delay)
+		}
 	}
 	err := e.runDevice(ctx, o, func() string {
 		if paused := e.now().Sub(arrived) - o.Delay; paused > max(e.lease.lease, LeaseMin) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"time"
 
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -48,7 +47,7 @@ func (j *job) completion(code resources.ExitCode) *transition.Action {
 	case running(code) && (a.Operation == resources.Start || a.Operation == resources.ReloadAgent):
 		return a
 	case code == resources.NotRunning, a.Operation == resources.Start: // otherwise dependents may have to stop first
-		stop := localAction(*j.action, resources.Stop, cmp.Or(time.Duration(a.StopTimeoutMS)*time.Millisecond, transition.TimeoutDefault))
+		stop := localAction(*j.action, resources.Stop, cmp.Or(milliseconds(a.StopTimeoutMS), transition.TimeoutDefault))
 		stop.Meta["timeout"] = strconv.FormatInt(stop.TimeoutMS, 10)
 		return stop
 	}

@@ -13,11 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"paceline/agent/sys/durable"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources/host/watch"
-
-	"golang.org/x/sys/unix"
 )
 
 // JournalName is the journal's file name in the data folder; rotated files have .1 (newest) and so on after it.
@@ -385,13 +386,7 @@ func (j *journal) replace(fresh string) error {
 func (j *journal) unacked(sent map[int64]bool) []transition.Result {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	var out []transition.Result
-	for _, r := range j.state.Unacked {
-		if !sent[r.CallID] {
-			out = append(out, r)
-		}
-	}
-	return out
+	return lists.Filter(j.state.Unacked, func(r transition.Result) bool { return !sent[r.CallID] })
 }
 
 // snapshot returns a copy of the state.

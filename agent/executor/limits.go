@@ -92,3 +92,5 @@ const (
 	// probeTimeout is the budget of the monitors of a restarted daemon where no recurring one tells its own.
 	probeTimeout = 20 * time.Second
 )
+
+func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

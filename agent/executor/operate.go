@@ -24,7 +24,7 @@ const (
 // run carries one job out, whatever its kind but recurring. Its result is kept when run returns.
 func (e *Executor) run(r *resource, j *job) {
 	op := j.action.Operation
-	if d := time.Duration(j.action.StartDelayMS) * time.Millisecond; d > 0 && j.kind == jobOrdered {
+	if d := milliseconds(j.action.StartDelayMS); d > 0 && j.kind == jobOrdered {
 		clock.Sleep(j.ctx, d)
 	}
 	e.awaitTicket(j)
@@ -201,13 +201,13 @@ func parametersOf(a *transition.Action) map[string]string {
 
 func (e *Executor) request(j *job) resources.Request {
 	a := j.action
-	timeout := time.Duration(a.TimeoutMS) * time.Millisecond
+	timeout := milliseconds(a.TimeoutMS)
 	if timeout <= 0 {
 		timeout = transition.TimeoutDefault
 	}
 	return resources.Request{
 		Agent: agentOf(a), Resource: a.Resource, Operation: a.Operation,
-		Interval: time.Duration(a.IntervalMS) * time.Millisecond, Timeout: timeout,
+		Interval: milliseconds(a.IntervalMS), Timeout: timeout,
 		Params: parametersOf(a), Meta: maps.Clone(a.Meta), Node: cmp.Or(a.Node, e.cfg.Node), Revision: j.numbers.Revision,
 	}
 }

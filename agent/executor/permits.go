@@ -209,15 +209,11 @@ func (h *TicketDependency) guards(a *transition.Action) bool {
 // awaitTicket waits briefly for a permit that may be in transit. That also slows the retries of a coordinator that is unaware of the loss.
 func (e *Executor) awaitTicket(j *job) {
 	e.mu.Lock()
-	why := ""
-	if j.kind == jobOrdered {
-		why = e.ticketObstacle(j)
-	}
+	missing := j.kind == jobOrdered && e.ticketObstacle(j) != ""
 	e.mu.Unlock()
-	if why == "" {
-		return
+	if missing {
+		clock.Sleep(j.ctx, ticketWait)
 	}
-	clock.Sleep(j.ctx, ticketWait)
 }
 
 func (h *TicketDependency) names(resource string) bool {

@@ -101,7 +101,7 @@ func mayBePromoted(a Active) bool {
 // stopTime is how long a resource may take to stop, by the timeouts that it was started with.
 func stopTime(a Active) time.Duration {
 	timeout := func(ms int64) time.Duration {
-		return max(time.Duration(ms)*time.Millisecond, transition.TimeoutDefault)
+		return max(milliseconds(ms), transition.TimeoutDefault)
 	}
 	if a.Role == RolePromoted {
 		return timeout(a.Action.DemoteTimeoutMS) + timeout(a.Action.StopTimeoutMS)

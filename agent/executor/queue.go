@@ -103,8 +103,7 @@ func (e *Executor) enqueue(r *resource, j *job) {
 		return
 	}
 	if p := r.running; p != nil && p.isCheck() && (changes(j.action.Operation) || j.action.IsProbe()) {
-		p.preempted = true
-		p.cancel()
+		p.preempt()
 	}
 	j.expiry = time.AfterFunc(j.action.Budget(), func() { e.expire(r, j) })
 }
@@ -127,15 +126,12 @@ func (e *Executor) expire(r *resource, j *job) {
 
 // void answers all orders of a resource that have not begun; e.mu is held.
 func (e *Executor) void(r *resource, why string) {
-	var keep []*job
-	for _, j := range r.queue {
+	r.queue = slices.DeleteFunc(r.queue, func(j *job) bool {
 		if j.kind == jobOrdered {
 			e.answer(j, e.cancelled(j, why))
-			continue
 		}
-		keep = append(keep, j)
-	}
-	r.queue = keep
+		return j.kind == jobOrdered
+	})
 }
 
 // answer keeps a result of an order that did not run, without waiting for the disk; e.mu is held.
@@ -294,3 +290,9 @@ func (e *Executor) refusal(j *job) string {
 
 // isCheck reports whether a job is a monitor that the coordinator does not know of, so that an order must not wait for it.
 func (j *job) isCheck() bool { return j.kind == jobRecurring || j.kind == jobProbe && j.awaits == nil }
+
+// preempt ends a job because something more important wants its resource.
+func (j *job) preempt() {
+	j.preempted = true
+	j.cancel()
+}

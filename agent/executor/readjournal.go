@@ -39,7 +39,7 @@ func ReadJournals(dir string) ([]Entry, error) {
 		if i > 0 {
 			path += "." + strconv.Itoa(i)
 		}
-		entries, _, err := readJournal(path)
+		entries, err := ReadJournal(path)
 		var d *DamageError
 		if errors.As(err, &d) {
 			damage = err

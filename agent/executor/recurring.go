@@ -66,7 +66,7 @@ func (e *Executor) watched(r *resource) bool {
 }
 
 func (m *monitor) interval() time.Duration {
-	return time.Duration(m.action.IntervalMS) * time.Millisecond
+	return milliseconds(m.action.IntervalMS)
 }
 
 func (m *monitor) watches() bool { return m.action.TargetRC != int(resources.NotRunning) }
@@ -155,8 +155,7 @@ func (e *Executor) dropMonitor(r *resource, key monitorKey) {
 		e.wasProbed()
 	}
 	if p := r.running; p != nil && p.monitor == m {
-		p.preempted = true
-		p.cancel()
+		p.preempt()
 	}
 }
 
@@ -227,9 +226,8 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 		if runner, err := e.runnerOf(j.action); err != nil {
 			out = resources.Errorf(resources.NotInstalled, "%v", err)
 		} else {
-			req := e.request(j)
 			called := time.Now()
-			out, back = e.callWithin(j, runner, req)
+			out, back = e.callWithin(j, runner, e.request(j))
 			e.timings.add(j.action, time.Since(called))
 		}
 	}

@@ -19,10 +19,9 @@ type reloading struct {
 // reloading asks the agent of a job, while its operation runs, what can be reloaded. The function that it returns waits for
 // the answer for so long: no result is held up by an agent that cannot say what it is.
 func (e *Executor) reloading(runner resources.Runner, j *job) func(limit time.Duration) reloading {
-	none := reloading{operation: resources.ReloadAgent}
 	completes := j.awaits != nil || j.action.Operation == resources.Start || j.action.Operation == resources.ReloadAgent
 	if j.kind != jobOrdered && !completes || !takesParameters(j.action) {
-		return func(time.Duration) reloading { return none }
+		return func(time.Duration) reloading { return noReloading }
 	}
 	answer := make(chan reloading, 1)
 	ask := func() { answer <- e.askReloading(runner, agentOf(j.action)) }
@@ -43,7 +42,7 @@ func (e *Executor) reloading(runner resources.Runner, j *job) func(limit time.Du
 			got = &x
 			return x
 		case <-time.After(limit):
-			return none
+			return noReloading
 		}
 	}
 }
@@ -54,11 +53,11 @@ func (e *Executor) askReloading(runner resources.Runner, a resources.Agent) relo
 	m, err := resources.Describe(ctx, runner, a)
 	if err != nil {
 		e.cfg.Logger.Debug("the agent does not report its reloadable parameters; a parameter change restarts the resource", "agent", a.String(), "cause", err)
-		return reloading{operation: resources.ReloadAgent}
+		return noReloading
 	}
 	op, restart := m.Reloading()
 	if op == "" {
-		return reloading{operation: resources.ReloadAgent}
+		return noReloading
 	}
 	// The list is never empty: it says that all other parameters can be reloaded.
 	return reloading{operation: op, restart: " " + strings.Join(restart, " ") + " "}
@@ -91,3 +90,6 @@ func noteReloading(res *transition.Result, a *transition.Action, x reloading) {
 		res.ForceRestart, res.RestartDigest = x.restart, cib.RestartDigest(parametersOf(a), x.restart)
 	}
 }
+
+// noReloading is assumed of an agent that does not say what it can reload.
+var noReloading = reloading{operation: resources.ReloadAgent}

@@ -170,7 +170,7 @@ func (e *Executor) isSuspended(r *resource, monitor *transition.Action) bool {
 	}
 	rests := false
 	e.j.view(func(s *State) {
-		if x := s.find(r.name); x != nil && x.Ended != "" {
+		if x := s.find(r.name); x != nil {
 			rests = endsMonitoredState(x.Ended, monitor)
 		}
 	})

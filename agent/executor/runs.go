@@ -86,11 +86,9 @@ type jobRun struct {
 
 // recoverRuns loads the runs from the journal, and resumes waiting for unfinished ones; e.mu is held.
 func (e *Executor) recoverRuns() {
-	e.j.view(func(s *State) {
-		for _, r := range s.Runs {
-			e.runs[r.Resource] = &jobRun{JobRun: r}
-		}
-	})
+	for _, r := range e.j.snapshot().Runs {
+		e.runs[r.Resource] = &jobRun{JobRun: r}
+	}
 	for _, r := range e.runs {
 		if r.Result == nil && r.Action != nil {
 			e.wg.Go(func() { e.executeRun(r) })

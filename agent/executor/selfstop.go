@@ -96,7 +96,7 @@ func (e *Executor) selfStopRound(ctx context.Context, why string, goals stopGoal
 	var list []transition.StopInstance
 	started := map[string]*transition.Action{}
 	for _, a := range e.active() {
-		if r := e.resources[a.Resource]; r != nil && r.running != nil && stopsOrDemotes(r.running) {
+		if r := e.resources[a.Resource]; r != nil && r.running != nil && deactivates(r.running.action.Operation) {
 			watch(r.running)
 		}
 		x := transition.StopInstance{
@@ -126,8 +126,6 @@ func (e *Executor) active() []Active {
 	})
 	return out
 }
-
-func stopsOrDemotes(j *job) bool { return deactivates(j.action.Operation) }
 
 // awaitAttempt waits for a job. One that has not ended within limit has failed: its agent, or the one before it, does not return.
 func (e *Executor) awaitAttempt(ctx context.Context, j *job, limit time.Duration) transition.Attempt {
@@ -161,9 +159,8 @@ func (e *Executor) selfStopJob(started *transition.Action, op transition.StopOpe
 	x.Meta["timeout"] = strconv.FormatInt(x.TimeoutMS, 10)
 	j := &job{kind: jobAlone, action: x, why: why}
 	e.enqueue(r, j)
-	if p := r.running; p != nil && !stopsOrDemotes(p) {
-		p.preempted = true
-		p.cancel()
+	if p := r.running; p != nil && !deactivates(p.action.Operation) {
+		p.preempt()
 	}
 	e.pump(r)
 	return j

@@ -119,7 +119,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Machine: e.cfg.Machine,
 		Works: true, Tickets: true, Batches: true, Releases: true,
 	}
-	e.j.view(func(x *State) { before.HighestTerm = x.Term })
+	before.HighestTerm = e.j.snapshot().Term
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()
 	}
@@ -149,13 +149,11 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	}
 	e.stepLease(leaseHello{lease: h.NodeLease, policy: h.Policy})
 	before.Running, before.FenceOrders = e.inFlight(), e.ordersAtDevices()
-	e.j.view(func(x *State) {
-		for _, r := range x.Unacked {
-			if r.IntervalMS == 0 {
-				before.Unacked = append(before.Unacked, r.Resource)
-			}
+	for _, r := range e.j.unacked(nil) {
+		if r.IntervalMS == 0 {
+			before.Unacked = append(before.Unacked, r.Resource)
 		}
-	})
+	}
 	before.Watchdog, before.PresumedDead = watchdog, e.presumedDead()
 	e.announced = e.pillWait()
 	before.PillWait = e.announced
@@ -167,8 +165,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 
 // judge refuses what must not become a session; nil if it may.
 func (e *Executor) judge(h Hello) *Refused {
-	var s State
-	e.j.view(func(x *State) { s.Term, s.Coordinator, s.Cluster = x.Term, x.Coordinator, x.Cluster })
+	s := e.j.snapshot()
 	r := &Refused{Highest: s.Term}
 	switch {
 	case h.Version != Version:

@@ -98,10 +98,11 @@ func Dial(ctx context.Context, conn net.Conn, hello Hello) (*Session, Welcome, e
 }
 
 func greet(w *wire, hello Hello) (Welcome, error) {
-	if err := w.write(&hello, handshakeMax); err != nil {
-		return Welcome{}, fmt.Errorf("open session: %w", err)
+	var m any
+	err := w.write(&hello, handshakeMax)
+	if err == nil {
+		m, err = w.read(handshakeMax)
 	}
-	m, err := w.read(handshakeMax)
 	if err != nil {
 		return Welcome{}, fmt.Errorf("open session: %w", err)
 	}

@@ -39,8 +39,7 @@ type ShutdownState struct {
 
 // ShutdownState returns the state at this moment.
 func (e *Executor) ShutdownState() ShutdownState {
-	unacked := false
-	e.j.view(func(x *State) { unacked = len(x.Unacked) > 0 })
+	unacked := len(e.j.unacked(nil)) > 0
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := ShutdownState{Unacked: unacked, Lease: e.lease.lease, Patience: e.lease.policy.StopOrder.Patience()}

@@ -255,9 +255,8 @@ func (s *State) find(resource string) *Active {
 }
 
 func (s *State) recurring(resource, operation string, intervalMS int64) *Recurring {
-	for i := range s.Recurring {
-		a := s.Recurring[i].Action
-		if a.Resource == resource && a.Operation == operation && a.IntervalMS == intervalMS {
+	for i, r := range s.Recurring {
+		if a := r.Action; a.Resource == resource && a.Operation == operation && a.IntervalMS == intervalMS {
 			return &s.Recurring[i]
 		}
 	}
@@ -368,39 +367,28 @@ func (s *State) end(e Entry) {
 func (s *State) learn(e Entry, action *transition.Action, r transition.Result) {
 	x := s.find(e.Resource)
 	s.noteUnstarted(e, x, &r)
-	ok := succeeded(&r)
-	switch e.Operation {
-	case resources.Start, resources.MigrateFrom:
-		if x != nil && ok {
-			x.Role = RoleStarted
-		}
-	case resources.Stop:
-		if ok {
-			s.remove(e.Resource)
-		} else if x != nil {
-			x.Role = RoleUnsure
-		}
-	case resources.Promote:
-		if x != nil {
-			x.Role = RolePromoted // also after a failure: it may be
-			if ok {
-				x.Ended = ""
-			}
-		}
-	case resources.Demote:
-		if x != nil && ok {
-			x.Role, x.Ended = RoleStarted, resources.Demote
-		}
-	case resources.MigrateTo:
-		if x != nil && ok {
-			x.Ended = resources.MigrateTo
-		}
-	case resources.ReloadAgent:
-		if x != nil && ok && action != nil {
-			x.Action = action // its parameters are the newest
-		}
-	case resources.Monitor:
+	switch ok := succeeded(&r); {
+	case e.Operation == resources.Monitor:
 		s.learnMonitor(e, x, action, r)
+	case x == nil:
+	case e.Operation == resources.Stop && ok:
+		s.remove(e.Resource)
+	case e.Operation == resources.Stop:
+		x.Role = RoleUnsure
+	case e.Operation == resources.Promote:
+		x.Role = RolePromoted // also after a failure: it may be
+		if ok {
+			x.Ended = ""
+		}
+	case !ok:
+	case activates(e.Operation):
+		x.Role = RoleStarted
+	case e.Operation == resources.Demote:
+		x.Role, x.Ended = RoleStarted, resources.Demote
+	case e.Operation == resources.MigrateTo:
+		x.Ended = resources.MigrateTo
+	case e.Operation == resources.ReloadAgent && action != nil:
+		x.Action = action // its parameters are the newest
 	}
 }
 

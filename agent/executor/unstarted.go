@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -24,7 +25,7 @@ func (s *State) noteUnstarted(e Entry, x *Active, r *transition.Result) {
 	if is && !was {
 		s.Unstarted = append(slices.Clip(s.Unstarted), e.Resource)
 	} else if was && !is {
-		s.Unstarted = slices.DeleteFunc(slices.Clone(s.Unstarted), func(name string) bool { return name == e.Resource })
+		s.Unstarted = lists.Without(s.Unstarted, e.Resource)
 	}
 }
 
