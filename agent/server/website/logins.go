@@ -52,8 +52,6 @@ type agedSession struct {
 var (
 	announceCall = nodeapi.Call[sessions, nodeapi.None]{Method: "POST", Path: "/node/v1/page-sessions"}
 	agedCall     = nodeapi.Call[nodeapi.None, map[string]agedSession]{Method: "GET", Path: "/node/v1/page-sessions/aged"}
-	// listCall is for releases without agedCall.
-	listCall = nodeapi.Call[nodeapi.None, sessions]{Method: "GET", Path: "/node/v1/page-sessions"}
 )
 
 // NewLogins returns the named node's session store, and registers its handlers at s.
@@ -62,13 +60,6 @@ func NewLogins(name string, node nodeapi.Cluster, s *nodeapi.Server, log *slog.L
 	announceCall.Handle(s, func(_ context.Context, _ peer.Identity, news sessions) (nodeapi.None, error) {
 		x.merge(news, time.Now())
 		return nodeapi.None{}, nil
-	})
-	listCall.Handle(s, func(context.Context, peer.Identity, nodeapi.None) (sessions, error) {
-		out := sessions{}
-		for id, k := range x.list() {
-			out[id] = k.Token
-		}
-		return out, nil
 	})
 	agedCall.Handle(s, func(context.Context, peer.Identity, nodeapi.None) (map[string]agedSession, error) {
 		return x.list(), nil
@@ -92,8 +83,6 @@ func (x *Logins) list() map[string]agedSession {
 func (x *Logins) fetch(ctx context.Context, node string) error {
 	aged, err := agedCall.AskNode(ctx, x.node, node, nodeapi.None{})
 	if err != nil {
-		news, err := listCall.AskNode(ctx, x.node, node, nodeapi.None{})
-		x.merge(news, time.Now())
 		return err
 	}
 	x.mu.Lock()

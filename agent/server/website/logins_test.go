@@ -1,7 +1,6 @@
 package website
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/nodeapi/nodeapitest"
-	"paceline/agent/network/peer"
 )
 
 // Who has logged in at one node is known at the others, also at one that was away then; who has logged out is known nowhere.
@@ -92,25 +90,6 @@ func TestLoginsExpireEverywhere(t *testing.T) {
 			if got := x.Find(t.Context(), "ann"); got != "" || len(x.known) > 0 {
 				t.Errorf("after the session has expired, %s finds %q and keeps %d sessions", name, got, len(x.known))
 			}
-		}
-	})
-}
-
-// During a rolling upgrade, sessions are fetched from nodes that do not report their age.
-func TestLoginsOfAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var c nodeapitest.Cluster
-		old, upgraded := c.Add("old"), c.Add("upgraded")
-		old.Server, upgraded.Server = nodeapi.NewServer(http.NotFoundHandler()), nodeapi.NewServer(http.NotFoundHandler())
-		listCall.Handle(old.Server, func(context.Context, peer.Identity, nodeapi.None) (sessions, error) {
-			return sessions{"ann": "secret"}, nil
-		})
-		x := NewLogins("upgraded", upgraded, upgraded.Server, slog.New(slog.DiscardHandler))
-		if got := x.Find(t.Context(), "ann"); got != "secret" {
-			t.Errorf("the upgraded node finds %q", got)
-		}
-		if got, err := listCall.AskNode(t.Context(), old, "upgraded", nodeapi.None{}); err != nil || got["ann"] != "secret" {
-			t.Errorf("the earlier release gets %v, %v", got, err)
 		}
 	})
 }
