@@ -24,7 +24,7 @@ func (s *handler) agents(ctx context.Context, q *request) (any, error) {
 }
 
 func (s *handler) agent(ctx context.Context, q *request) (any, error) {
-	asked := q.URL.Query().Get("agent")
+	asked := q.query("agent")
 	if asked == "" {
 		return nil, q.usageError("no agent specified")
 	}

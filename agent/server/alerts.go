@@ -12,8 +12,6 @@ type Alerts interface {
 	Test(ctx context.Context, alert, user string) ([]api.AlertTest, error)
 }
 
-func onAlert(q *request) string { return "test alert " + q.PathValue("alert") }
-
 func (s *handler) testAlert(ctx context.Context, q *request) (any, error) {
 	if err := q.rejectDryRun(); err != nil {
 		return nil, err

@@ -20,19 +20,12 @@ func (s *handler) attributes(ctx context.Context, q *request) (any, error) {
 	return &api.AttributesReply{Schema: api.Schema, Attributes: nonNil(list)}, nil
 }
 
-func (s *handler) setAttributes(ctx context.Context, q *request) (any, error) {
-	var r api.AttributesRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) setAttributes(ctx context.Context, q *request, r api.AttributesRequest) (any, error) {
 	if len(r.Changes) == 0 || len(r.Changes) > api.AttributesMax {
 		return nil, q.usageError("%d changes in one request: expected 1 to %d", len(r.Changes), api.AttributesMax)
 	}
 	for _, c := range r.Changes {
-		if err := checkScope(q, c.Scope); err != nil {
-			return nil, err
-		}
-		if err := cmp.Or(checkAttribute(q, c.Name, c.Value), checkText(q, c.Set)); err != nil {
+		if err := cmp.Or(checkScope(q, c.Scope), checkAttribute(q, c.Name, c.Value), checkText(q, c.Set)); err != nil {
 			return nil, err
 		}
 		if q.who.remoteNode != "" && c.Scope == api.ScopePermanent {

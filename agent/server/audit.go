@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/agent/timeline"
 )
 
@@ -80,8 +80,6 @@ func (a *rateLimiter) allow(now time.Time) bool {
 // noteObjects records the objects that a request changes, for the audit log.
 func (q *request) noteObjects(changes []api.Change) {
 	for _, c := range changes {
-		if !slices.Contains(q.objects, c.Object) {
-			q.objects = append(q.objects, c.Object)
-		}
+		q.objects = lists.AppendNew(q.objects, c.Object)
 	}
 }

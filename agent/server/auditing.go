@@ -158,14 +158,10 @@ func apart(asked, answered time.Time, reply *api.AuditPartReply) (offset, unsure
 type watch struct{ asked, answered atomic.Pointer[time.Time] }
 
 func (w *watch) follow(ctx context.Context) context.Context {
-	set := func(at *atomic.Pointer[time.Time]) {
-		now := time.Now()
-		at.Store(&now)
-	}
-	set(&w.asked)
+	w.asked.Store(new(time.Now()))
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn:              func(httptrace.GotConnInfo) { set(&w.asked) },
-		GotFirstResponseByte: func() { set(&w.answered) },
+		GotConn:              func(httptrace.GotConnInfo) { w.asked.Store(new(time.Now())) },
+		GotFirstResponseByte: func() { w.answered.Store(new(time.Now())) },
 	})
 }
 

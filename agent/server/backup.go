@@ -13,6 +13,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/agent/sys/passphrase"
 	"paceline/resources/host/secret"
 )
@@ -27,12 +28,7 @@ type Files interface {
 	RestoreFiles(ctx context.Context, node string, files []api.NodeFile) (api.FilesReply, error)
 }
 
-func (s *handler) backup(ctx context.Context, q *request) (any, error) {
-	var r api.BackupRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) backup(ctx context.Context, q *request, r api.BackupRequest, snap status.Snapshot) (any, error) {
 	if err := passphrase.Check(r.Passphrase); err != nil {
 		return nil, q.usageError("%v", err)
 	}
@@ -105,15 +101,10 @@ func filesOutside(c *cib.Configuration, dir string) []string {
 			out = append(out, path+" is outside "+dir)
 		}
 	})
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
-func (s *handler) restoreFiles(ctx context.Context, q *request) (any, error) {
-	var r api.FilesRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) restoreFiles(ctx context.Context, q *request, r api.FilesRequest) (any, error) {
 	live, err := s.daemon.Live(ctx)
 	if err != nil {
 		return nil, err

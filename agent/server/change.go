@@ -11,6 +11,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // edit is a change of the configuration on its way to a commit.
@@ -95,10 +96,9 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 		return nil, err
 	}
 	warnings = append(warnings, others...)
-	reply := &api.ChangeReply{
-		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, DryRun: e.dryRun, Problems: warnings,
-		Changes: status.Differences(&snap.CIB.Configuration, &next.Configuration), Actions: []api.Action{},
-	}
+	reply := emptyReply(snap)
+	reply.DryRun, reply.Problems = e.dryRun, warnings
+	reply.Changes = status.Differences(&snap.CIB.Configuration, &next.Configuration)
 	if len(reply.Changes) == 0 && !e.statusOnly {
 		return s.unchanged(ctx, q, snap, e)
 	}
@@ -118,7 +118,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 			WithHint("nothing was changed; this is a bug in paceline: please report it, with the change")
 	}
 	reply.Actions = nonNil(preview.After.Actions)
-	reply.Notes = slices.Concat(reply.Notes, preserved, removed)
+	reply.Notes = slices.Concat(preserved, removed)
 	if others := status.Displaced(preview.Before, preview.After, e.moved); len(e.moved) > 0 && len(others) > 0 {
 		reply.Notes = append(reply.Notes, "as a consequence, "+status.List(others))
 	}
@@ -132,21 +132,24 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	case q.occasion().Has(api.AtTerminal) && e.derive != nil && e.statusOnly && !e.dryRun && len(reboots) > 0: // a cleanup, which has nothing else to confirm
 		return nil, confirm(q, reboots)
 	default:
-		reply.Notes = append(reply.Notes, slices.Compact(slices.Sorted(slices.Values(append(reboots, e.reboots...))))...)
+		reply.Notes = append(reply.Notes, lists.SortUnique(append(reboots, e.reboots...))...)
 	}
 	reply.Notes, e.risks = append(reply.Notes, blocked...), append(e.risks, lost...)
 	if e.interactive {
 		e.risks = append(e.risks, blocked...)
 	}
-	if err := checkReferences(q, preview.Old, preview.Next); err != nil {
-		return nil, err
+	if faults := InvalidReferences(preview.Old, preview.Next); len(faults) > 0 {
+		return nil, invalidChange(q, faults, nil)
 	}
 	missing, err := s.checkSecrets(q, preview.Old, preview.Next, e.dryRun)
 	if err != nil {
 		return nil, err
 	}
 	reply.Problems = append(reply.Problems, missing...)
-	refusal := guard(q, e, preview)
+	var refusal error
+	if !e.yes {
+		refusal = confirm(q, dangers(e, preview))
+	}
 	if e.dryRun {
 		if refusal != nil {
 			reply.Confirm = api.AsError(refusal, "", "").Why
@@ -214,15 +217,6 @@ func (s *handler) unchanged(ctx context.Context, q *request, snap status.Snapsho
 	return s.awaitUnchanged(ctx, q, snap, reply, e)
 }
 
-// guard asks for a word of confirmation before the last copy of something goes down, and before the cluster is left to work
-// without the fencing that it has. What only moves away from a node is asked about where somebody can answer.
-func guard(q *request, e edit, p status.Preview) error {
-	if e.yes {
-		return nil
-	}
-	return confirm(q, dangers(e, p))
-}
-
 // confirm asks for a word of confirmation, if there is a reason to.
 func confirm(q *request, why []string) error {
 	if len(why) == 0 {
@@ -235,7 +229,7 @@ func confirm(q *request, why []string) error {
 // dangers says what of a change deserves a confirmation.
 func dangers(e edit, p status.Preview) []string {
 	why := slices.Concat(e.risks, p.PossibleDuplicates(), p.Readdressed(), p.Fenced())
-	down := slices.DeleteFunc(p.Lost(), func(id string) bool { return slices.Contains(e.intendedStops, id) })
+	down := lists.Without(p.Lost(), e.intendedStops...)
 	if len(down) > 0 {
 		why = append(why, status.List(down)+" would no longer run on any node")
 	}
@@ -350,4 +344,8 @@ func emptyReply(snap status.Snapshot, notes ...string) *api.ChangeReply {
 		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision,
 		Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}, Notes: notes,
 	}
+}
+
+func configureChange(c *cib.Configuration) cib.Change {
+	return cib.Change{Configure: &cib.Configure{Configuration: *c}}
 }

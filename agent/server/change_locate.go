@@ -14,6 +14,7 @@ import (
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // The waits of locateRedefined, for one plan and two rounds of probes, must end within api.RequestMax.
@@ -53,7 +54,7 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 	var probed []scheduler.Hosted
 	for _, st := range c.Status.Nodes {
 		passive := *st
-		passive.Resources = slices.DeleteFunc(slices.Clone(st.Resources), func(h *cib.ResourceHistory) bool {
+		passive.Resources = lists.WithoutFunc(st.Resources, func(h *cib.ResourceHistory) bool {
 			return st.InCCM != "true" || !covered(h.ID, st.Uname) || instance.Of(h).MayBeActive()
 		})
 		marks = append(marks, outcome.Resumed(&passive, nil)...)
@@ -112,7 +113,7 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required
 func redefined(old, next *cib.Configuration) map[string]bool {
 	after, was, is := next.ResourcesByID(), settings.Of(old), settings.Of(next)
 	rules := func(r *cib.Resource) []cib.NVSet {
-		return slices.DeleteFunc(slices.Clone(r.Params), func(set cib.NVSet) bool { return set.Rule == nil })
+		return lists.WithoutFunc(r.Params, func(set cib.NVSet) bool { return set.Rule == nil })
 	}
 	ids, hadNumbers, hasNumbers := map[string]bool{}, numbered(old), numbered(next)
 	for id, a := range old.ResourcesByID() {

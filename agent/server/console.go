@@ -18,7 +18,7 @@ type Consoles interface {
 
 // proxyToNode forwards a request to the node that it names and streams the response back. It returns false if that is this node.
 func (s *handler) proxyToNode(ctx context.Context, q *request) (bool, error) {
-	node := q.URL.Query().Get("node")
+	node := q.query("node")
 	if node == "" || node == s.node(ctx) {
 		return false, nil
 	}
@@ -29,14 +29,11 @@ func (s *handler) proxyToNode(ctx context.Context, q *request) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	resp, err := s.send(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
+	resp, err := s.sendChecked(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
-		return true, api.Errorf(api.CodeUnreachable, "", "reach %s: %s", node, broken(err))
+		return true, err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return true, api.ReadError(resp.StatusCode, resp.Body)
-	}
 	w := &flushWriter{http.NewResponseController(q.w), q.w}
 	_, _ = w.Write(nil) // sends the headers immediately
 	copyFlushing(w, resp.Body)

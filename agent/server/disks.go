@@ -7,11 +7,7 @@ import (
 )
 
 // disks runs an action on the SBD disks.
-func (s *handler) disks(ctx context.Context, q *request) (any, error) {
-	var r api.DisksRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) disks(ctx context.Context, q *request, r api.DisksRequest) (any, error) {
 	r.User = q.who.user
 	switch r.Action {
 	case api.DisksCreate, api.DisksList:

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/server/status"
 )
@@ -47,34 +46,34 @@ var endpoints = []endpoint{
 	{method: "GET", path: "/v1/audit/here", where: here, limit: api.AuditMax, what: says("audit the node"), right: rightReadAll, answer: (*handler).auditPart},
 	{method: "GET", path: "/v1/checkup", what: says("check the cluster"), answer: (*handler).checkup},
 
-	{method: "POST", path: "/v1/configuration", what: says("change the configuration"), answer: (*handler).change},
+	{method: "POST", path: "/v1/configuration", what: says("change the configuration"), answer: withBody((*handler).change)},
 	{method: "POST", path: "/v1/nodes/{node}/standby", what: on("standby", "node"), answer: nodeMode("standby", "on")},
 	{method: "POST", path: "/v1/nodes/{node}/online", what: on("online", "node"), answer: nodeMode("standby", "")},
 	{method: "POST", path: "/v1/nodes/{node}/maintenance", what: on("maintenance", "node"), answer: nodeMode("maintenance", "true")},
 	{method: "POST", path: "/v1/nodes/{node}/ready", what: on("ready", "node"), answer: nodeMode("maintenance", "")},
-	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: on("fence", "node"), answer: (*handler).fence, elseHere: endsNode},
+	{method: "POST", path: "/v1/nodes/{node}/fence", limit: api.FenceMax, what: on("fence", "node"), answer: withSnapshot((*handler).fence), elseHere: endsNode},
 	{method: "POST", path: "/v1/resources/{resource}/start", what: on("start", "resource"), answer: (*handler).start},
 	{method: "POST", path: "/v1/resources/{resource}/stop", what: on("stop", "resource"), answer: (*handler).stop},
 	{method: "POST", path: "/v1/resources/{resource}/restart", limit: api.WaitDefault, what: on("restart", "resource"), answer: (*handler).restart},
 	{method: "POST", path: "/v1/resources/{resource}/move", limit: api.WaitDefault, what: on("move", "resource"), answer: (*handler).move},
 	{method: "POST", path: "/v1/resources/{resource}/clear", what: on("clear", "resource"), answer: (*handler).clear},
-	{method: "POST", path: "/v1/resources/{resource}/promote", what: on("promote", "resource"), answer: (*handler).promote},
-	{method: "POST", path: "/v1/resources/{resource}/demote", what: on("demote", "resource"), answer: (*handler).demote},
+	{method: "POST", path: "/v1/resources/{resource}/promote", what: on("promote", "resource"), answer: targetRole("Promoted")},
+	{method: "POST", path: "/v1/resources/{resource}/demote", what: on("demote", "resource"), answer: targetRole("Unpromoted")},
 	{method: "POST", path: "/v1/resources/{resource}/ban", what: on("ban", "resource"), answer: (*handler).ban},
 	{method: "POST", path: "/v1/resources/{resource}/manage", what: on("manage", "resource"), answer: (*handler).manage},
 	{method: "POST", path: "/v1/resources/{resource}/unmanage", what: on("unmanage", "resource"), answer: (*handler).unmanage},
-	{method: "POST", path: "/v1/resources/{resource}/maintenance", what: on("maintenance of", "resource"), answer: (*handler).maintain},
-	{method: "POST", path: "/v1/resources/{resource}/value", what: on("change", "resource"), answer: (*handler).resourceValue},
-	{method: "POST", path: "/v1/resources/{resource}/failcount", what: on("fail count of", "resource"), answer: (*handler).failcount},
-	{method: "POST", path: "/v1/nodes/{node}/value", what: on("change", "node"), answer: (*handler).nodeValue},
-	{method: "POST", path: "/v1/resources/{resource}/purge", what: on("purge", "resource"), answer: (*handler).purge},
-	{method: "POST", path: "/v1/tickets/{ticket}", what: onTicket, answer: (*handler).ticket},
+	{method: "POST", path: "/v1/resources/{resource}/maintenance", what: on("maintenance of", "resource"), answer: withBody((*handler).maintain)},
+	{method: "POST", path: "/v1/resources/{resource}/value", what: on("change", "resource"), answer: withSnapshot((*handler).resourceValue)},
+	{method: "POST", path: "/v1/resources/{resource}/failcount", what: on("fail count of", "resource"), answer: withSnapshot((*handler).failcount)},
+	{method: "POST", path: "/v1/nodes/{node}/value", what: on("change", "node"), answer: withSnapshot((*handler).nodeValue)},
+	{method: "POST", path: "/v1/resources/{resource}/purge", what: on("purge", "resource"), answer: withBody((*handler).purge)},
+	{method: "POST", path: "/v1/tickets/{ticket}", what: onTicket, answer: withSnapshot((*handler).ticket)},
 	{method: "GET", path: "/v1/sites", alone: true, what: says("read the site status"), answer: (*handler).sites},
-	{method: "POST", path: "/v1/sites/join", alone: true, what: says("join the sites"), right: rightLocal, answer: (*handler).becomeSite},
+	{method: "POST", path: "/v1/sites/join", alone: true, what: says("join the sites"), right: rightLocal, answer: withBody((*handler).becomeSite)},
 	{method: "POST", path: "/v1/sites/token", what: says("create a site token"), right: rightLocal, answer: (*handler).siteToken},
-	{method: "POST", path: "/v1/sites/leave", alone: true, what: says("leave the sites"), right: rightLocal, answer: (*handler).leaveSites},
-	{method: "POST", path: "/v1/sites/tickets/{ticket}", limit: api.WaitMax, what: on("assign", "ticket"), right: rightWriteAll, despiteExceptions: true, answer: (*handler).siteTicket},
-	{method: "POST", path: "/v1/alerts/{alert}/test", what: onAlert, right: rightWriteAll, answer: (*handler).testAlert},
+	{method: "POST", path: "/v1/sites/leave", alone: true, what: says("leave the sites"), right: rightLocal, answer: withBody((*handler).leaveSites)},
+	{method: "POST", path: "/v1/sites/tickets/{ticket}", limit: api.WaitMax, what: on("assign", "ticket"), right: rightWriteAll, despiteExceptions: true, answer: withSnapshot((*handler).siteTicket)},
+	{method: "POST", path: "/v1/alerts/{alert}/test", what: on("test", "alert"), right: rightWriteAll, answer: (*handler).testAlert},
 	{method: "GET", path: "/v1/jobs/{job}", what: on("show", "job"), answer: (*handler).job},
 	{method: "POST", path: "/v1/jobs/{job}/run", what: on("run", "job"), answer: (*handler).runJob},
 	{method: "GET", path: "/v1/jobs/{job}/log", where: here, what: on("read the log of", "job"), right: rightReadAll, answer: (*handler).jobLog},
@@ -85,33 +84,33 @@ var endpoints = []endpoint{
 	{method: "POST", path: "/v1/cleanup", what: says("clean up"), answer: (*handler).cleanup},
 
 	{method: "GET", path: "/v1/attributes", where: here, what: says("read attributes"), right: rightReadAll, answer: (*handler).attributes},
-	{method: "POST", path: "/v1/attributes", where: here, quiet: true, what: says("set attributes"), right: rightWriteAll, answer: (*handler).setAttributes},
+	{method: "POST", path: "/v1/attributes", where: here, quiet: true, what: says("set attributes"), right: rightWriteAll, answer: withBody((*handler).setAttributes)},
 
 	{method: "GET", path: "/v1/secrets", what: says("list secrets"), right: rightReadAll, answer: (*handler).listSecrets},
-	{method: "POST", path: "/v1/secrets/{secret}", what: onSecret("set"), right: rightWriteAll, answer: (*handler).setSecret},
-	{method: "POST", path: "/v1/secrets/{secret}/remove", what: onSecret("remove"), right: rightWriteAll, answer: (*handler).removeSecret},
+	{method: "POST", path: "/v1/secrets/{secret}", what: on("set", "secret"), right: rightWriteAll, answer: withSnapshot((*handler).setSecret)},
+	{method: "POST", path: "/v1/secrets/{secret}/remove", what: on("remove", "secret"), right: rightWriteAll, answer: (*handler).removeSecret},
 
 	{method: "GET", path: "/v1/web", where: here, what: says("read the web UI status"), answer: (*handler).web},
 	{method: "GET", path: "/v1/access/tokens", what: says("list access tokens"), right: rightReadAll, answer: (*handler).accessList},
-	{method: "POST", path: "/v1/access/tokens", what: says("create an access token"), right: rightLocal, answer: (*handler).accessCreate},
+	{method: "POST", path: "/v1/access/tokens", what: says("create an access token"), right: rightLocal, answer: withSnapshot((*handler).accessCreate)},
 	{method: "POST", path: "/v1/access/tokens/{token}/revoke", what: on("revoke access", "token"), right: rightLocal, despiteExceptions: true, answer: (*handler).accessRevoke},
 
-	{method: "POST", path: "/v1/cluster/init", where: here, alone: true, limit: api.LeaveMax, what: says("create a cluster"), right: rightLocal, answer: (*handler).initCluster},
-	{method: "POST", path: "/v1/cluster/join", where: here, alone: true, limit: api.LeaveMax, what: says("join the cluster"), right: rightLocal, answer: (*handler).join},
+	{method: "POST", path: "/v1/cluster/init", where: here, alone: true, limit: api.LeaveMax, what: says("create a cluster"), right: rightLocal, answer: withBody((*handler).initCluster)},
+	{method: "POST", path: "/v1/cluster/join", where: here, alone: true, limit: api.LeaveMax, what: says("join the cluster"), right: rightLocal, answer: withBody((*handler).join)},
 	{method: "POST", path: "/v1/cluster/token", where: here, what: says("create a join token"), right: rightLocal, answer: (*handler).token},
-	{method: "POST", path: "/v1/cluster/leave", where: hereIfOwn, limit: api.LeaveMax, what: says("leave the cluster"), right: rightLocal, answer: (*handler).leave},
-	{method: "POST", path: "/v1/cluster/key/rotate", limit: api.LeaveMax, what: says("rotate the cluster key"), right: rightLocal, despiteExceptions: true, answer: (*handler).rotateKey},
-	{method: "POST", path: "/v1/cluster/key/renew", where: here, limit: api.LeaveMax, what: says("renew the cluster key"), right: rightLocal, answer: (*handler).renewKey},
-	{method: "POST", path: "/v1/cluster/backup", what: says("back up the cluster"), right: rightLocal, answer: (*handler).backup},
-	{method: "POST", path: "/v1/nodes/{node}/files", what: on("restore the files of", "node"), right: rightLocal, answer: (*handler).restoreFiles},
-	{method: "POST", path: "/v1/disks", where: here, alone: true, limit: api.FenceMax, what: says("access shared disks"), right: rightLocal, answer: (*handler).disks},
-	{method: "POST", path: "/v1/cluster/force-quorum", where: here, limit: api.LeaveMax, what: says("force quorum"), right: rightLocal, answer: (*handler).forceQuorum},
+	{method: "POST", path: "/v1/cluster/leave", where: hereIfOwn, limit: api.LeaveMax, what: says("leave the cluster"), right: rightLocal, answer: withBody((*handler).leave)},
+	{method: "POST", path: "/v1/cluster/key/rotate", limit: api.LeaveMax, what: says("rotate the cluster key"), right: rightLocal, despiteExceptions: true, answer: withBody((*handler).rotateKey)},
+	{method: "POST", path: "/v1/cluster/key/renew", where: here, limit: api.LeaveMax, what: says("renew the cluster key"), right: rightLocal, answer: withBody((*handler).renewKey)},
+	{method: "POST", path: "/v1/cluster/backup", what: says("back up the cluster"), right: rightLocal, answer: withSnapshot((*handler).backup)},
+	{method: "POST", path: "/v1/nodes/{node}/files", what: on("restore the files of", "node"), right: rightLocal, answer: withBody((*handler).restoreFiles)},
+	{method: "POST", path: "/v1/disks", where: here, alone: true, limit: api.FenceMax, what: says("access shared disks"), right: rightLocal, answer: withBody((*handler).disks)},
+	{method: "POST", path: "/v1/cluster/force-quorum", where: here, limit: api.LeaveMax, what: says("force quorum"), right: rightLocal, answer: withBody((*handler).forceQuorum)},
 }
 
 func says(what string) func(*request) string { return func(*request) string { return what } }
 
 func about(verb, parameter string) func(*request) string {
-	return func(q *request) string { return verb + " " + q.URL.Query().Get(parameter) }
+	return func(q *request) string { return verb + " " + q.query(parameter) }
 }
 
 // on describes a request about the object that its path names under kind.
@@ -171,7 +170,7 @@ func (s *handler) cibXML(ctx context.Context, q *request) (any, error) {
 }
 
 func (s *handler) configuration(ctx context.Context, q *request) (any, error) {
-	text := q.URL.Query().Get("revision")
+	text := q.query("revision")
 	if text == "" {
 		snap, err := s.State.Snapshot(ctx)
 		if err != nil {
@@ -202,17 +201,13 @@ func (s *handler) history(ctx context.Context, q *request) (any, error) {
 	return &api.HistoryReply{Schema: api.Schema, Commits: nonNil(commits)}, nil
 }
 
-func (s *handler) change(ctx context.Context, q *request) (any, error) {
-	var r api.ChangeRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) change(ctx context.Context, q *request, r api.ChangeRequest) (any, error) {
 	if (r.Change == nil) == (r.Configuration == nil) {
 		return nil, q.usageError("a request must contain either one change or one configuration")
 	}
 	e := edit{base: r.BaseRevision, message: r.Message, dryRun: r.DryRun, yes: r.Yes, wait: time.Duration(r.Wait)}
 	if r.Configuration != nil {
-		e.change, e.asRead = cib.Change{Configure: &cib.Configure{Configuration: *r.Configuration}}, q.may.limited
+		e.change, e.asRead = configureChange(r.Configuration), q.may.limited
 	} else {
 		if err := configurationOnly(r.Change); err != nil {
 			return nil, err
@@ -225,15 +220,8 @@ func (s *handler) change(ctx context.Context, q *request) (any, error) {
 	return s.commit(ctx, q, e)
 }
 
-func (s *handler) initCluster(ctx context.Context, q *request) (any, error) {
-	var r api.InitRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
-	if err := checkName("cluster", r.Cluster); err != nil {
-		return nil, err
-	}
-	if err := checkName("node", r.Node); err != nil {
+func (s *handler) initCluster(ctx context.Context, q *request, r api.InitRequest) (any, error) {
+	if err := cmp.Or(checkName("cluster", r.Cluster), checkName("node", r.Node)); err != nil {
 		return nil, err
 	}
 	switch r.Profile {
@@ -246,11 +234,7 @@ func (s *handler) initCluster(ctx context.Context, q *request) (any, error) {
 	return &reply, err
 }
 
-func (s *handler) join(ctx context.Context, q *request) (any, error) {
-	var r api.JoinRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) join(ctx context.Context, q *request, r api.JoinRequest) (any, error) {
 	if r.Token == "" {
 		return nil, q.usageError("no token specified").WithHint("run `paceline cluster token` on a cluster node to get one")
 	}
@@ -289,11 +273,7 @@ func (s *handler) token(ctx context.Context, q *request) (any, error) {
 
 // leave guards against taking the last copy of something down: for the node that was asked its resources move away first, so the
 // check is that they have somewhere to go. Another one is taken out only when it is gone.
-func (s *handler) leave(ctx context.Context, q *request) (any, error) {
-	var r api.LeaveRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) leave(ctx context.Context, q *request, r api.LeaveRequest) (any, error) {
 	l, err := s.daemon.Live(ctx)
 	if err != nil {
 		return nil, err
@@ -320,11 +300,7 @@ func (s *handler) leave(ctx context.Context, q *request) (any, error) {
 }
 
 // forceQuorum is the last resort when the majority of the voters is lost for good.
-func (s *handler) forceQuorum(ctx context.Context, q *request) (any, error) {
-	var r api.ForceQuorumRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorumRequest) (any, error) {
 	l, err := s.daemon.Live(ctx)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 )
 
 func (s *handler) explain(ctx context.Context, q *request) (any, error) {
-	id, node := q.URL.Query().Get("resource"), q.URL.Query().Get("node")
+	id, node := q.query("resource"), q.query("node")
 	if id == "" {
 		return nil, q.usageError("no resource specified")
 	}
@@ -68,6 +68,6 @@ func (s *handler) explainNode(ctx context.Context, snap status.Snapshot, name st
 // namesAwaited reports whether a request is about the peer for which the survivor of two is waiting.
 func namesAwaited(s *handler, q *request) bool {
 	live, err := s.daemon.Live(q.Context())
-	_, awaited := live.Awaited[q.URL.Query().Get("resource")]
+	_, awaited := live.Awaited[q.query("resource")]
 	return err == nil && awaited
 }

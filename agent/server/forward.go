@@ -105,10 +105,7 @@ func (s *handler) forward(ctx, search context.Context, route Route, q *request) 
 		e := api.ReadError(resp.StatusCode, resp.Body)
 		return e.Code == api.CodeNoCoordinator && search.Err() == nil, e
 	}
-	q.w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
-	q.w.WriteHeader(resp.StatusCode)
-	q.passed, q.answered = route.Coordinator, resp.StatusCode
-	copyFlushing(q.w, resp.Body)
+	q.relay(route.Coordinator, resp)
 	return false, nil
 }
 
@@ -120,13 +117,10 @@ var errReplaced = errors.New("another node has become the coordinator")
 func (s *handler) whileLeads(ctx context.Context, route Route) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for look := time.NewTicker(leadsEvery); ; {
+		for look := time.Tick(leadsEvery); ; {
 			select {
-			case <-look.C:
+			case <-look:
 			case <-ctx.Done():
-			}
-			if ctx.Err() != nil {
-				look.Stop()
 				return
 			}
 			brief, done := context.WithTimeout(ctx, leadsEvery)
@@ -160,14 +154,11 @@ func (s *handler) send(ctx context.Context, route Route, who identity, method, u
 
 // fetch gets a JSON reply from the coordinator.
 func (s *handler) fetch(ctx context.Context, route Route, who identity, uri string, reply any) error {
-	resp, err := s.send(ctx, route, who, http.MethodGet, uri, nil)
+	resp, err := s.sendChecked(ctx, route, who, http.MethodGet, uri, nil)
 	if err != nil {
-		return api.Errorf(api.CodeUnreachable, "", "reach %s: %s", route.Coordinator, broken(err))
+		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return api.ReadError(resp.StatusCode, resp.Body)
-	}
 	return json.NewDecoder(io.LimitReader(resp.Body, api.ReplyMax)).Decode(reply)
 }
 
@@ -195,4 +186,25 @@ func copyFlushing(w http.ResponseWriter, r io.Reader) {
 			return
 		}
 	}
+}
+
+// relay passes on the response of another node.
+func (q *request) relay(from string, resp *http.Response) {
+	q.w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
+	q.w.WriteHeader(resp.StatusCode)
+	q.passed, q.answered = from, resp.StatusCode
+	copyFlushing(q.w, resp.Body)
+}
+
+// sendChecked is send, with an API error unless the node answers with success.
+func (s *handler) sendChecked(ctx context.Context, route Route, who identity, method, uri string, body []byte) (*http.Response, error) {
+	resp, err := s.send(ctx, route, who, method, uri, body)
+	if err != nil {
+		return nil, api.Errorf(api.CodeUnreachable, "", "reach %s: %s", route.Coordinator, broken(err))
+	}
+	if resp.StatusCode != http.StatusOK {
+		defer resp.Body.Close()
+		return nil, api.ReadError(resp.StatusCode, resp.Body)
+	}
+	return resp, nil
 }

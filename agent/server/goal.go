@@ -10,7 +10,7 @@ import (
 )
 
 // detached reports whether the client waits for the result itself, which it can do across an election.
-func (q *request) detached() bool { return q.URL.Query().Get(api.DetachParameter) == "true" }
+func (q *request) detached() bool { return q.query(api.DetachParameter) == "true" }
 
 // goalOf returns what a wait for an edit is to achieve. c has the states and plans.
 func (s *handler) goalOf(e edit, c status.Commit, revision uint64) *api.Goal {

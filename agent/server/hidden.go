@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/server/access"
+	"paceline/agent/sys/lists"
 )
 
 // restoreHidden completes the configuration of a user who could not read all of it.
@@ -19,7 +20,7 @@ func (e *edit) restoreHidden(q *request, c *cib.CIB) error {
 	if err != nil {
 		return forbidden(q, err)
 	}
-	e.change = cib.Change{Configure: &cib.Configure{Configuration: whole}}
+	e.change = configureChange(&whole)
 	return checkFormerlyHidden(q, &cib.CIB{Configuration: c.Configuration}, &cib.CIB{Configuration: whole})
 }
 
@@ -30,8 +31,8 @@ func checkFormerlyHidden(q *request, before, after *cib.CIB) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(access.Hidden(before, after), func(name string) bool { return slices.Contains(names, name) }) ||
-		slices.ContainsFunc(access.Values(before, after), func(value string) bool { return slices.Contains(values, value) }) {
+	if lists.Overlap(access.Hidden(before, after), names) ||
+		lists.Overlap(access.Values(before, after), values) {
 		return q.forbidden("it would remove something that user %s may not read in earlier revisions", q.may.who.Name).
 			WithHint("ask an administrator with full read access to make this change")
 	}
@@ -99,8 +100,10 @@ func (q *request) requireReadableTargets(ch *cib.Change) error {
 	case ch.PutConstraint != nil:
 		id := ch.PutConstraint.Constraint.ID()
 		return requireReadable(q, "constraint "+id, func(c *cib.CIB) *cib.Constraint {
-			if at := slices.IndexFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool { return k.ID() == id }); at >= 0 {
-				return c.Configuration.Constraints[at]
+			for _, k := range c.Configuration.Constraints {
+				if k.ID() == id {
+					return k
+				}
 			}
 			return nil
 		})

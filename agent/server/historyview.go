@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // historyView is what one limited user may read of the stored revisions. Its parts are computed on demand.
@@ -117,9 +118,7 @@ func (p *historyView) hiddenTerms() (hidden, values []string, err error) {
 		full, seen := &cib.CIB{Configuration: *p.full[rev]}, &cib.CIB{Configuration: *c}
 		hidden, values = append(hidden, access.Hidden(full, seen)...), append(values, access.Values(full, seen)...)
 	}
-	slices.Sort(hidden)
-	slices.Sort(values)
-	p.hidden, p.values, p.hiddenIsKnown = slices.Compact(hidden), slices.Compact(values), true
+	p.hidden, p.values, p.hiddenIsKnown = lists.SortUnique(hidden), lists.SortUnique(values), true
 	return p.hidden, p.values, nil
 }
 

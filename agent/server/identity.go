@@ -17,6 +17,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/server/access"
+	"paceline/agent/sys/lists"
 )
 
 // identity is who asks.
@@ -198,8 +199,8 @@ func groupsOf(cred *unix.Ucred, u *user.User) []string {
 	}
 	var out []string
 	for _, gid := range gids {
-		if g, err := user.LookupGroupId(gid); err == nil && !slices.Contains(out, g.Name) {
-			out = append(out, g.Name)
+		if g, err := user.LookupGroupId(gid); err == nil {
+			out = lists.AppendNew(out, g.Name)
 		}
 	}
 	return out

@@ -31,7 +31,7 @@ type sought struct {
 }
 
 func soughtOf(q *request) sought {
-	return sought{agents: q.URL.Query()["agent"], paths: q.URL.Query()["path"], addresses: q.URL.Query()["address"], machine: q.URL.Query().Get("machine") == "true"}
+	return sought{agents: q.URL.Query()["agent"], paths: q.URL.Query()["path"], addresses: q.URL.Query()["address"], machine: q.query("machine") == "true"}
 }
 
 // inspections answers for all nodes.

@@ -66,7 +66,7 @@ func (s *handler) jobLog(ctx context.Context, q *request) (any, error) {
 	if forwarded, err := s.fetchFromNode(ctx, q, reply); forwarded || err != nil {
 		return reply, err
 	}
-	text, err := s.Jobs.JobLog(ctx, q.PathValue("job"), q.URL.Query().Get("log"))
+	text, err := s.Jobs.JobLog(ctx, q.PathValue("job"), q.query("log"))
 	if err != nil {
 		return nil, err
 	}

@@ -11,11 +11,7 @@ func (s *handler) web(ctx context.Context, _ *request) (any, error) {
 	return &api.WebReply{Schema: api.Schema, Authority: pem}, err
 }
 
-func (s *handler) rotateKey(ctx context.Context, q *request) (any, error) {
-	var r api.KeyRotateRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) rotateKey(ctx context.Context, q *request, r api.KeyRotateRequest) (any, error) {
 	reply, err := s.Keys.RotateKey(ctx, r)
 	if err != nil {
 		return nil, err
@@ -42,11 +38,7 @@ func (s *handler) revokeAllTokens(ctx context.Context, q *request) error {
 	return nil
 }
 
-func (s *handler) renewKey(ctx context.Context, q *request) (any, error) {
-	var r api.KeyRenewRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) renewKey(ctx context.Context, q *request, r api.KeyRenewRequest) (any, error) {
 	reply, err := s.Keys.RenewKey(ctx, r.Token)
 	reply.Schema = api.Schema
 	return &reply, err

@@ -142,14 +142,11 @@ func (s *handler) nodeLog(ctx context.Context, q *request, c *cib.CIB, node stri
 	if err != nil {
 		return page, err
 	}
-	resp, err := s.send(ctx, route, q.who, http.MethodPost, nodeLogsPath, body)
+	resp, err := s.sendChecked(ctx, route, q.who, http.MethodPost, nodeLogsPath, body)
 	if err != nil {
-		return page, api.Errorf(api.CodeUnreachable, "", "reach %s: %s", node, broken(err))
+		return page, err
 	}
-	defer func() { _ = resp.Body.Close() }() // it was only read
-	if resp.StatusCode != http.StatusOK {
-		return page, api.ReadError(resp.StatusCode, resp.Body)
-	}
+	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 8*output.PageMax)).Decode(&page); err != nil {
 		return page, err
 	}

@@ -23,13 +23,10 @@ func checkMasks(q *request, before, after *cib.Configuration) error {
 // maskedCredentials counts, by name, the values that have a mask where cib.CIB.Masked would put one.
 func maskedCredentials(c *cib.Configuration) map[string]int {
 	out := map[string]int{}
-	note := func(name, value string, mask func(string) string) {
-		if strings.Contains(value, cib.Mask) && mask(strings.ReplaceAll(value, cib.Mask, "x")) == value {
-			out[name]++
-		}
-	}
 	pair := func(name, value string) {
-		note("the value of "+name, value, func(v string) string { return cib.MaskValue(name, v) })
+		if cib.IsMasked(name, value) {
+			out["the value of "+name]++
+		}
 	}
 	for _, set := range cib.NewIndex(c).Sets {
 		for _, p := range set.Pairs {
@@ -45,7 +42,9 @@ func maskedCredentials(c *cib.Configuration) map[string]int {
 	}
 	for _, a := range c.Alerts {
 		for _, r := range a.Recipients {
-			note("a recipient of alert "+a.ID, r.Value, cib.MaskRecipient)
+			if strings.Contains(r.Value, cib.Mask) && cib.MaskRecipient(strings.ReplaceAll(r.Value, cib.Mask, "x")) == r.Value {
+				out["a recipient of alert "+a.ID]++
+			}
 		}
 	}
 	return out

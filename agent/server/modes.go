@@ -13,38 +13,32 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // These set what people want of a resource beside running or not: its role, and whether the cluster touches it.
 
-// promote wants a promotable clone's instances promoted, as many as its configuration says.
-func (s *handler) promote(ctx context.Context, q *request) (any, error) {
-	return s.targetRole(ctx, q, "Promoted")
-}
-
-// demote wants none of them promoted; they go on running.
-func (s *handler) demote(ctx context.Context, q *request) (any, error) {
-	return s.targetRole(ctx, q, "Unpromoted")
-}
-
-func (s *handler) targetRole(ctx context.Context, q *request, role string) (any, error) {
-	r, _, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	clone := t.Resource
-	for _, a := range t.Ancestors {
-		if a.Kind == cib.KindClone {
-			clone = a
+// targetRole wants as many instances of a promotable clone promoted as its configuration says, or none of them.
+func targetRole(role string) answerFunc {
+	return func(s *handler, ctx context.Context, q *request) (any, error) {
+		r, _, t, err := s.resourceRequest(ctx, q)
+		if err != nil {
+			return nil, err
 		}
+		clone := t.Resource
+		for _, a := range t.Ancestors {
+			if a.Kind == cib.KindClone {
+				clone = a
+			}
+		}
+		if !clone.Promotable() {
+			return nil, q.refusal("%s has no promoted role: it is not a promotable clone", t.Resource.ID).
+				WithHint("create one with `paceline configure clone ID %s meta promotable=true`", t.Resource.ID)
+		}
+		e := resourceEdit(q, r, setMetaThroughout(clone, "target-role", role))
+		e.named = status.Primitives(clone)
+		return s.commit(ctx, q, e)
 	}
-	if !clone.Promotable() {
-		return nil, q.refusal("%s has no promoted role: it is not a promotable clone", t.Resource.ID).
-			WithHint("create one with `paceline configure clone ID %s meta promotable=true`", t.Resource.ID)
-	}
-	e := resourceEdit(q, r, setMetaThroughout(clone, "target-role", role))
-	e.named = status.Primitives(clone)
-	return s.commit(ctx, q, e)
 }
 
 // manage gives a resource back to the cluster; unmanage takes it out of its hands: it is still monitored, never started or
@@ -57,11 +51,7 @@ func (s *handler) unmanage(ctx context.Context, q *request) (any, error) {
 	return s.hands(ctx, q, "is-managed", "false", false)
 }
 
-func (s *handler) maintain(ctx context.Context, q *request) (any, error) {
-	var r api.ResourceRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) maintain(ctx context.Context, q *request, r api.ResourceRequest) (any, error) {
 	if r.Off {
 		return s.hands(ctx, q, "maintenance", "false", true)
 	}
@@ -101,8 +91,7 @@ func (s *handler) ban(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := mover{s: s, q: q, r: r, resource: t.Top(), cfg: &snap.CIB.Configuration}
-	m.members = status.Primitives(m.resource)
+	m := mover{s: s, q: q, r: r, resource: t.Top(), members: status.Primitives(t.Top()), cfg: &snap.CIB.Configuration}
 	if m.resource.Promotable() && r.Node == "" {
 		m.role = "Promoted"
 	}
@@ -121,14 +110,14 @@ func (s *handler) ban(ctx context.Context, q *request) (any, error) {
 		end = time.Now().Add(time.Duration(r.Until))
 	}
 	l := m.constraint(end)
-	batch := []cib.Change{}
+	var batch []cib.Change
 	for _, old := range status.Leftovers(m.cfg) {
 		// The ban goes before an earlier preference for the same node; bans of other nodes stay.
 		if old.Resource == m.resource.ID && old.Node == m.from {
-			batch = append(batch, cib.Change{DropConstraint: &cib.DropConstraint{ID: old.ID}})
+			batch = append(batch, dropConstraint(old.ID))
 		}
 	}
-	batch = append(batch, cib.Change{PutConstraint: &cib.PutConstraint{Constraint: cib.Constraint{Location: l}}})
+	batch = append(batch, putLocation(l))
 	reply, err := s.commit(ctx, q, resourceEdit(q, r, cib.Change{Batch: batch}))
 	if err == nil && !r.DryRun {
 		reply.Notes = append(reply.Notes, m.stays())
@@ -151,12 +140,7 @@ func valueText(r api.ValueRequest, section, object string) string {
 }
 
 // resourceValue sets or deletes a parameter, meta attribute or utilization of a resource.
-func (s *handler) resourceValue(ctx context.Context, q *request) (any, error) {
-	var r api.ValueRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) resourceValue(ctx context.Context, q *request, r api.ValueRequest, snap status.Snapshot) (any, error) {
 	t, err := status.Find(&snap.CIB.Configuration, q.PathValue("resource"))
 	if err != nil {
 		return nil, err
@@ -187,16 +171,11 @@ func (s *handler) resourceValue(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, q.invalid("%v", err)
 	}
-	return s.commit(ctx, q, valueEdit(r, what, cib.Change{Configure: &cib.Configure{Configuration: *next}}))
+	return s.commit(ctx, q, valueEdit(r, what, configureChange(next)))
 }
 
 // nodeValue sets or deletes an attribute or capacity of a node. A transient attribute is part of the status.
-func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
-	var r api.ValueRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) nodeValue(ctx context.Context, q *request, r api.ValueRequest, snap status.Snapshot) (any, error) {
 	node, err := s.findNode(ctx, snap.CIB, q.PathValue("node"))
 	if err != nil {
 		return nil, err
@@ -215,13 +194,12 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 		if err != nil {
 			return nil, q.invalid("%v", err)
 		}
-		return s.commit(ctx, q, valueEdit(r, valueText(r, r.Section, node.Uname), cib.Change{Configure: &cib.Configure{Configuration: *next}}))
+		return s.commit(ctx, q, valueEdit(r, valueText(r, r.Section, node.Uname), configureChange(next)))
 	case r.Section != "" && r.Section != "attribute":
 		return nil, q.usageError("invalid kind of node value %q", r.Section).
 			WithHint("use attribute or utilization")
 	case !r.Transient:
-		set := &cib.SetNodeAttr{Node: node.Uname, Name: r.Name, Value: r.Value}
-		return s.commit(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), cib.Change{SetNodeAttr: set}))
+		return s.commit(ctx, q, valueEdit(r, valueText(r, "attribute", node.Uname), setNodeAttr(node.Uname, r.Name, r.Value)))
 	}
 	ns := snap.CIB.NodeState(node.ID)
 	if ns == nil {
@@ -239,10 +217,8 @@ func (s *handler) nodeValue(ctx context.Context, q *request) (any, error) {
 }
 
 func transientOf(ns *cib.NodeState, name string) *string {
-	for _, set := range ns.Attributes {
-		if v, ok := set.Get(name); ok {
-			return &v
-		}
+	if v, ok := ns.Transient(name); ok {
+		return &v
 	}
 	return nil
 }
@@ -264,12 +240,7 @@ func (s *handler) commitStatus(ctx context.Context, q *request, e edit, text str
 
 // ticket changes a ticket's state at this site. A ticket that no constraint names and nobody has granted is refused, so
 // that a slip of the finger does not make one.
-func (s *handler) ticket(ctx context.Context, q *request) (any, error) {
-	var r api.TicketRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) ticket(ctx context.Context, q *request, r api.TicketRequest, snap status.Snapshot) (any, error) {
 	id := q.PathValue("ticket")
 	known := ticketNames(snap.CIB)
 	if !slices.Contains(known, id) {
@@ -337,6 +308,5 @@ func ticketNames(c *cib.CIB) []string {
 	for _, t := range c.Status.OwnTickets() {
 		out = append(out, t.ID)
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }

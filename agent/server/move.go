@@ -22,8 +22,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := mover{s: s, q: q, r: r, resource: t.Top(), cfg: &snap.CIB.Configuration}
-	m.members = status.Primitives(m.resource)
+	m := mover{s: s, q: q, r: r, resource: t.Top(), members: status.Primitives(t.Top()), cfg: &snap.CIB.Configuration}
 	m.what = q.what + " away"
 	if r.Node != "" {
 		m.what = q.what + " to " + r.Node
@@ -108,8 +107,8 @@ func (m *mover) constraint(end time.Time) *cib.Location {
 	l.Rules = []*cib.Rule{{
 		ID: id + "-rule", Score: score, BooleanOp: "and", Role: m.role,
 		Expressions: []cib.Expression{
-			{Attribute: &cib.AttributeExpr{ID: id + "-node", Attribute: "#uname", Operation: "eq", Type: "string", Value: node}},
-			{Date: &cib.DateExpr{ID: id + "-end", Operation: "lt", End: end.UTC().Format("2006-01-02 15:04:05Z")}},
+			nodeExpression(id+"-node", "eq", node),
+			expiryExpression(id, end),
 		},
 	}}
 	l.Role = ""
@@ -122,9 +121,7 @@ func (m *mover) change(end time.Time) cib.Change {
 	batch := dropLeftovers(m.cfg, m.resource.ID, func(l api.Constraint) bool {
 		return l.ID == own || !strings.HasPrefix(l.ID, status.BanPrefix) || m.r.Node != "" && l.Node == m.r.Node
 	})
-	return cib.Change{Batch: append(batch, cib.Change{PutConstraint: &cib.PutConstraint{
-		Constraint: cib.Constraint{Location: m.constraint(end)},
-	}})}
+	return cib.Change{Batch: append(batch, putLocation(m.constraint(end)))}
 }
 
 // dropOwn makes the changes that remove this move's constraint, unless a move to another node has replaced it.
@@ -151,7 +148,7 @@ func (m *mover) foresee(snap status.Snapshot, change cib.Change) (foreseen, erro
 	}
 	next, err := cib.Apply(snap.CIB, change)
 	if err != nil {
-		return foreseen{}, api.Errorf(api.CodeInvalid, m.q.what, "%v", err)
+		return foreseen{}, m.q.invalid("%v", err)
 	}
 	p := m.s.plan(next, time.Now())
 	if m.where(p.Wanted) == m.r.Node || len(p.Wanted) == 0 {
@@ -159,10 +156,10 @@ func (m *mover) foresee(snap status.Snapshot, change cib.Change) (foreseen, erro
 	}
 	if m.role != "" && m.unpromotedOn(p.Wanted, m.r.Node) {
 		if why, hint := status.PromotionObstacle(snap.CIB, m.members, m.r.Node, m.from); why != "" {
-			return foreseen{}, api.Errorf(api.CodeRefused, m.q.what, "%s would not be promoted on %s: %s", m.resource.ID, m.r.Node, why).WithHint("%s", hint)
+			return foreseen{}, m.q.refusal("%s would not be promoted on %s: %s", m.resource.ID, m.r.Node, why).WithHint("%s", hint)
 		}
 		if id := m.promotionBan(next); id != "" {
-			return foreseen{}, api.Errorf(api.CodeRefused, m.q.what, "%s would not be promoted on %s: the location constraint %s forbids it", m.resource.ID, m.r.Node, id).
+			return foreseen{}, m.q.refusal("%s would not be promoted on %s: the location constraint %s forbids it", m.resource.ID, m.r.Node, id).
 				WithHint("choose another node, or remove the constraint: `paceline configure delete %s`", id)
 		}
 	}
@@ -174,7 +171,7 @@ func (m *mover) foresee(snap status.Snapshot, change cib.Change) (foreseen, erro
 		}
 	}
 	text := strings.Join(why, "; ")
-	return foreseen{}, api.Errorf(api.CodeRefused, m.q.what, "%s would not run on %s: %s", m.resource.ID, m.r.Node, cmp.Or(text, "the scheduler places it elsewhere")).
+	return foreseen{}, m.q.refusal("%s would not run on %s: %s", m.resource.ID, m.r.Node, cmp.Or(text, "the scheduler places it elsewhere")).
 		WithHint("`paceline explain %s %s` shows details", m.resource.ID, m.r.Node)
 }
 
@@ -283,7 +280,7 @@ func dropMoveDelays(c *cib.CIB) (out []cib.Change) {
 	s := settings.Of(&c.Configuration)
 	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
 		if _, set := s.Meta(r, ancestors, "move-delay"); set {
-			out = append(out, cib.Change{SetMeta: &cib.SetMeta{Resource: r.ID, Name: "move-delay", Value: new("0")}})
+			out = append(out, setMeta(r.ID, "move-delay", new("0")))
 		}
 	})
 	return out
@@ -317,7 +314,7 @@ func dropLeftovers(c *cib.Configuration, resource string, selected func(api.Cons
 	var out []cib.Change
 	for _, l := range status.Leftovers(c) {
 		if (l.Resource == resource || strings.HasPrefix(l.ID, replicasBan(resource)+clientsInfix)) && selected(l) {
-			out = append(out, cib.Change{DropConstraint: &cib.DropConstraint{ID: l.ID}})
+			out = append(out, dropConstraint(l.ID))
 		}
 	}
 	return out
@@ -335,4 +332,22 @@ func (m *mover) promotionBan(c *cib.CIB) string {
 		}
 	}
 	return ""
+}
+
+func putLocation(l *cib.Location) cib.Change {
+	return cib.Change{PutConstraint: &cib.PutConstraint{Constraint: cib.Constraint{Location: l}}}
+}
+
+func dropConstraint(id string) cib.Change {
+	return cib.Change{DropConstraint: &cib.DropConstraint{ID: id}}
+}
+
+// nodeExpression compares the name of a node.
+func nodeExpression(id, operation, node string) cib.Expression {
+	return cib.Expression{Attribute: &cib.AttributeExpr{ID: id, Attribute: "#uname", Operation: operation, Type: "string", Value: node}}
+}
+
+// expiryExpression makes the rule of a constraint hold until end.
+func expiryExpression(constraint string, end time.Time) cib.Expression {
+	return cib.Expression{Date: &cib.DateExpr{ID: constraint + "-end", Operation: "lt", End: end.UTC().Format("2006-01-02 15:04:05Z")}}
 }

@@ -13,13 +13,8 @@ import (
 )
 
 // nodeMode sets or (with an empty value) deletes a permanent attribute of a node.
-func nodeMode(attribute, value string) func(*handler, context.Context, *request) (any, error) {
-	return func(s *handler, ctx context.Context, q *request) (any, error) {
-		var r api.NodeRequest
-		snap, err := s.decodeWithSnapshot(ctx, q, &r)
-		if err != nil {
-			return nil, err
-		}
+func nodeMode(attribute, value string) answerFunc {
+	return withSnapshot(func(s *handler, ctx context.Context, q *request, r api.NodeRequest, snap status.Snapshot) (any, error) {
 		node, err := s.findNode(ctx, snap.CIB, q.PathValue("node"))
 		if err != nil {
 			return nil, err
@@ -36,7 +31,7 @@ func nodeMode(attribute, value string) func(*handler, context.Context, *request)
 			return s.commit(ctx, q, e)
 		}
 		return s.commitStatus(ctx, q, e, "node "+node.Uname+": "+transient)
-	}
+	})
 }
 
 // modeChange sets a node's mode, or takes it away wherever it is set: for good, or until the node leaves. What it does to the
@@ -47,12 +42,12 @@ func modeChange(c *cib.CIB, node *cib.Node, attribute, value string, untilReboot
 	case value != "" && untilReboot && ns != nil:
 		return []cib.Change{cib.TransientChange(ns.ID, attribute, &value)}, attribute + " until it leaves or reboots"
 	case value != "":
-		return []cib.Change{{SetNodeAttr: &cib.SetNodeAttr{Node: node.Uname, Name: attribute, Value: &value}}}, ""
+		return []cib.Change{setNodeAttr(node.Uname, attribute, &value)}, ""
 	}
 	if _, ok := status.MetaOf(node.Attributes, attribute); ok {
-		batch = append(batch, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: node.Uname, Name: attribute}})
+		batch = append(batch, setNodeAttr(node.Uname, attribute, nil))
 	}
-	if ns != nil && transientOf(ns, attribute) != nil {
+	if transientOf(ns, attribute) != nil {
 		batch = append(batch, cib.TransientChange(ns.ID, attribute, nil))
 		transient = attribute + " ended"
 	}
@@ -70,20 +65,11 @@ func (s *handler) findNode(ctx context.Context, c *cib.CIB, name string) (*cib.N
 			}
 		}
 	}
-	var names []string
-	for _, n := range c.Configuration.Nodes {
-		names = append(names, n.Uname)
-	}
-	return nil, api.Errorf(api.CodeNotFound, "", "there is no node %q", name).WithHint("known nodes: %s", status.List(names))
+	return nil, api.Errorf(api.CodeNotFound, "", "there is no node %q", name).WithHint("known nodes: %s", status.List(c.Configuration.NodeNames()))
 }
 
 // fence carries out what a person ordered.
-func (s *handler) fence(ctx context.Context, q *request) (any, error) {
-	r := api.FenceRequest{}
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, snap status.Snapshot) (any, error) {
 	r.Node, r.User = q.PathValue("node"), q.who.user
 	node, err := s.findNode(ctx, snap.CIB, r.Node)
 	if err != nil {
@@ -99,12 +85,8 @@ func (s *handler) fence(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.Action == "" {
-		r.Action = "reboot"
-		if v, ok := snap.CIB.Option("fencing-action"); ok && v != "" {
-			r.Action = v
-		}
-	}
+	configured, _ := snap.CIB.Option("fencing-action")
+	r.Action = cmp.Or(r.Action, configured, "reboot")
 	switch r.Action {
 	case "off", "reboot", "on":
 	case "test":
@@ -234,8 +216,7 @@ func (s *handler) leavePreview(ctx context.Context, node string, guard error) (*
 	if err != nil {
 		return nil, err
 	}
-	on := "on"
-	if without, err := cib.Apply(snap.CIB, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: node, Name: "standby", Value: &on}}); err == nil {
+	if without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on"))); err == nil {
 		reply.Actions = s.plan(without, time.Now()).Actions
 	}
 	return reply, nil
@@ -258,8 +239,7 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 			why = append(why, "the cluster would lose quorum, and all resources would stop")
 		}
 	}
-	on := "on"
-	without, err := cib.Apply(snap.CIB, cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: node, Name: "standby", Value: &on}})
+	without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on")))
 	if err == nil { // else the node is not configured: nothing can run on it
 		p := s.previewOf(ctx, snap, without)
 		var interrupted []string
@@ -290,3 +270,7 @@ func withoutVote(v api.Quorum) bool { return v.Total <= 2 || v.Votes-1 >= v.Need
 
 // withoutVoter says whether there is quorum when a voter has given its vote back.
 func withoutVoter(v api.Quorum) bool { return v.Votes-1 >= (v.Total-1)/2+1 || v.Total <= 2 }
+
+func setNodeAttr(node, name string, value *string) cib.Change {
+	return cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: node, Name: name, Value: value}}
+}

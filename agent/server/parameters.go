@@ -19,7 +19,7 @@ func (e *edit) preserve(q *request, snap status.Snapshot, live status.Live) ([]s
 		return nil, q.invalid("%v", err)
 	}
 	if len(notes) > 0 { // only the configuration is changed by requests that can concern a machine's parameters
-		e.change = cib.Change{Configure: &cib.Configure{Configuration: *kept}}
+		e.change = configureChange(kept)
 	}
 	return notes, nil
 }

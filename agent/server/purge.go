@@ -19,11 +19,7 @@ func (s *Server) PurgeLock() sync.Locker { return &s.purging }
 
 // purge removes pages from a resource's caches on every node. It commits the order, so that no node can miss it, and then collects the
 // nodes' reports.
-func (s *handler) purge(ctx context.Context, q *request) (any, error) {
-	var r api.PurgeRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) purge(ctx context.Context, q *request, r api.PurgeRequest) (any, error) {
 	path, err := purge.Parse(r.Path)
 	if err != nil {
 		return nil, q.usageError("%v", err).WithHint("use /news/1.html for one page, /news/ for everything below a path, or / for everything")

@@ -37,12 +37,7 @@ func (s *handler) refresh(ctx context.Context, q *request) (any, error) {
 }
 
 // failcount sets or deletes fail counts. Without an operation, it sets the count of the first monitor, or deletes all counts.
-func (s *handler) failcount(ctx context.Context, q *request) (any, error) {
-	var r api.FailcountRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) failcount(ctx context.Context, q *request, r api.FailcountRequest, snap status.Snapshot) (any, error) {
 	id := q.PathValue("resource")
 	t, err := status.Find(&snap.CIB.Configuration, status.BaseID(id))
 	if err != nil {

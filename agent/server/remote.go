@@ -10,13 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/net/netutil"
+
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/network/peer"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
-
-	"golang.org/x/net/netutil"
 )
 
 // ServeRemote answers requests of people and programs outside the cluster: each carries the secret of an access token, which
@@ -245,12 +245,7 @@ func (s *handler) accessList(ctx context.Context, _ *request) (any, error) {
 	return reply, nil
 }
 
-func (s *handler) accessCreate(ctx context.Context, q *request) (any, error) {
-	var r api.AccessRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) accessCreate(ctx context.Context, q *request, r api.AccessRequest, snap status.Snapshot) (any, error) {
 	r.TTL = cmp.Or(r.TTL, api.Duration(api.AccessTTL))
 	if err := checkAccess(q, &r, &snap.CIB.Configuration); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/resources/builtin/extensions"
 )
 
@@ -28,10 +29,7 @@ func (s *handler) forwardToMember(ctx context.Context, q *request) error {
 			WithHint("a remote node sends requests through the cluster node that is connected to it; `paceline status` on a cluster node shows which one")
 	}
 	defer resp.Body.Close()
-	q.w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
-	q.w.WriteHeader(resp.StatusCode)
-	q.passed, q.answered = "the cluster", resp.StatusCode
-	copyFlushing(q.w, resp.Body)
+	q.relay("the cluster", resp)
 	return nil
 }
 
@@ -61,14 +59,14 @@ func (s *Server) RemoteNodeHandler(node string) http.Handler {
 
 // attributesFor lets a remote node read attributes and set its own.
 func (s *Server) attributesFor(node string) http.Handler {
-	own := func(answer func(*handler, context.Context, *request) (any, error)) func(*handler, context.Context, *request) (any, error) {
+	own := func(answer answerFunc) answerFunc {
 		return func(h *handler, ctx context.Context, q *request) (any, error) {
 			if err := scopeToRemoteNode(q, node, func() attributeHost { return h.attributeHost(ctx, node) }); err != nil {
 				return nil, err
 			}
 			v, err := answer(h, ctx, q)
 			if list, ok := v.(*api.AttributesReply); ok {
-				list.Attributes = slices.DeleteFunc(slices.Clone(list.Attributes), func(a api.Attribute) bool {
+				list.Attributes = lists.WithoutFunc(list.Attributes, func(a api.Attribute) bool {
 					return cib.MaskValue(a.Name, a.Value) != a.Value
 				})
 			}
@@ -77,7 +75,7 @@ func (s *Server) attributesFor(node string) http.Handler {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/attributes", s.serve(endpoint{where: here, limit: api.RequestMax, what: says("read attributes"), right: rightOpen, answer: own((*handler).attributes)}))
-	mux.Handle("POST /v1/attributes", s.serve(endpoint{where: here, quiet: true, limit: api.RequestMax, what: says("set attributes"), right: rightOpen, answer: own((*handler).setAttributes)}))
+	mux.Handle("POST /v1/attributes", s.serve(endpoint{where: here, quiet: true, limit: api.RequestMax, what: says("set attributes"), right: rightOpen, answer: own(withBody((*handler).setAttributes))}))
 	return mux
 }
 

@@ -15,7 +15,7 @@ func (s *handler) fetchFromNode(ctx context.Context, q *request, reply any) (boo
 	if err != nil {
 		return false, err
 	}
-	node := q.URL.Query().Get("node")
+	node := q.query("node")
 	if node == "" || node == l.Node {
 		return false, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // resourceRequest is what every act on a resource begins with.
@@ -112,11 +113,7 @@ func (s *handler) cleanupAsked(ctx context.Context, q *request) (r api.CleanupRe
 	if err != nil && !inHistory(snap.CIB, r.Resource) {
 		return r, snap, nil, err
 	}
-	wanted[r.Resource] = true
-	for _, m := range t.Members {
-		wanted[m] = true
-	}
-	return r, snap, wanted, nil
+	return r, snap, lists.Set(append(t.Members, r.Resource)), nil
 }
 
 // cleanup forgets the failures of a resource, or of all, so that the cluster looks again and tries again.

@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // restart stops a resource and starts it again, even if the client disconnects. A promotable clone's replicas stop first: a primary that
@@ -106,7 +107,7 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 func (s *handler) guardRestart(ctx context.Context, q *request, r *api.ResourceRequest, snap status.Snapshot, stop cib.Change) (notes []string, err error) {
 	if next, err := cib.Apply(snap.CIB, stop); err == nil { // the commit reports an error
 		p := s.previewOf(ctx, snap, next)
-		notes = p.Reboots(slices.DeleteFunc(p.Lost(), func(id string) bool { return id == q.PathValue("resource") })...)
+		notes = p.Reboots(lists.Without(p.Lost(), q.PathValue("resource"))...)
 	}
 	if q.occasion().Has(api.AtTerminal) && !r.Yes && !r.DryRun {
 		err = confirm(q, notes)
@@ -138,13 +139,9 @@ func (s *handler) banReplicas(ctx context.Context, snap status.Snapshot, r *cib.
 	id := replicasBan(r.ID)
 	rule := &cib.Rule{ID: id + "-rule", Score: "-INFINITY", BooleanOp: "and"}
 	for i, node := range slices.Sorted(maps.Keys(primaries)) {
-		rule.Expressions = append(rule.Expressions, cib.Expression{Attribute: &cib.AttributeExpr{
-			ID: fmt.Sprintf("%s-node%d", id, i+1), Attribute: "#uname", Operation: "ne", Type: "string", Value: node,
-		}})
+		rule.Expressions = append(rule.Expressions, nodeExpression(fmt.Sprintf("%s-node%d", id, i+1), "ne", node))
 	}
-	rule.Expressions = append(rule.Expressions, cib.Expression{
-		Date: &cib.DateExpr{ID: id + "-end", Operation: "lt", End: now.Add(3 * wait).UTC().Format("2006-01-02 15:04:05Z")},
-	})
+	rule.Expressions = append(rule.Expressions, expiryExpression(id, now.Add(3*wait)))
 	return &cib.Location{ID: id, Resource: r.ID, Rules: []*cib.Rule{rule}}
 }
 

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // instanceBan returns the constraints that stop the instance of a clone on one node and keep all roles where they are. They expire, in case
@@ -20,7 +21,7 @@ func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snaps
 			clone.ID).WithHint("omit --rolling")
 	}
 	members, unmanaged := status.Primitives(clone), settings.Unmanaged(snap.CIB, node)
-	if slices.ContainsFunc(members, func(id string) bool { return slices.Contains(unmanaged, id) }) {
+	if lists.Overlap(members, unmanaged) {
 		return restartStep{}, q.refusal("%s is not managed on %s", clone.ID, node).WithHint("`paceline explain %s` shows why", clone.ID)
 	}
 	var hidden *access.Mask
@@ -49,8 +50,8 @@ func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snaps
 	}
 	ban := func(id, operation, role string) *cib.Location {
 		return &cib.Location{ID: id, Resource: clone.ID, Rules: []*cib.Rule{{ID: id + "-rule", Score: "-INFINITY", BooleanOp: "and", Role: role, Expressions: []cib.Expression{
-			{Attribute: &cib.AttributeExpr{ID: id + "-node", Attribute: "#uname", Operation: operation, Type: "string", Value: node}},
-			{Date: &cib.DateExpr{ID: id + "-end", Operation: "lt", End: now.Add(3 * wait).UTC().Format("2006-01-02 15:04:05Z")}},
+			nodeExpression(id+"-node", operation, node),
+			expiryExpression(id, now.Add(3*wait)),
 		}}}}
 	}
 	id := status.BanPrefix + clone.ID + "-restart"

@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // restartStep is one commit that prepares the restart of a promotable clone.
@@ -35,7 +36,7 @@ func restartSteps(c *cib.CIB, replicas *cib.Location) []restartStep {
 	}
 	var steps []restartStep
 	unmanaged := settings.Unmanaged(c, "")
-	leftAlone := slices.ContainsFunc(status.Primitives(c.Configuration.Resource(replicas.Resource)), func(id string) bool { return slices.Contains(unmanaged, id) })
+	leftAlone := lists.Overlap(status.Primitives(c.Configuration.Resource(replicas.Resource)), unmanaged)
 	if len(bans) > 0 && !leftAlone {
 		steps = append(steps, banStep("clients first", append(bans, pinPromoted(replicas))...))
 	}
@@ -62,8 +63,8 @@ func pinPromoted(replicas *cib.Location) *cib.Location {
 func banStep(name string, bans ...*cib.Location) restartStep {
 	step := restartStep{name: name}
 	for _, ban := range bans {
-		step.apply.Batch = append(step.apply.Batch, cib.Change{PutConstraint: &cib.PutConstraint{Constraint: cib.Constraint{Location: ban}}})
-		step.undo = append(step.undo, cib.Change{DropConstraint: &cib.DropConstraint{ID: ban.ID}})
+		step.apply.Batch = append(step.apply.Batch, putLocation(ban))
+		step.undo = append(step.undo, dropConstraint(ban.ID))
 	}
 	return step
 }

@@ -26,7 +26,7 @@ func (s *handler) rights(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	kind, name := q.URL.Query().Get("kind"), q.URL.Query().Get("name")
+	kind, name := q.query("kind"), q.query("name")
 	may := access.Of(&snap.CIB.Configuration, q.who.User)
 	if kind == "resource" && may.MayWrite(snap.CIB, "primitive", "id", name) == nil {
 		reply.May = append(reply.May, "cleanup")
@@ -51,17 +51,15 @@ func probeChanges(kind, name string) []probeChange {
 	value := time.Now().Format(time.RFC3339Nano)
 	switch kind {
 	case "node":
-		mode := func(attribute string) cib.Change {
-			return cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: name, Name: attribute, Value: &value}}
+		return []probeChange{
+			{[]string{"standby", "online"}, setNodeAttr(name, "standby", &value)},
+			{[]string{"maintenance", "ready"}, setNodeAttr(name, "maintenance", &value)},
 		}
-		return []probeChange{{[]string{"standby", "online"}, mode("standby")}, {[]string{"maintenance", "ready"}, mode("maintenance")}}
 	case "resource":
 		return []probeChange{
 			{[]string{"start", "stop", "restart"}, setMeta(name, "target-role", &value)},
 			{[]string{"maintenance"}, setMeta(name, "maintenance", &value)},
-			{[]string{"move", "clear"}, cib.Change{PutConstraint: &cib.PutConstraint{Constraint: cib.Constraint{Location: &cib.Location{
-				ID: "cli-prefer-" + name, Resource: name, Node: value, Score: "INFINITY",
-			}}}}},
+			{[]string{"move", "clear"}, putLocation(&cib.Location{ID: "cli-prefer-" + name, Resource: name, Node: value, Score: "INFINITY"})},
 		}
 	}
 	return nil

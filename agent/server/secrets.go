@@ -24,10 +24,6 @@ type Secrets interface {
 	RemoveSecret(ctx context.Context, name, user string, configRevision uint64) error
 }
 
-func onSecret(verb string) func(*request) string {
-	return func(q *request) string { return verb + " secret " + q.PathValue("secret") }
-}
-
 func (s *handler) hasSecret(name string) bool {
 	return slices.ContainsFunc(s.Secrets.ListSecrets(), func(x api.Secret) bool { return x.Name == name })
 }
@@ -44,12 +40,7 @@ func (s *handler) listSecrets(ctx context.Context, _ *request) (any, error) {
 	return &api.SecretsReply{Schema: api.Schema, Secrets: list}, nil
 }
 
-func (s *handler) setSecret(ctx context.Context, q *request) (any, error) {
-	var r api.SecretRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) setSecret(ctx context.Context, q *request, r api.SecretRequest, snap status.Snapshot) (any, error) {
 	name := q.PathValue("secret")
 	if err := cib.CheckSecretName(name); err != nil {
 		return nil, q.usageError("%v", err)
@@ -97,14 +88,6 @@ func (s *handler) removeSecret(ctx context.Context, q *request) (any, error) {
 
 // innerReference matches a variable that is set to a secret reference, which would not be resolved.
 var innerReference = regexp.MustCompile(`=["']?secret:(cluster|file|credential):`)
-
-// checkReferences refuses a change that adds a malformed secret reference. Its resource would be restarted, and fail on every node.
-func checkReferences(q *request, before, next *cib.Configuration) error {
-	if faults := InvalidReferences(before, next); len(faults) > 0 {
-		return invalidChange(q, faults, nil)
-	}
-	return nil
-}
 
 // InvalidReferences lists the malformed secret references that next has and before lacks.
 func InvalidReferences(before, next *cib.Configuration) (faults []api.Problem) {

@@ -61,12 +61,12 @@ type Server struct {
 
 // New returns a server; ServeUnix and PeerHandler expose it.
 func New(c Config) *Server {
-	s := &Server{daemon: c.Daemon, cluster: c.Cluster, log: c.Logger, group: c.Group, plan: c.Plan, metrics: c.Metrics, through: c.Through, arbitrator: c.Arbitrator, machine: c.Machine, mux: http.NewServeMux()}
+	s := &Server{
+		daemon: c.Daemon, cluster: c.Cluster, log: c.Logger, group: cmp.Or(c.Group, "haclient"), plan: c.Plan,
+		metrics: c.Metrics, through: c.Through, arbitrator: c.Arbitrator, machine: c.Machine, mux: http.NewServeMux(),
+	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
-	}
-	if s.group == "" {
-		s.group = "haclient"
 	}
 	if s.plan == nil {
 		s.plan = status.PlanBySchedule
@@ -106,7 +106,7 @@ type endpoint struct {
 	where        where
 	limit        time.Duration // of one request, api.RequestMax if 0; the wait that it asks for is added
 	what         func(q *request) string
-	answer       func(s *handler, ctx context.Context, q *request) (any, error)
+	answer       answerFunc
 	stream       bool // answer writes to q.w itself
 	lasts        bool // it may go on for long, and ends when the caller loses the right to it
 	right        right
@@ -187,26 +187,23 @@ func (s *Server) serve(e endpoint) http.Handler {
 		q.what = e.what(q)
 		started := time.Now()
 		h := &handler{Server: s}
-		err := h.run(r.Context(), e, q)
-		if err != nil {
+		var er *api.Error
+		if err := h.run(r.Context(), e, q); err != nil {
 			far := "" // a person is told where an error arose if that is not the node asked
 			if q.who.forwarded != "" {
 				far = s.node(r.Context())
 			}
-			er := api.AsError(err, q.what, far)
+			er = api.AsError(err, q.what, far)
 			writeError(w, q.may.filterError(q, er))
-			h.audit(r.Context(), e, q, time.Since(started), er)
-			return
 		}
-		h.audit(r.Context(), e, q, time.Since(started), nil)
+		h.audit(r.Context(), e, q, time.Since(started), er)
 	})
 }
 
 func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(q.w, q.Body, api.BodyMax))
 	if err != nil {
-		var big *http.MaxBytesError
-		if errors.As(err, &big) {
+		if _, big := errors.AsType[*http.MaxBytesError](err); big {
 			return q.usageError("the request is larger than %d MiB", api.BodyMax>>20)
 		}
 		return q.usageError("read the request: %v", err)
@@ -250,10 +247,10 @@ func (q *request) wait() time.Duration {
 		Wait api.Duration `json:"wait"`
 	}
 	d := time.Duration(0)
-	if len(q.body) > 0 && json.Unmarshal(q.body, &asked) == nil {
+	if json.Unmarshal(q.body, &asked) == nil {
 		d = time.Duration(asked.Wait)
 	}
-	if v, err := time.ParseDuration(q.URL.Query().Get("wait")); err == nil {
+	if v, err := time.ParseDuration(q.query("wait")); err == nil {
 		d = v
 	}
 	return min(max(d, 0), api.WaitMax)
@@ -283,16 +280,16 @@ func (s *handler) reply(ctx context.Context, e endpoint, q *request) error {
 	}
 	if raw, ok := v.(rawReply); ok {
 		q.w.Header().Set("Content-Type", raw.contentType)
-		_, err := q.w.Write(raw.body)
-		return ignoreGone(err)
+		_, _ = q.w.Write(raw.body) // the client has gone
+		return nil
 	}
 	b, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("write the response: %w", err)
 	}
 	q.w.Header().Set("Content-Type", "application/json")
-	_, err = q.w.Write(append(b, '\n'))
-	return ignoreGone(err)
+	_, _ = q.w.Write(append(b, '\n')) // the client has gone
+	return nil
 }
 
 // rawReply is a reply that is not JSON.
@@ -301,21 +298,13 @@ type rawReply struct {
 	body        []byte
 }
 
-// ignoreGone drops the error of a client that did not wait: nobody is left to tell.
-func ignoreGone(error) error { return nil }
-
 func writeError(w http.ResponseWriter, e *api.Error) {
-	b, err := json.Marshal(struct {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(e.Code.HTTPStatus())
+	_ = json.NewEncoder(w).Encode(struct { // it fails only if the client has gone
 		Schema int        `json:"schema"`
 		Error  *api.Error `json:"error"`
 	}{api.Schema, e})
-	if err != nil {
-		http.Error(w, e.Error(), e.Code.HTTPStatus())
-		return
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(e.Code.HTTPStatus())
-	_, _ = w.Write(append(b, '\n')) // the client has gone
 }
 
 // node returns this node's name for messages.
@@ -346,3 +335,32 @@ func (q *request) invalid(format string, args ...any) *api.Error {
 func (q *request) notFound(format string, args ...any) *api.Error {
 	return api.Errorf(api.CodeNotFound, q.what, format, args...)
 }
+
+// answerFunc makes the reply to a request.
+type answerFunc func(s *handler, ctx context.Context, q *request) (any, error)
+
+// withBody decodes the body of a request for its answer.
+func withBody[R any](answer func(*handler, context.Context, *request, R) (any, error)) answerFunc {
+	return func(s *handler, ctx context.Context, q *request) (any, error) {
+		var r R
+		if err := q.decode(&r); err != nil {
+			return nil, err
+		}
+		return answer(s, ctx, q, r)
+	}
+}
+
+// withSnapshot is withBody for an answer that also needs the current state.
+func withSnapshot[R any](answer func(*handler, context.Context, *request, R, status.Snapshot) (any, error)) answerFunc {
+	return func(s *handler, ctx context.Context, q *request) (any, error) {
+		var r R
+		snap, err := s.decodeWithSnapshot(ctx, q, &r)
+		if err != nil {
+			return nil, err
+		}
+		return answer(s, ctx, q, r, snap)
+	}
+}
+
+// query returns a parameter of the URL.
+func (q *request) query(name string) string { return q.URL.Query().Get(name) }

@@ -45,10 +45,6 @@ func (s *handler) sites(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.sitesReply(ctx, q, part)
-}
-
-func (s *handler) sitesReply(ctx context.Context, q *request, part Sites) (any, error) {
 	x := part.Sites(ctx)
 	if x == nil {
 		return nil, q.refusal("this cluster is not a site yet").
@@ -57,11 +53,7 @@ func (s *handler) sitesReply(ctx context.Context, q *request, part Sites) (any, 
 	return &api.SitesReply{Schema: api.Schema, Sites: *x}, nil
 }
 
-func (s *handler) becomeSite(ctx context.Context, q *request) (any, error) {
-	var r api.SiteRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) becomeSite(ctx context.Context, q *request, r api.SiteRequest) (any, error) {
 	part, err := s.sitesService()
 	if err != nil {
 		return nil, err
@@ -95,7 +87,7 @@ func (s *handler) becomeSite(ctx context.Context, q *request) (any, error) {
 	if err := part.BecomeSite(ctx, r); err != nil {
 		return nil, refusedBySites(q, err)
 	}
-	return s.sitesReply(ctx, q, part)
+	return s.sites(ctx, q)
 }
 
 // siteAddress validates an address and adds the default port.
@@ -126,11 +118,7 @@ func (s *handler) siteToken(ctx context.Context, q *request) (any, error) {
 	return &reply, nil
 }
 
-func (s *handler) leaveSites(ctx context.Context, q *request) (any, error) {
-	var r api.SiteLeaveRequest
-	if err := q.decode(&r); err != nil {
-		return nil, err
-	}
+func (s *handler) leaveSites(ctx context.Context, q *request, r api.SiteLeaveRequest) (any, error) {
 	part, err := s.sitesService()
 	if err != nil {
 		return nil, err
@@ -145,12 +133,7 @@ func (s *handler) leaveSites(ctx context.Context, q *request) (any, error) {
 	return reply, nil
 }
 
-func (s *handler) siteTicket(ctx context.Context, q *request) (any, error) {
-	var r api.SiteTicketRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) siteTicket(ctx context.Context, q *request, r api.SiteTicketRequest, snap status.Snapshot) (any, error) {
 	id := q.PathValue("ticket")
 	if known := ticketNames(snap.CIB); !slices.Contains(known, id) {
 		return nil, noTicket(q, id, known)

@@ -17,14 +17,13 @@ func (s *handler) whilePermitted(ctx context.Context, e endpoint, q *request) (c
 	h := *s
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(permitEvery)
-		defer tick.Stop()
+		tick := time.Tick(permitEvery)
 		for judged := uint64(0); ; {
 			select {
 			case <-ctx.Done():
 				return
 			case <-changed:
-			case <-tick.C:
+			case <-tick:
 			}
 			snap, err := h.rules(ctx)
 			if err == nil {

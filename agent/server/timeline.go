@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,14 +46,11 @@ func (s *handler) timeline(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	reply := own.(*api.TimelineReply)
-	s.gather(ctx, q, "/v1/timeline/here", func() any { return &api.TimelineReply{} }, func(_ string, v any, err error) {
-		if err != nil {
-			reply.Notes = append(reply.Notes, err.Error())
-			return
-		}
-		part := v.(*api.TimelineReply)
+	parts, notes := gather[api.TimelineReply](ctx, s, q, "/v1/timeline/here")
+	reply.Notes = append(reply.Notes, notes...)
+	for _, part := range parts {
 		reply.Events, reply.Notes = append(reply.Events, part.Events...), append(reply.Notes, part.Notes...)
-	})
+	}
 	commits, err := s.commits(ctx, q, n)
 	if err != nil {
 		return nil, err
@@ -74,14 +70,14 @@ func (s *handler) timeline(ctx context.Context, q *request) (any, error) {
 		}
 		reply.Events = access.Filter(m, reply.Events)
 	}
-	names := []string{q.URL.Query().Get("resource")}
+	names := []string{q.query("resource")}
 	if t, err := status.Find(&snap.CIB.Configuration, names[0]); err == nil && !q.may.limited { // operations name the primitives of a clone or group
 		names = append(names, t.Members...)
 	}
 	reply.Events = slices.DeleteFunc(reply.Events, func(e api.TimelineEvent) bool {
-		return !slices.ContainsFunc(names, func(name string) bool { return eventMentions(e, q.URL.Query().Get("node"), name) })
+		return !slices.ContainsFunc(names, func(name string) bool { return eventMentions(e, q.query("node"), name) })
 	})
-	sort.SliceStable(reply.Events, func(i, j int) bool { return reply.Events[i].Time.After(reply.Events[j].Time) })
+	slices.SortStableFunc(reply.Events, func(a, b api.TimelineEvent) int { return b.Time.Compare(a.Time) })
 	reply.Events = nonNil(reply.Events[:min(n, len(reply.Events))])
 	slices.Sort(reply.Notes)
 	return reply, nil
@@ -95,7 +91,7 @@ func eventMentions(e api.TimelineEvent, node, resource string) bool {
 			return true
 		}
 		return slices.ContainsFunc(strings.FieldsFunc(text, func(r rune) bool {
-			return r == ' ' || r == '\n' || r == ',' || r == ';' || r == '"'
+			return strings.ContainsRune(" \n,;\"", r)
 		}), func(w string) bool {
 			w = strings.TrimSuffix(w, ":")
 			return w == name || status.BaseID(w) == name
@@ -119,10 +115,7 @@ func commitEvents(commits []api.Commit) []api.TimelineEvent {
 }
 
 func fenceTimeline(f *cib.FenceEvent) api.TimelineEvent {
-	at := time.UnixMilli(f.Completed)
-	if f.Completed == 0 {
-		at = time.UnixMilli(f.Started)
-	}
+	at := time.UnixMilli(cmp.Or(f.Completed, f.Started))
 	text := fmt.Sprintf("%s of %s ", f.Action, f.Target)
 	switch f.State {
 	case "ok":
@@ -144,13 +137,12 @@ func fenceTimeline(f *cib.FenceEvent) api.TimelineEvent {
 	return api.TimelineEvent{User: f.Origin, Event: timeline.Event{Time: at, Kind: api.TimelineFencing, Node: f.Target, Text: text}}
 }
 
-// gather queries all other nodes concurrently, then calls collect for each in turn. A node that is unreachable or times out yields an error
-// that names it.
-func (s *handler) gather(ctx context.Context, q *request, uri string, into func() any, collect func(node string, v any, err error)) {
+// gather queries all other nodes concurrently. A node that is unreachable or times out yields a note that names it.
+func gather[T any](ctx context.Context, s *handler, q *request, uri string) (replies []*T, notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, gatherMax)
 	defer cancel()
 	others := s.Peers.Others(ctx)
-	values, errs := make([]any, len(others)), make([]error, len(others))
+	values, errs := make([]*T, len(others)), make([]error, len(others))
 	var wg sync.WaitGroup
 	for i, route := range others {
 		if route.Transport == nil {
@@ -158,7 +150,7 @@ func (s *handler) gather(ctx context.Context, q *request, uri string, into func(
 			continue
 		}
 		wg.Go(func() {
-			v := into()
+			v := new(T)
 			if err := s.fetch(ctx, route, q.who, uri, v); err != nil {
 				if errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
 					return // the node has no such record
@@ -170,16 +162,19 @@ func (s *handler) gather(ctx context.Context, q *request, uri string, into func(
 		})
 	}
 	wg.Wait()
-	for i, route := range others {
-		if values[i] != nil || errs[i] != nil {
-			collect(route.Coordinator, values[i], errs[i])
+	for i, v := range values {
+		if errs[i] != nil {
+			notes = append(notes, errs[i].Error())
+		} else if v != nil {
+			replies = append(replies, v)
 		}
 	}
+	return replies, notes
 }
 
 // transitionHere returns a transition's input if this node stores it.
 func (s *handler) transitionHere(ctx context.Context, q *request) (any, error) {
-	id, err := timeline.ParseID(q.URL.Query().Get("id"))
+	id, err := timeline.ParseID(q.query("id"))
 	if err != nil {
 		return nil, q.usageError("%v", err).WithHint("`paceline history` lists the transitions")
 	}
@@ -200,16 +195,16 @@ func (s *handler) transition(ctx context.Context, q *request) (any, error) {
 	reply, _ := v.(*api.TransitionReply)
 	var notes []string
 	if reply == nil {
-		s.gather(ctx, q, "/v1/transition/here?id="+q.URL.Query().Get("id"), func() any { return &api.TransitionReply{} }, func(_ string, v any, err error) {
-			if err != nil {
-				notes = append(notes, err.Error())
-			} else if t := v.(*api.TransitionReply); t.Input != nil && t.Input.CIB != nil {
+		var found []*api.TransitionReply
+		found, notes = gather[api.TransitionReply](ctx, s, q, "/v1/transition/here?id="+q.query("id"))
+		for _, t := range found {
+			if t.Input != nil && t.Input.CIB != nil {
 				reply = t
 			}
-		})
+		}
 	}
 	if reply == nil {
-		e := q.notFound("no reachable node has the input of transition %s", q.URL.Query().Get("id"))
+		e := q.notFound("no reachable node has the input of transition %s", q.query("id"))
 		if len(notes) > 0 {
 			e.Why += ": " + strings.Join(notes, "; ")
 		}
@@ -229,7 +224,7 @@ func planGraph(c *cib.CIB, now time.Time) *transition.Graph { return scheduler.P
 
 // parseLimit parses the requested number of entries.
 func parseLimit(q *request, otherwise int) (int, error) {
-	text := q.URL.Query().Get("n")
+	text := q.query("n")
 	if text == "" {
 		return otherwise, nil
 	}

@@ -17,12 +17,11 @@ import (
 
 func (s *handler) waitEndpoint(ctx context.Context, q *request) (any, error) {
 	rev := uint64(0)
-	if text := q.URL.Query().Get("revision"); text != "" {
-		v, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
+	if text := q.query("revision"); text != "" {
+		var err error
+		if rev, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return nil, q.usageError("invalid revision %q", text)
 		}
-		rev = v
 	}
 	d := cmp.Or(q.wait(), api.WaitDefault)
 	return s.waitSettled(ctx, rev, d)
@@ -136,17 +135,10 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 				return false
 			}
 		}
-		b, err := json.Marshal(e)
-		if err != nil {
-			return false
-		}
 		if err := rc.SetWriteDeadline(time.Now().Add(api.RequestMax)); err != nil && !errors.Is(err, http.ErrNotSupported) {
 			return false
 		}
-		if _, err := q.w.Write(append(b, '\n')); err != nil {
-			return false
-		}
-		return rc.Flush() == nil
+		return json.NewEncoder(q.w).Encode(e) == nil && rc.Flush() == nil
 	}
 	last, took := "", time.Duration(0)
 	for {
@@ -202,9 +194,6 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 func fingerprint(st *api.Status) string {
 	c := *st
 	c.Time = time.Time{}
-	b, err := json.Marshal(c)
-	if err != nil {
-		return ""
-	}
+	b, _ := json.Marshal(c) // empty after an error
 	return string(b)
 }

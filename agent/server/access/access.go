@@ -14,6 +14,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,6 +23,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/xpath"
+	"paceline/agent/sys/lists"
 )
 
 // User is who asks.
@@ -87,13 +89,13 @@ func Of(c *cib.Configuration, u User) Rights {
 		r.scope = u.Scope.Kind
 	}
 	switch {
-	case u.Scope != nil && u.Scope.Kind == ScopeWrite:
+	case r.scope == ScopeWrite:
 		r.super = true
 		return r
-	case u.Scope != nil && u.Scope.Kind == ScopeRead:
+	case r.scope == ScopeRead:
 		r.granted = []permission{{read, everything}}
 		return r
-	case u.Scope != nil && u.Scope.Kind == ScopeRemote:
+	case r.scope == ScopeRemote:
 		r.granted = []permission{
 			{read, everything},
 			{deny, where(func(e *etree.Element) bool {
@@ -140,10 +142,7 @@ func Enabled(c *cib.Configuration) bool {
 }
 
 func nameOf(t cib.ACLTarget) string {
-	if t.Name != "" {
-		return t.Name
-	}
-	return t.ID
+	return cmp.Or(t.Name, t.ID)
 }
 
 // grant adds roles by name.
@@ -174,15 +173,8 @@ func (r *Rights) grant(names []string) {
 }
 
 func compile(p cib.ACLPermission) (permission, error) {
-	out := permission{}
-	switch p.Kind {
-	case "read":
-		out.mode = read
-	case "write":
-		out.mode = write
-	case "deny":
-		out.mode = deny
-	default:
+	out := permission{mode: modesByKind[p.Kind]}
+	if out.mode == unsaid {
 		return out, fmt.Errorf("invalid permission kind %q", p.Kind)
 	}
 	switch {
@@ -220,20 +212,14 @@ func where(holds func(*etree.Element) bool) func(*tree) []*etree.Element {
 
 func walk(e *etree.Element, see func(*etree.Element)) {
 	see(e)
-	for _, t := range e.Child {
-		if child, ok := t.(*etree.Element); ok {
-			walk(child, see)
-		}
+	for child := range e.ChildElementsSeq() {
+		walk(child, see)
 	}
 }
 
 func value(e *etree.Element, name string) string {
-	for _, a := range e.Attr {
-		if a.Key == name {
-			return a.Value
-		}
-	}
-	return ""
+	text, _ := xpath.Attribute(e, name)
+	return text
 }
 
 // Unlimited says whether the user may do everything.
@@ -246,10 +232,7 @@ func (r Rights) MetricsOnly() bool { return r.scope == ScopeMetrics }
 // denied in any of them: an object may have been renamed or moved since, and the roles with it. earlier is in ascending order.
 func (r Rights) ForPast(now *cib.CIB, earlier []*cib.Configuration) Rights {
 	r.granted = slices.Clone(r.granted)
-	known, own := map[cib.ACLPermission]bool{}, map[string]bool{}
-	for _, role := range r.roles {
-		own[role] = true
-	}
+	known, own := map[cib.ACLPermission]bool{}, lists.Set(r.roles)
 	for _, c := range earlier {
 		for _, role := range c.ACLs.Roles {
 			for _, p := range role.Permissions {
@@ -270,10 +253,10 @@ func (r Rights) ForPast(now *cib.CIB, earlier []*cib.Configuration) Rights {
 			hidden[e.Tag+" "+id] = true
 		}
 	})
-	if slices.ContainsFunc(r.granted, func(p permission) bool { return p.mode == deny }) {
+	if r.hasDeny() {
 		hideFormerNames(hidden, earlier)
 	}
-	r.granted = append(r.granted, permission{deny, where(func(e *etree.Element) bool { return hidden[e.Tag+" "+value(e, "id")] })})
+	r.granted = append(r.granted, permission{deny, where(func(e *etree.Element) bool { return hidden[ownerKey(e)] })})
 	return r
 }
 
@@ -307,18 +290,13 @@ func (r Rights) judge(root *etree.Element) modes {
 	out := modes{}
 	var down func(e *etree.Element, inherited mode)
 	down = func(e *etree.Element, inherited mode) {
-		m := inherited
-		if own, ok := said[e]; ok {
-			m = own
-		}
+		m := cmp.Or(said[e], inherited)
 		if r.super {
 			m = write
 		}
 		out[e] = m
-		for _, t := range e.Child {
-			if child, ok := t.(*etree.Element); ok {
-				down(child, m)
-			}
+		for child := range e.ChildElementsSeq() {
+			down(child, m)
 		}
 	}
 	down(root, deny)
@@ -327,3 +305,14 @@ func (r Rights) judge(root *etree.Element) modes {
 
 func (m modes) reads(e *etree.Element) bool  { return m[e] == read || m[e] == write }
 func (m modes) writes(e *etree.Element) bool { return m[e] == write }
+
+func (r Rights) hasDeny() bool {
+	return slices.ContainsFunc(r.granted, func(p permission) bool { return p.mode == deny })
+}
+
+// walkConfiguration walks the configuration section of a document.
+func walkConfiguration(root *etree.Element, see func(*etree.Element)) {
+	walk(root.SelectElement("configuration"), see)
+}
+
+var modesByKind = map[string]mode{"read": read, "write": write, "deny": deny}

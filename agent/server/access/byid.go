@@ -7,6 +7,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // pinIDs returns the rights that authorize the result of a change. A permission that selects by ID would match whatever is given that ID,
@@ -15,7 +16,7 @@ import (
 // type, but not sets and pairs, whose meaning depends on their location.
 func (r Rights) pinIDs(before, after *etree.Element) Rights {
 	kinds, taken := map[kind]bool{}, map[string]bool{}
-	walk(before.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(before, func(e *etree.Element) {
 		kinds[kindOf(e)] = true
 		if !refers(e) {
 			taken[value(e, "id")] = true
@@ -23,7 +24,7 @@ func (r Rights) pinIDs(before, after *etree.Element) Rights {
 	})
 	chosen := map[*etree.Element]bool{} // elements whose ID the user has chosen
 	var values []*etree.Attr            // the IDs of the sets and pairs among them
-	walk(after.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(after, func(e *etree.Element) {
 		id := value(e, "id")
 		if id == "" || kinds[kindOf(e)] || !taken[id] && predictable(e) && (e.Tag != "nvpair" || !chosen[e.Parent()]) {
 			return
@@ -43,10 +44,7 @@ func (r Rights) pinIDs(before, after *etree.Element) Rights {
 			if p.mode != write {
 				continue
 			}
-			regardless := map[*etree.Element]bool{}
-			for _, e := range p.choose(anonymous) {
-				regardless[e] = true
-			}
+			regardless := lists.Set(p.choose(anonymous))
 			r.granted[i].choose = func(t *tree) []*etree.Element {
 				return slices.DeleteFunc(p.choose(t), func(e *etree.Element) bool {
 					return !regardless[e] || chosen[e] && p.matchesAnywhere(value(e, "id"))
@@ -78,7 +76,7 @@ type kind struct {
 func kindOf(e *etree.Element) kind {
 	k := kind{id: value(e, "id"), tag: e.Tag}
 	for at := e; at.Parent() != nil && !slices.Contains(resourceTags, at.Tag); at = at.Parent() {
-		k.place += at.Parent().Tag + " " + value(at.Parent(), "id") + "/"
+		k.place += ownerKey(at.Parent()) + "/"
 	}
 	if e.Tag == "nvpair" {
 		k.pairName = value(e, "name")

@@ -6,6 +6,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // candidates returns the roles that might let the user write one of some elements: those with a write permission for such an element, or
@@ -27,13 +28,7 @@ func (r Rights) candidates(elements []*etree.Element, roots ...*etree.Element) [
 			return slices.ContainsFunc(compiled.choose(t), func(e *etree.Element) bool { return enclosing[ownerKey(e)] })
 		})
 	}
-	var out []cib.ACLRole
-	for _, role := range r.catalog {
-		if slices.ContainsFunc(role.Permissions, helps) {
-			out = append(out, role)
-		}
-	}
-	return out
+	return lists.Filter(r.catalog, func(role cib.ACLRole) bool { return slices.ContainsFunc(role.Permissions, helps) })
 }
 
 // with returns the rights that the user would have with one more role.

@@ -30,7 +30,7 @@ func (r Rights) overridden(before, after *etree.Element) (object string) {
 		return ""
 	}
 	remains := map[string]bool{}
-	walk(after.SelectElement("configuration"), func(e *etree.Element) { remains[ownerKey(e)] = true })
+	walkConfiguration(after, func(e *etree.Element) { remains[ownerKey(e)] = true })
 	was, is := r.settingsOf(before), r.settingsOf(after)
 	var affected []string
 	for _, all := range []map[setting]definitions{was, is} {
@@ -59,7 +59,7 @@ func (r Rights) settingsOf(root *etree.Element) map[setting]definitions {
 	}
 	index := byID(root)
 	var list []definition
-	walk(root.SelectElement("configuration"), func(set *etree.Element) {
+	walkConfiguration(root, func(set *etree.Element) {
 		if !slices.Contains(setTags, set.Tag) {
 			return
 		}

@@ -18,7 +18,7 @@ func (r Rights) ReadsAll(c *cib.CIB) bool {
 	if r.super || r.scope == ScopeRead {
 		return true
 	}
-	if slices.ContainsFunc(r.granted, func(p permission) bool { return p.mode == deny }) {
+	if r.hasDeny() {
 		return false
 	}
 	root := cibxml.Tree(c)

@@ -6,7 +6,7 @@ import "github.com/beevik/etree"
 type link struct{ target, name, parent, owner string }
 
 func linkOf(e *etree.Element) link {
-	l := link{target: value(e, "id-ref"), name: value(e, "name"), parent: e.Parent().Tag + " " + value(e.Parent(), "id")}
+	l := link{target: value(e, "id-ref"), name: value(e, "name"), parent: ownerKey(e.Parent())}
 	if owner := e.Parent().Parent(); owner != nil && e.Tag == "nvpair" {
 		l.owner = value(owner, "id")
 	}
@@ -17,15 +17,12 @@ func linkOf(e *etree.Element) link {
 // The status shows effective values, so a meta attribute or a node attribute would reveal it.
 func newHiddenReference(before, after *etree.Element, m modes) (found *etree.Element) {
 	existing := map[link]bool{}
-	walk(before.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(before, func(e *etree.Element) {
 		if value(e, "id-ref") != "" {
 			existing[linkOf(e)] = true
 		}
 	})
-	targets := map[string][]*etree.Element{}
-	for _, e := range byID(after) {
-		targets[value(e, "id")] = append(targets[value(e, "id")], e)
-	}
+	targets := referenceTargets(after)
 	followed := map[string]bool{}
 	var hidden func(id string) bool
 	hidden = func(id string) (is bool) {
@@ -38,10 +35,20 @@ func newHiddenReference(before, after *etree.Element, m modes) (found *etree.Ele
 		}
 		return is
 	}
-	walk(after.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(after, func(e *etree.Element) {
 		if id := value(e, "id-ref"); found == nil && id != "" && !existing[linkOf(e)] && hidden(id) {
 			found = e
 		}
 	})
 	return found
+}
+
+// referenceTargets returns the elements that an id-ref can name, by ID.
+func referenceTargets(root *etree.Element) map[string][]*etree.Element {
+	targets := map[string][]*etree.Element{}
+	for _, e := range byID(root) {
+		id := value(e, "id")
+		targets[id] = append(targets[id], e)
+	}
+	return targets
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/beevik/etree"
+
+	"paceline/agent/sys/lists"
 )
 
 // liftedRestriction returns an element whose rename would take it out of a deny or read permission that the user may not change; nil if
@@ -26,8 +28,8 @@ func (r Rights) liftedRestriction(before, after *etree.Element, old modes) *etre
 				if !slices.Contains(removed, e) {
 					continue
 				}
-				successors := slices.DeleteFunc(slices.Clone(added), func(a *etree.Element) bool { return !sameExceptID(e, a) })
-				if len(successors) > 0 && !slices.ContainsFunc(successors, func(a *etree.Element) bool { return slices.Contains(stillChosen, a) }) {
+				successors := lists.WithoutFunc(added, func(a *etree.Element) bool { return !sameExceptID(e, a) })
+				if len(successors) > 0 && !lists.Overlap(successors, stillChosen) {
 					return e
 				}
 			}
@@ -39,8 +41,8 @@ func (r Rights) liftedRestriction(before, after *etree.Element, old modes) *etre
 // missingFrom lists the elements of a configuration that another one does not have under the same ID and owner.
 func missingFrom(other, root *etree.Element) (missing []*etree.Element) {
 	present := map[kind]bool{}
-	walk(other.SelectElement("configuration"), func(e *etree.Element) { present[kindOf(e)] = true })
-	walk(root.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(other, func(e *etree.Element) { present[kindOf(e)] = true })
+	walkConfiguration(root, func(e *etree.Element) {
 		if !present[kindOf(e)] {
 			missing = append(missing, e)
 		}
@@ -50,7 +52,7 @@ func missingFrom(other, root *etree.Element) (missing []*etree.Element) {
 
 func sameExceptID(a, b *etree.Element) bool {
 	withoutID := func(e *etree.Element) []etree.Attr {
-		return slices.DeleteFunc(slices.Clone(e.Attr), func(x etree.Attr) bool { return x.Key == "id" })
+		return lists.WithoutFunc(e.Attr, func(x etree.Attr) bool { return x.Key == "id" })
 	}
 	return signature(a) == signature(b) && sameAttributes(withoutID(a), withoutID(b))
 }

@@ -29,12 +29,12 @@ func escalation(before, after *etree.Element, old, new modes) (object *etree.Ele
 		return nil, ""
 	}
 	was, is := byID(before), byID(after)
-	walk(after.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(after, func(e *etree.Element) {
 		if object != nil || !slices.Contains(recipientTags, e.Tag) {
 			return
 		}
 		var then delivery
-		if earlier := was[e.Tag+" "+value(e, "id")]; earlier != nil {
+		if earlier := was[ownerKey(e)]; earlier != nil {
 			then = deliveryOf(earlier, was, old)
 		}
 		now := deliveryOf(e, is, new)
@@ -63,7 +63,7 @@ func escalation(before, after *etree.Element, old, new modes) (object *etree.Ele
 // byID indexes the elements of a configuration by tag and ID.
 func byID(root *etree.Element) map[string]*etree.Element {
 	out := map[string]*etree.Element{}
-	walk(root.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(root, func(e *etree.Element) {
 		if id := value(e, "id"); id != "" && !refers(e) {
 			out[e.Tag+" "+id] = e
 		}

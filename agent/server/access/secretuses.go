@@ -30,11 +30,8 @@ func newSecretUse(before, after *etree.Element) (found *etree.Element) {
 
 // secretUses reports every element of a configuration that refers to a secret, directly or by id-ref.
 func secretUses(root *etree.Element, see func(*etree.Element, secretUse)) {
-	targets := map[string][]*etree.Element{}
-	for _, e := range byID(root) {
-		targets[value(e, "id")] = append(targets[value(e, "id")], e)
-	}
-	walk(root.SelectElement("configuration"), func(user *etree.Element) {
+	targets := referenceTargets(root)
+	walkConfiguration(root, func(user *etree.Element) {
 		var followed []string
 		var visit func(e *etree.Element)
 		visit = func(e *etree.Element) {

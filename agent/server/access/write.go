@@ -73,7 +73,7 @@ func (r Rights) Write(before, after *cib.CIB) error {
 // which it may change. If the user lacks a write permission, needed are the elements for one of which it is required.
 func (r Rights) first(before, after *cib.CIB, a, b *etree.Element) (act, object, why string, needed []*etree.Element) {
 	j := judgement{old: r.judge(a), new: r.pinIDs(a, b).judge(b), mine: map[string]bool{}}
-	walk(b.SelectElement("configuration"), func(e *etree.Element) {
+	walkConfiguration(b, func(e *etree.Element) {
 		if j.new.writes(e) && slices.Contains(resourceTags, e.Tag) {
 			j.mine[value(e, "id")] = true
 		}
@@ -241,12 +241,8 @@ type child struct {
 func children(e *etree.Element) []child {
 	var out []child
 	seen := map[string]int{}
-	for _, t := range e.Child {
-		c, ok := t.(*etree.Element)
-		if !ok {
-			continue
-		}
-		key := c.Tag + " " + value(c, "id")
+	for c := range e.ChildElementsSeq() {
+		key := ownerKey(c)
 		seen[key]++
 		out = append(out, child{key + " " + strconv.Itoa(seen[key]), c})
 	}
@@ -278,10 +274,7 @@ func describe(e *etree.Element) string {
 		switch p.Tag {
 		case "primitive", "group", "clone", "master", "bundle", "template", "node", "node_state", "rsc_location", "rsc_colocation",
 			"rsc_order", "rsc_ticket", "alert", "acl_role", "acl_target", "acl_group", "tag", "lrm_resource":
-			if name := value(p, "uname"); name != "" {
-				return own + " of " + p.Tag + " " + name
-			}
-			return own + " of " + p.Tag + " " + value(p, "id")
+			return own + " of " + p.Tag + " " + cmp.Or(value(p, "uname"), value(p, "id"))
 		case "crm_config":
 			return own + " of the cluster options"
 		}
@@ -293,7 +286,7 @@ func describe(e *etree.Element) string {
 func (r Rights) Writes(c *cib.CIB) bool {
 	root := cibxml.Tree(c)
 	found, m := false, r.judge(root)
-	walk(root.SelectElement("configuration"), func(e *etree.Element) { found = found || m.writes(e) })
+	walkConfiguration(root, func(e *etree.Element) { found = found || m.writes(e) })
 	return found
 }
 
@@ -307,5 +300,5 @@ func (r Rights) WritesAll(c *cib.CIB) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(r.granted, func(p permission) bool { return p.mode == deny })
+	return !r.hasDeny()
 }

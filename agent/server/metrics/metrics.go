@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,10 +55,7 @@ type metric struct {
 
 // sites returns the multi-site status, which is empty if the cluster is not a site.
 func (f *Facts) sites() *api.Sites {
-	if f.Status.Sites == nil {
-		return &api.Sites{}
-	}
-	return f.Status.Sites
+	return cmp.Or(f.Status.Sites, &api.Sites{})
 }
 
 // scalar defines a metric without labels of its own.
@@ -91,12 +89,10 @@ func severities(list []api.Problem, emit extension.Emit) {
 var coreNodeMetrics = []metric{
 	{"member_info", gauge, "Always 1; the version label is the paceline version of this node.", []string{"version"},
 		func(f *Facts, emit extension.Emit) { emit(1, f.Version) }},
-	scalar("member_coordinates", gauge, "Whether this node is the coordinator.", func(f *Facts) float64 { return extension.Bool(f.Coordinator == f.Node) }),
-	scalar("member_has_coordinator", gauge, "Whether this node is the coordinator or can reach it.",
-		func(f *Facts) float64 { return extension.Bool(f.Coordinator != "") }),
-	scalar("member_cut_off", gauge, "Whether this node is isolated and acts on its own, because no coordinator renewed its lease.",
-		func(f *Facts) float64 { return extension.Bool(f.CutOff) }),
-	scalar("member_quorate", gauge, "Whether this node's partition has quorum.", func(f *Facts) float64 { return extension.Bool(f.Quorum.Quorate) }),
+	flag("member_coordinates", "Whether this node is the coordinator.", func(f *Facts) bool { return f.Coordinator == f.Node }),
+	flag("member_has_coordinator", "Whether this node is the coordinator or can reach it.", func(f *Facts) bool { return f.Coordinator != "" }),
+	flag("member_cut_off", "Whether this node is isolated and acts on its own, because no coordinator renewed its lease.", func(f *Facts) bool { return f.CutOff }),
+	flag("member_quorate", "Whether this node's partition has quorum.", func(f *Facts) bool { return f.Quorum.Quorate }),
 	scalar("member_votes", gauge, "Number of voters that this node can reach, including itself.", func(f *Facts) float64 { return float64(f.Quorum.Votes) }),
 	{"member_heard", gauge, "Number of nodes in each gossip state, as seen by this node.", []string{"state"}, func(f *Facts, emit extension.Emit) {
 		for _, s := range []string{"alive", "failed", "left"} {
@@ -115,7 +111,7 @@ var coreNodeMetrics = []metric{
 			}
 		}
 	}},
-	scalar("member_store_ok", gauge, "Whether this node's copy of the cluster state is writable.", func(f *Facts) float64 { return extension.Bool(!f.StoreBroken) }),
+	flag("member_store_ok", "Whether this node's copy of the cluster state is writable.", func(f *Facts) bool { return !f.StoreBroken }),
 	scalar("member_revision", gauge, "Latest revision of the cluster state on this node; voters differ only briefly.",
 		func(f *Facts) float64 { return float64(f.Revision) }),
 	{"member_problems", gauge, "Problems that this node has detected locally.", []string{"severity"},
@@ -130,15 +126,14 @@ var coreNodeMetrics = []metric{
 var coreClusterMetrics = []metric{
 	scalar("coordinator_term", gauge, "Raft term of the coordinator. If two nodes report one, the higher term is current.",
 		func(f *Facts) float64 { return float64(f.Term) }),
-	scalar("protected", gauge, "Whether a failed node will be fenced and its resources recovered.",
-		func(f *Facts) float64 { return extension.Bool(f.Status.Protected.Yes) }),
-	scalar("quorum", gauge, "Whether the cluster has quorum.", func(f *Facts) float64 { return extension.Bool(f.Status.Quorum.Quorate) }),
+	flag("protected", "Whether a failed node will be fenced and its resources recovered.", func(f *Facts) bool { return f.Status.Protected.Yes }),
+	flag("quorum", "Whether the cluster has quorum.", func(f *Facts) bool { return f.Status.Quorum.Quorate }),
 	scalar("votes", gauge, "Number of reachable voters.", func(f *Facts) float64 { return float64(f.Status.Quorum.Votes) }),
 	scalar("voters", gauge, "Number of voters in the cluster, reachable or not.", func(f *Facts) float64 { return float64(f.Status.Quorum.Total) }),
 	scalar("votes_needed", gauge, "Number of votes needed for quorum.", func(f *Facts) float64 { return float64(f.Status.Quorum.Needed) }),
 	scalar("votes_spare", gauge, "Number of voters that can fail at the same time without losing quorum.",
 		func(f *Facts) float64 { return float64(f.Status.Quorum.Votes - f.Status.Quorum.Needed) }),
-	scalar("maintenance", gauge, "Whether the whole cluster is in maintenance mode.", func(f *Facts) float64 { return extension.Bool(f.Status.Maintenance) }),
+	flag("maintenance", "Whether the whole cluster is in maintenance mode.", func(f *Facts) bool { return f.Status.Maintenance }),
 	scalar("config_revision", gauge, "Latest revision of the configuration.", func(f *Facts) float64 { return float64(f.Status.ConfigRevision) }),
 	{"node_state", gauge, "State of each node: 1 for its current state.", []string{"node", "state"}, func(f *Facts, emit extension.Emit) {
 		for _, n := range f.Status.Nodes {
@@ -168,7 +163,7 @@ var coreClusterMetrics = []metric{
 			}
 		}
 	}},
-	scalar("transition_running", gauge, "Whether a transition is in progress.", func(f *Facts) float64 { return extension.Bool(f.Status.Transition.Running) }),
+	flag("transition_running", "Whether a transition is in progress.", func(f *Facts) bool { return f.Status.Transition.Running }),
 	scalar("fencings_pending", gauge, "Number of nodes waiting to be fenced.", func(f *Facts) float64 { return float64(len(f.Status.Fencing.Pending)) }),
 	scalar("fencings_blocked", gauge, "Number of nodes that cannot be fenced, which blocks failover of their resources.",
 		func(f *Facts) float64 { return float64(len(f.Status.Fencing.Blocked)) }),
@@ -276,4 +271,9 @@ func References() []Reference {
 		}
 	}
 	return out
+}
+
+// flag is a gauge that is 1 or 0.
+func flag(name, help string, holds func(*Facts) bool) metric {
+	return scalar(name, gauge, help, func(f *Facts) float64 { return extension.Bool(holds(f)) })
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"paceline/agent/api"
-	"paceline/resources/extension"
 )
 
 // Sample is one value of a metric.
@@ -47,8 +46,7 @@ func samples(f *Facts, list []metric, labels []string, values ...string) (out []
 
 // textFileMetrics appear only in the output of WriteText.
 var textFileMetrics = []metric{
-	scalar("stale", gauge, "Whether this node cannot reach a coordinator and reports its last known state.",
-		func(f *Facts) float64 { return extension.Bool(f.Status.Stale) }),
+	flag("stale", "Whether this node cannot reach a coordinator and reports its last known state.", func(f *Facts) bool { return f.Status.Stale }),
 	scalar("status_time_seconds", gauge, "Time when these metrics were generated.", func(f *Facts) float64 { return float64(f.Status.Time.Unix()) }),
 	scalar("votes_total", gauge, "The same as paceline_voters.", func(f *Facts) float64 { return float64(f.Status.Quorum.Total) }),
 }

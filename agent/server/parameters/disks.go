@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // diskUse says that a primitive opens a disk.
@@ -26,10 +27,7 @@ func diskUses(list []primitive) (uses []diskUse) {
 // diskConflicts describes the disks that a change gives to a VM and to another VM or a mount. Nothing else keeps them apart on a SAN: a lease
 // is for one VM. Mounts may share a device, as markSharedDevices decides.
 func diskConflicts(old, next []primitive) (out []string) {
-	known, users := map[diskUse]bool{}, map[string][]diskUse{}
-	for _, use := range diskUses(old) {
-		known[use] = true
-	}
+	known, users := lists.Set(diskUses(old)), map[string][]diskUse{}
 	for _, use := range diskUses(next) {
 		others := users[use.disk]
 		if i := slices.IndexFunc(others, func(other diskUse) bool { return (use.vm || other.vm) && (!known[use] || !known[other]) }); i >= 0 {

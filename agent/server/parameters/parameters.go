@@ -16,6 +16,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/nodeapi"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 	"paceline/resources/builtin/extensions"
 	"paceline/resources/extension"
@@ -62,8 +63,7 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 	s := settings.Of(c)
 	ruledDefaults := s.ParamVariants(&cib.Resource{Params: c.RscDefaults})[1:]
 	s.Primitives(func(x *cib.Resource, ancestors []*cib.Resource) {
-		a := s.Agent(x)
-		p := primitive{id: x.ID, place: place{unit: x.ID}, agent: resources.Agent{Class: a.Class, Provider: a.Provider, Type: a.Type}}
+		p := primitive{id: x.ID, place: place{unit: x.ID}, agent: resources.Agent(s.Agent(x))}
 		if p.checker = r.checker(p.agent); p.checker == nil {
 			return
 		}
@@ -147,9 +147,8 @@ func (p primitive) faults() []string {
 		if err == nil {
 			continue
 		}
-		if why := hidePasswords(err.Error(), params); !slices.Contains(out, why) {
-			out = append(out, why)
-		}
+		why := hidePasswords(err.Error(), params)
+		out = lists.AppendNew(out, why)
 	}
 	return out
 }
@@ -250,8 +249,8 @@ func (p primitive) misspelled(was primitive) []string {
 		for _, name := range slices.Sorted(maps.Keys(params)) {
 			isOld := slices.ContainsFunc(was.variants, func(v map[string]string) bool { _, has := v[name]; return has })
 			why := "parameter " + name + ": " + p.agent.String() + " has no such parameter; did you mean " + meta.Misspelled(name) + "?"
-			if !isOld && meta.Misspelled(name) != "" && !slices.Contains(out, why) {
-				out = append(out, why)
+			if !isOld && meta.Misspelled(name) != "" {
+				out = lists.AppendNew(out, why)
 			}
 		}
 	}

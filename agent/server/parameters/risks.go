@@ -114,7 +114,7 @@ func (r *Review) InUse(ctx context.Context, ip string) bool {
 func nodesKeeping(p status.Preview, id string) []string {
 	var out []string
 	for _, now := range p.Before.Active {
-		if status.BaseID(now.Resource) != id || now.Node == "" || now.Role == "Stopped" || slices.Contains(out, now.Node) {
+		if status.BaseID(now.Resource) != id || !now.Runs() || slices.Contains(out, now.Node) {
 			continue
 		}
 		if slices.ContainsFunc(p.After.Wanted, func(w status.Placement) bool {

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -27,11 +28,9 @@ type DoctorInput struct {
 // Run runs all checks, in display order.
 func (p DoctorInput) Run() api.Checkup {
 	out := api.Checkup{Schema: api.Schema, Cluster: p.Live.Cluster, Time: p.Now, OK: true}
-	var checks []api.Check
-	for _, check := range []func() api.Check{
-		p.fencing, p.quorum, p.nodes, p.clocks, p.timeouts, p.rules, p.agents, p.versions, p.failures, p.capacity, p.attention, p.configuration, p.daemons,
-	} {
-		checks = append(checks, check())
+	checks := []api.Check{
+		p.fencing(), p.quorum(), p.nodes(), p.clocks(), p.timeouts(), p.rules(), p.agents(), p.versions(), p.failures(), p.capacity(),
+		p.attention(), p.configuration(), p.daemons(),
 	}
 	for _, c := range p.withExtensionChecks(checks) {
 		c.State = api.StateOK
@@ -99,10 +98,9 @@ func (p DoctorInput) fencing() api.Check {
 	for _, id := range f.Devices {
 		r := extension.FindResource(p.Status.Resources, id)
 		switch {
-		case r == nil || r.Disabled:
-			if r != nil {
-				add(&c, api.SeverityWarning, "device-disabled", id, "paceline resource start "+id, "fence device %s is disabled", id)
-			}
+		case r == nil:
+		case r.Disabled:
+			add(&c, api.SeverityWarning, "device-disabled", id, "paceline resource start "+id, "fence device %s is disabled", id)
 		case len(r.Nodes) == 0:
 			add(&c, api.SeverityError, "device-not-running", id, "paceline explain "+id, "fence device %s does not respond on any node", id)
 		}
@@ -196,14 +194,7 @@ func (p DoctorInput) clocks() api.Check {
 			continue
 		}
 		// The node read its clock between request and response, so only an offset beyond that interval is skew.
-		var off time.Duration
-		switch {
-		case l.Time.Before(l.Asked):
-			off = l.Asked.Sub(l.Time)
-		case l.Time.After(l.Answered):
-			off = l.Time.Sub(l.Answered)
-		}
-		if off > skewMax {
+		if off := max(l.Asked.Sub(l.Time), l.Time.Sub(l.Answered)); off > skewMax {
 			add(&c, api.SeverityWarning, "clock-skew", name, "run an NTP client (chrony, systemd-timesyncd) on "+name+" and "+p.Live.Node,
 				"the clock of %s differs from that of %s by %v", name, p.Live.Node, off.Round(100*time.Millisecond))
 		}
@@ -219,7 +210,7 @@ func (p DoctorInput) rules() api.Check {
 	for _, l := range p.Status.Leftovers {
 		until := ""
 		if !l.Expires.IsZero() {
-			until = ", until " + l.Expires.Local().Format(time.DateTime)
+			until = ", until " + stamp(l.Expires)
 		}
 		add(&c, api.SeverityWarning, "leftover-constraint", l.ID, "paceline resource clear "+l.Resource, "%s%s", l.Text, until)
 	}
@@ -235,7 +226,7 @@ func (p DoctorInput) agents() api.Check {
 	}
 	uses := map[string][]string{}
 	var order []string
-	for _, r := range p.CIB.Configuration.Primitives() {
+	for _, r := range p.CIB.Primitives() {
 		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
 		if agent == "" {
 			continue
@@ -282,8 +273,8 @@ func isUnit(agent string) bool { return strings.HasPrefix(agent, "systemd:") }
 func Units(c *cib.Configuration) []string {
 	var out []string
 	for _, r := range c.Primitives() {
-		if name := settings.Of(c).Agent(r).String(); isUnit(name) && !slices.Contains(out, name) {
-			out = append(out, name)
+		if name := settings.Of(c).Agent(r).String(); isUnit(name) {
+			out = lists.AppendNew(out, name)
 		}
 	}
 	return out
@@ -320,7 +311,7 @@ func (p DoctorInput) failures() api.Check {
 	seen := map[string]bool{}
 	for _, f := range p.Status.Failures {
 		add(&c, api.SeverityWarning, "failed-action", f.Resource,
-			"paceline resource cleanup "+cib.ShellWord(f.Resource)+" "+cib.ShellWord(f.Node), "on %s: %s", f.Node, failureText(f))
+			cleanupCommand(f), "on %s: %s", f.Node, failureText(f))
 		seen[f.Resource+" "+f.Node] = true
 	}
 	for _, ns := range p.CIB.Status.Nodes {
@@ -415,7 +406,7 @@ type NodeInspection struct {
 // stackNeeds finds the resources whose agents need a part of the Pacemaker stack that some online node lacks.
 func (p DoctorInput) stackNeeds(c *api.Check) {
 	reported := ReportedSoftware(p.CIB)
-	for _, r := range p.CIB.Configuration.Primitives() {
+	for _, r := range p.CIB.Primitives() {
 		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
 		need, ok := cib.StackNeedOf(agent)
 		if ok && need.AppliesTo(settings.Of(&p.CIB.Configuration).Params(r)) && slices.ContainsFunc(p.Status.Nodes, func(n api.Node) bool {

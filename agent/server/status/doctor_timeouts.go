@@ -25,19 +25,16 @@ func (p DoctorInput) timeouts() api.Check {
 	for _, id := range settings.DeviceIDs(cfg) {
 		params := settings.Of(cfg).Params(cfg.Resource(id))
 		for _, action := range []string{"reboot", "off"} {
-			if v, ok := params["pcmk_"+action+"_timeout"]; ok {
-				if d, good := span(v); good && d > budget {
-					add(&c, api.SeverityWarning, "device-timeout", id, "paceline configure property fencing-timeout="+v,
-						"%s may take %v to %s a node, but fencing times out after %v", id, d, action, budget)
-				}
+			v := params["pcmk_"+action+"_timeout"]
+			if d, good := span(v); good && d > budget {
+				add(&c, api.SeverityWarning, "device-timeout", id, "paceline configure property fencing-timeout="+v,
+					"%s may take %v to %s a node, but fencing times out after %v", id, d, action, budget)
 			}
 		}
 		for _, name := range []string{"pcmk_delay_max", "pcmk_delay_base"} {
-			if v, ok := params[name]; ok {
-				if d, good := span(v); good && d >= budget {
-					add(&c, api.SeverityError, "device-delay", id, "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
-						"%s waits up to %v before it acts (%s), but fencing times out after %v", id, d, name, budget)
-				}
+			if d, good := span(params[name]); good && d >= budget {
+				add(&c, api.SeverityError, "device-delay", id, "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
+					"%s waits up to %v before it acts (%s), but fencing times out after %v", id, d, name, budget)
 			}
 		}
 	}
@@ -47,7 +44,7 @@ func (p DoctorInput) timeouts() api.Check {
 				"priority-fencing-delay is %v, but fencing times out after %v", d, budget)
 		}
 	}
-	checkTicketStops(p.CIB, func(name, severity, object, what, hint string) { add(&c, severity, name, object, hint, "%s", what) })
+	checkTicketStops(p.CIB, appendTo(&c.Findings))
 	for _, r := range cfg.Primitives() {
 		p.operations(&c, r)
 	}

@@ -2,9 +2,9 @@ package status
 
 import (
 	"fmt"
-	"slices"
 
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -32,6 +32,5 @@ func (p Preview) PossibleDuplicates() []string {
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/resources/builtin/extensions"
 )
 
@@ -131,7 +132,7 @@ func (x explainer) on(n api.Node) api.NodeExplanation {
 				newest, e.Output = f, f.Output
 			}
 			e.Reasons = append(e.Reasons, failureText(f))
-			x.would("paceline resource cleanup " + cib.ShellWord(f.Resource) + " " + cib.ShellWord(f.Node))
+			x.would(cleanupCommand(f))
 		}
 	}
 	for _, d := range degradations(x.snap.CIB, x.status) {
@@ -204,7 +205,7 @@ func (x explainer) causes(t Target) {
 			x.say(why + ".")
 		}
 	}
-	slices.Sort(x.Summary[min(1, len(x.Summary)):])
+	slices.Sort(x.Summary[1:])
 	for _, b := range st.Fencing.Blocked {
 		x.say(b + ".")
 	}
@@ -258,8 +259,8 @@ func (x explainer) here(node string, said []string) []string {
 			continue // the state of the node is said first
 		}
 		text := causeText(c)
-		if !slices.Contains(said, text) && !slices.Contains(out, text) {
-			out = append(out, text)
+		if !slices.Contains(said, text) {
+			out = lists.AppendNew(out, text)
 		}
 	}
 	return out
@@ -276,12 +277,11 @@ func (x explainer) would(command string) {
 func places(list []Placement, mine func(string) bool) []string {
 	var out []string
 	for _, p := range list {
-		if mine(p.Resource) && p.Node != "" && p.Role != "Stopped" {
+		if mine(p.Resource) && p.Runs() {
 			out = append(out, p.Node)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
 // failureText describes a failure in one sentence part.

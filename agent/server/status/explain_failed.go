@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -16,14 +17,13 @@ func (x explainer) failedOn() []string {
 			}
 		}
 	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
+	return lists.SortUnique(nodes)
 }
 
 // failedPlacementText says where the resource has failed, where it still runs, and where it will run.
 func (x explainer) failedPlacementText(failed []string) string {
 	text := x.Resource + " has failed on " + List(failed)
-	if rest := slices.DeleteFunc(slices.Clone(x.now), func(n string) bool { return slices.Contains(failed, n) }); len(rest) > 0 {
+	if rest := lists.Without(x.now, failed...); len(rest) > 0 {
 		text += " and is running on " + List(rest)
 	}
 	for instance := range x.plan.Blocked {

@@ -3,10 +3,10 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -44,14 +44,14 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 	}
 	e := api.NodeExplanation{Node: name, Verdict: string(n.State), Reasons: []string{}}
 	for _, r := range p.Reasons {
-		if r.Node == name && !slices.Contains(e.Reasons, r.Text) {
-			e.Reasons = append(e.Reasons, r.Text)
+		if r.Node == name {
+			e.Reasons = lists.AppendNew(e.Reasons, r.Text)
 		}
 	}
 	for _, f := range st.Failures {
 		if f.Node == name {
 			e.Reasons = append(e.Reasons, failureText(f))
-			x.would("paceline resource cleanup " + cib.ShellWord(f.Resource) + " " + cib.ShellWord(f.Node))
+			x.would(cleanupCommand(f))
 		}
 	}
 	x.Nodes = append(x.Nodes, e)

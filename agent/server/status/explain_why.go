@@ -103,13 +103,13 @@ func lastFailure(c *cib.CIB, node, resource string) time.Time {
 
 // remedies are the commands that would take a cause away.
 func remedies(c api.Cause, state *cib.CIB) []string {
-	conf, id := &state.Configuration, BaseID(c.Resource)
+	conf, id, object := &state.Configuration, BaseID(c.Resource), cib.ShellWord(c.Object)
 	switch c.Kind {
 	case scheduler.WhyLocation:
 		if strings.HasPrefix(c.Object, "cli-") {
 			return []string{"paceline resource clear " + id}
 		}
-		return []string{"paceline configure delete " + cib.ShellWord(c.Object)}
+		return []string{"paceline configure delete " + object}
 	case scheduler.WhyColocation, scheduler.WhyOrder:
 		var out []string
 		if c.Partner != "" && c.Node == "" {
@@ -119,30 +119,30 @@ func remedies(c api.Cause, state *cib.CIB) []string {
 		if c.Needed != "" {
 			return out // it is for good reason that nothing runs beside an instance of another role
 		}
-		if conf != nil && slices.ContainsFunc(conf.Constraints, func(k *cib.Constraint) bool { return k.ID() == c.Object }) {
-			out = append(out, "paceline configure delete "+cib.ShellWord(c.Object))
+		if slices.ContainsFunc(conf.Constraints, func(k *cib.Constraint) bool { return k.ID() == c.Object }) {
+			out = append(out, "paceline configure delete "+object)
 		}
 		return out
 	case scheduler.WhyTicket:
 		if _, shared := settings.BySites(state, c.Object); shared {
-			return []string{"paceline ticket grant " + cib.ShellWord(c.Object) + " --auto", "paceline site status"}
+			return []string{"paceline ticket grant " + object + " --auto", "paceline site status"}
 		}
-		return []string{"paceline ticket grant " + cib.ShellWord(c.Object)}
+		return []string{"paceline ticket grant " + object}
 	case scheduler.WhyUtilization:
-		return []string{fmt.Sprintf("paceline node utilization %s set %s %s", cib.ShellWord(c.Node), cib.ShellWord(c.Object), cib.ShellWord(c.Needed))}
+		return []string{fmt.Sprintf("paceline node utilization %s set %s %s", cib.ShellWord(c.Node), object, cib.ShellWord(c.Needed))}
 	case scheduler.WhyHealth:
-		return []string{"paceline node status-attr " + cib.ShellWord(c.Node) + " delete " + cib.ShellWord(c.Object)}
+		return []string{"paceline node status-attr " + cib.ShellWord(c.Node) + " delete " + object}
 	case scheduler.WhyQuorum:
 		return []string{"paceline cluster status"}
 	case scheduler.WhyFencing:
-		return []string{"paceline node fence " + cib.ShellWord(c.Object), "paceline node fence " + cib.ShellWord(c.Object) + " --confirmed"}
+		return []string{"paceline node fence " + object, "paceline node fence " + object + " --confirmed"}
 	case scheduler.WhyTargetRole:
 		if c.Needed != "" {
-			return []string{"paceline resource promote " + cib.ShellWord(c.Object)}
+			return []string{"paceline resource promote " + object}
 		}
-		return []string{"paceline resource start " + cib.ShellWord(c.Object)}
+		return []string{"paceline resource start " + object}
 	case scheduler.WhyPromotion:
-		return []string{"paceline resource refresh " + cib.ShellWord(c.Object)} // its agent is asked, and may give another score
+		return []string{"paceline resource refresh " + object} // its agent is asked, and may give another score
 	case scheduler.WhyUnmanaged:
 		switch c.Object {
 		case "maintenance-mode":
@@ -150,7 +150,7 @@ func remedies(c api.Cause, state *cib.CIB) []string {
 		case "":
 			return []string{"paceline resource manage " + id}
 		}
-		return []string{"paceline resource maintenance " + cib.ShellWord(c.Object) + " off"}
+		return []string{"paceline resource maintenance " + object + " off"}
 	case scheduler.WhyFailure:
 		if c.Node != "" {
 			return []string{"paceline resource cleanup " + id + " " + cib.ShellWord(c.Node)}

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/sys/lists"
 )
 
 // failure is a Failure with the name of the instance it happened to.
@@ -62,10 +63,7 @@ func recorded(c *cib.CIB) []failure {
 				}
 				f.Resource, f.Node, f.instance = BaseID(h.ID), ns.Uname, h.ID
 				f.absent = f.absent && !instance.Of(h).Uninstalled()
-				f.Count = counts[h.ID]
-				if f.Count == "" {
-					f.Count = counts[f.Resource]
-				}
+				f.Count = cmp.Or(counts[h.ID], counts[f.Resource])
 				key := f.Operation + " " + strconv.FormatInt(f.IntervalMS, 10)
 				if i, seen := newest[key]; seen {
 					if f.call > out[i].call || f.call == out[i].call && f.Output != "" { // only one of its records has the output
@@ -127,7 +125,7 @@ func failed(op *cib.OpRecord) (failure, bool) {
 	f.call, _ = strconv.Atoi(op.CallID) // none: older than all that have one
 	f.Operation, f.IntervalMS, f.RC, f.RCText = op.Operation, interval, rc, api.RCText(rc)
 	f.Output = op.Output()
-	f.Status, f.Reason, f.harmless = statusText(status), op.ExitReason, len(op.Refusals()) > 0
+	f.Status, f.Reason, f.harmless = statusTexts[status], op.ExitReason, len(op.Refusals()) > 0
 	if t, err := strconv.ParseInt(op.LastRCChange, 10, 64); err == nil && t > 0 {
 		f.When = time.Unix(t, 0)
 	}
@@ -139,8 +137,6 @@ var statusTexts = map[int]string{
 	cib.OpErrorHard: "error (no retry on this node)", cib.OpErrorFatal: "error (no retry anywhere)",
 	cib.OpNotInstalled: "not installed", cib.OpNotConnected: "not connected", cib.OpInvalid: "invalid",
 }
-
-func statusText(status int) string { return statusTexts[status] }
 
 // failCounts sums the fail counts of a node by resource instance.
 func failCounts(ns *cib.NodeState) map[string]string {
@@ -182,8 +178,7 @@ func transientNames(ns *cib.NodeState) []string {
 			out = append(out, p.Name)
 		}
 	}
-	slices.SortFunc(out, cmp.Compare[string])
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
 // NewFailures lists what failed between two states.

@@ -74,9 +74,9 @@ func fencingGap(c *cib.CIB, st *api.Status, e deviceState, node string) *unfence
 		}
 		return &unfenceable{name: "node-not-fenceable", before: "no fence device covers ", hint: addNodeHint(devices, node)}
 	}
-	first := (*unfenceable)(nil)
+	var first *unfenceable
 	for _, level := range levels {
-		fault := (*unfenceable)(nil)
+		var fault *unfenceable
 		for _, id := range level {
 			if fault == nil {
 				fault = deviceFault(st, e, id, node)

@@ -1,12 +1,12 @@
 package status
 
 import (
-	"slices"
 	"strconv"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // Hazards lists the resources that would destroy a node, or their data by running twice.
@@ -27,5 +27,5 @@ func NewHazards(old, next *cib.CIB, live Live) []api.Problem {
 		return nil
 	}
 	before := Hazards(old, live)
-	return slices.DeleteFunc(found, func(p api.Problem) bool { return slices.Contains(before, p) })
+	return lists.Without(found, before...)
 }

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -112,9 +113,7 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		h.lost[n.Name] = n.State == api.NodeUnclean && !n.Online
 	}
 	for _, f := range st.Failures {
-		if !slices.Contains(h.failedOn[f.Resource], f.Node) {
-			h.failedOn[f.Resource] = append(h.failedOn[f.Resource], f.Node)
-		}
+		h.failedOn[f.Resource] = lists.AppendNew(h.failedOn[f.Resource], f.Node)
 	}
 	for _, a := range p.Actions {
 		if a.Operation == "stop" || a.Operation == "demote" {
@@ -122,7 +121,7 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		}
 	}
 	for _, x := range p.Wanted {
-		if id := BaseID(x.Resource); x.Node != "" && x.Role != "Stopped" {
+		if id := BaseID(x.Resource); x.Runs() {
 			h.wanted[id]++
 			h.promoted[id] = h.promoted[id] || modernRole(x.Role) == "Promoted"
 		}
@@ -165,7 +164,7 @@ func (h *healthInput) of(r *api.Resource) verdict {
 // ofBareBundle judges a bundle without a primitive by its containers.
 func (h *healthInput) ofBareBundle(r *api.Resource) verdict {
 	if slices.ContainsFunc(h.plan.Active, func(x Placement) bool {
-		return strings.HasPrefix(x.Resource, r.ID+"-") && !strings.HasPrefix(x.Resource, r.ID+"-ip-") && x.Node != "" && x.Role != "Stopped" && !h.lost[x.Node]
+		return strings.HasPrefix(x.Resource, r.ID+"-") && !strings.HasPrefix(x.Resource, r.ID+"-ip-") && x.Runs() && !h.lost[x.Node]
 	}) {
 		return verdict{state: api.HealthHealthy}
 	}

@@ -61,3 +61,7 @@ func addNodeHint(devices []fencing.Device, node string) string {
 	return fmt.Sprintf("give %s a new device, with the address of its own BMC: `paceline configure primitive fence-%s stonith:%s params %s pcmk_host_list=%s op monitor interval=60s`",
 		node, node, devices[at].Agent, strings.Join(words, " "), node)
 }
+
+func cleanupCommand(f api.Failure) string {
+	return "paceline resource cleanup " + cib.ShellWord(f.Resource) + " " + cib.ShellWord(f.Node)
+}

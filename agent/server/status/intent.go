@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 )
 
 // hold is how an operator keeps a primitive from being started.
@@ -69,7 +70,7 @@ func newIntent(c *cib.CIB, p Plan) *intent {
 }
 
 func promotedIn(list []Placement) map[string]bool {
-	return bases(slices.DeleteFunc(slices.Clone(list), func(p Placement) bool { return modernRole(p.Role) != "Promoted" }))
+	return bases(lists.WithoutFunc(list, func(p Placement) bool { return modernRole(p.Role) != "Promoted" }))
 }
 
 func (i *intent) meta(p nested, name string) string {

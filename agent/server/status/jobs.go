@@ -42,8 +42,7 @@ func runOf(r *jobs.Run) *api.JobRun {
 	if r == nil {
 		return nil
 	}
-	out := RunOf(r)
-	return &out
+	return new(RunOf(r))
 }
 
 // RunOf converts a run to its API type.
@@ -101,7 +100,7 @@ func newJobFaults(old, next *cib.Configuration) []api.Problem {
 const jobNeverRuns = "job-never-runs"
 
 // jobProblems reports the jobs that cannot run, have failed or are overdue.
-func jobProblems(c *cib.CIB, st *api.Status, add func(name, severity, object, what, hint string)) {
+func jobProblems(c *cib.CIB, st *api.Status, add addProblem) {
 	for _, j := range jobs.Of(&c.Configuration) {
 		if j.Wrong != "" {
 			add(jobNeverRuns, api.SeverityError, j.ID, fmt.Sprintf("job %s never runs: %s", j.ID, j.Wrong), "paceline configure edit "+j.ID)

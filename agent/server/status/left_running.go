@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 )
 
 // LeftRunning reports the unmanaged resources that a stopped daemon has left running. A plan counts them as stopped until they are managed again.
@@ -36,7 +37,7 @@ func (p Preview) Fenced() []string {
 		if p.Before.Nodes[node] == string(api.NodeUnclean) || p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
 			continue
 		}
-		active := bases(slices.DeleteFunc(slices.Clone(p.After.Active), func(at Placement) bool { return at.Node != node }))
+		active := bases(lists.WithoutFunc(p.After.Active, func(at Placement) bool { return at.Node != node }))
 		if len(active) > 0 && !offline {
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
 		} else if len(active) > 0 {

@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 )
 
@@ -118,7 +119,7 @@ func withoutSelfStopped(active []Placement, live Live) []Placement {
 	if live.StillActive == nil {
 		return active
 	}
-	return slices.DeleteFunc(slices.Clone(active), func(p Placement) bool {
+	return lists.WithoutFunc(active, func(p Placement) bool {
 		return p.Node == live.Node && !slices.Contains(live.StillActive, p.Resource) && !slices.Contains(live.StillActive, BaseID(p.Resource))
 	})
 }

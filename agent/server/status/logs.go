@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // LogLocation says whose log to read, and where.
@@ -62,8 +63,8 @@ func LocateLog(c *cib.CIB, p Plan, name, node string) (LogLocation, error) {
 // relevantNodes lists where instances are promoted, then where they are active, then where they have failed, the newest failure first.
 func relevantNodes(c *cib.CIB, p Plan, meant func(instance string) bool) (nodes []string) {
 	add := func(instance, node string) {
-		if meant(instance) && node != "" && !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
+		if meant(instance) && node != "" {
+			nodes = lists.AppendNew(nodes, node)
 		}
 	}
 	for _, promoted := range []bool{true, false} {

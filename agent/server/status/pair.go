@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // Alone is the state of a node that runs the resources that are safe to duplicate without a coordinator.
@@ -25,7 +26,7 @@ func withAlone(active []Placement, live Live) []Placement {
 	if live.Alone == nil {
 		return active
 	}
-	active = slices.DeleteFunc(slices.Clone(active), func(p Placement) bool { return slices.Contains(live.Alone.Declared, BaseID(p.Resource)) })
+	active = lists.WithoutFunc(active, func(p Placement) bool { return slices.Contains(live.Alone.Declared, BaseID(p.Resource)) })
 	for _, id := range live.Alone.Active {
 		active = append(active, Placement{Resource: id, Node: live.Node, Role: "Started"})
 	}
@@ -47,9 +48,7 @@ func pairFaults(c *cib.CIB) []api.Problem {
 // pairProblems says what a pair guarantees, and what a node does while it is alone.
 func pairProblems(p settings.Pair, live Live) []api.Problem {
 	var out []api.Problem
-	add := func(name, severity, object, what, hint string) {
-		out = append(out, api.Problem{Name: name, Severity: severity, Object: object, What: what, Hint: hint})
-	}
+	add := appendTo(&out)
 	switch {
 	case p.Active():
 		add("fencing-off", api.SeverityWarning, "", fmt.Sprintf("fencing is disabled, and a node without quorum runs %s on its own (%s). "+

@@ -49,20 +49,14 @@ func pillsOf(c *cib.CIB, devices []string, nodes []api.Node) *api.PillFencing {
 
 // pillTime is how long a fencing by that device may take at least.
 func pillTime(c *cib.CIB, device *cib.Resource) time.Duration {
-	whole, params := settings.FencingTimeout(c), settings.Of(&c.Configuration).Params(device)
-	least := time.Duration(0)
-	for _, name := range []string{"pcmk_off_timeout", "pcmk_reboot_timeout"} {
-		t := whole
-		if text, ok := params[name]; ok {
-			if ms, err := cib.ParseMilliseconds(text); err == nil && ms > 0 {
-				t = time.Duration(ms) * time.Millisecond
-			}
+	params := settings.Of(&c.Configuration).Params(device)
+	timeout := func(name string) time.Duration {
+		if d, good := span(params[name]); good && d > 0 {
+			return d
 		}
-		if least == 0 || t < least {
-			least = t
-		}
+		return settings.FencingTimeout(c)
 	}
-	return least
+	return min(timeout("pcmk_off_timeout"), timeout("pcmk_reboot_timeout"))
 }
 
 // pillGaps says what is missing for every node to be reached, in words; nil if nothing is.

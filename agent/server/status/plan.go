@@ -33,7 +33,7 @@ type Plan struct {
 type Placement struct{ Resource, Node, Role string }
 
 // Reason says why a resource is, or is not, on a node. Node is empty for the resource as a whole.
-type Reason struct{ Resource, Node, Text string }
+type Reason = scheduler.Reason
 
 // PlanBySchedule is the Planner of a real cluster: it runs the scheduler.
 func PlanBySchedule(c *cib.CIB, now time.Time) Plan { return Planned(scheduler.Plan(c, now)) }
@@ -45,9 +45,7 @@ func Planned(r *scheduler.Result) Plan {
 	for _, a := range r.Graph.Sequence() {
 		p.Actions = append(p.Actions, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, Reason: a.Reason})
 	}
-	for _, x := range r.Reasons {
-		p.Reasons = append(p.Reasons, Reason{Resource: x.Resource, Node: x.Node, Text: x.Text})
-	}
+	p.Reasons = r.Reasons
 	p.Why = r.Why
 	p.Nodes, p.NodeWhy = map[string]string{}, map[string]string{}
 	for _, n := range r.Nodes {
@@ -64,7 +62,7 @@ func Planned(r *scheduler.Result) Plan {
 func placements(list []scheduler.Placement) []Placement {
 	out := make([]Placement, 0, len(list))
 	for _, p := range list {
-		out = append(out, Placement{Resource: p.Resource, Node: p.Node, Role: p.Role})
+		out = append(out, Placement(p))
 	}
 	return out
 }
@@ -77,3 +75,6 @@ func BaseID(instance string) string {
 	}
 	return base
 }
+
+// Runs reports whether the resource is active on a node.
+func (p Placement) Runs() bool { return p.Node != "" && p.Role != "Stopped" }

@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -41,7 +42,7 @@ func (p Preview) Leaving(node string) []string {
 		return nil
 	}
 	there := func(list []Placement) map[string]bool {
-		return bases(slices.DeleteFunc(slices.Clone(list), func(p Placement) bool { return p.Node != node }))
+		return bases(lists.WithoutFunc(list, func(p Placement) bool { return p.Node != node }))
 	}
 	now, then := there(p.Before.Active), there(p.After.Wanted)
 	places, held, still := map[string][]string{}, map[[2]string]bool{}, bases(p.After.Wanted)
@@ -49,7 +50,7 @@ func (p Preview) Leaving(node string) []string {
 		held[[2]string{BaseID(b.Resource), b.Node}] = true
 	}
 	for _, w := range p.After.Wanted {
-		if w.Node != "" && w.Role != "Stopped" && !held[[2]string{BaseID(w.Resource), w.Node}] {
+		if w.Runs() && !held[[2]string{BaseID(w.Resource), w.Node}] {
 			places[BaseID(w.Resource)] = append(places[BaseID(w.Resource)], w.Node)
 		}
 	}
@@ -81,7 +82,7 @@ func canFence(c *cib.Configuration) bool {
 func bases(list []Placement) map[string]bool {
 	m := map[string]bool{}
 	for _, p := range list {
-		if p.Node != "" && p.Role != "Stopped" {
+		if p.Runs() {
 			m[BaseID(p.Resource)] = true
 		}
 	}
@@ -99,10 +100,7 @@ func Differences(old, next *cib.Configuration) []api.Change {
 
 // NewProblems returns the warnings and errors that a change introduces. Existing problems block no change; the status shows them.
 func NewProblems(old, next *cib.CIB) (warnings, faults []api.Problem) {
-	known := map[cib.Problem]bool{}
-	for _, p := range cib.Validate(old) {
-		known[p] = true
-	}
+	known := lists.Set(cib.Validate(old))
 	warnings = []api.Problem{}
 	for _, p := range cib.Validate(next) {
 		switch w := extension.ConfigurationProblem(p); {

@@ -11,15 +11,14 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/mirrors"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
 // problems collects the named findings: of the daemon, of the configuration, of the plan, and what follows from the status.
 func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.Problem) []api.Problem {
 	out := append([]api.Problem{}, live.Problems...)
-	add := func(name, severity, object, what, hint string) {
-		out = append(out, api.Problem{Name: name, Severity: severity, Object: object, What: what, Hint: hint})
-	}
+	add := appendTo(&out)
 	if p.Broken != "" {
 		add("scheduler-broken", api.SeverityError, "", "the scheduler failed on the current cluster state: "+p.Broken,
 			"this is a bug in paceline: please report it, with the file from `paceline report`; `paceline configure commit-history` lists earlier configurations to roll back to")
@@ -54,7 +53,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 	for _, l := range st.Leftovers {
 		text := l.Text
 		if !l.Expires.IsZero() {
-			text += ", until " + l.Expires.Local().Format(time.DateTime)
+			text += ", until " + stamp(l.Expires)
 		}
 		add("leftover-constraint", api.SeverityWarning, l.ID, text, "paceline resource clear "+l.Resource)
 	}
@@ -97,9 +96,8 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		}
 		add("device-wrong", api.SeverityError, d.ID, why, "correct its address or plug with `paceline configure edit "+d.ID+"`, then run `paceline fence test "+node+"`")
 	})
-	out = append(out, slices.Concat(LeftRunning(c), unfinishedPatch(c), rejectedCalls(c), deviceConflicts(c), failedPowerOns(c, st.Time), selfFencing(c))...)
-	out = append(out, OtherManagers(&c.Configuration, ReportedSoftware(c))...)
-	out = append(out, ofExtensions...)
+	out = append(out, slices.Concat(LeftRunning(c), unfinishedPatch(c), rejectedCalls(c), deviceConflicts(c), failedPowerOns(c, st.Time), selfFencing(c),
+		OtherManagers(&c.Configuration, ReportedSoftware(c)), ofExtensions)...)
 	for _, d := range degradations(c, st) {
 		add("degraded", api.SeverityWarning, d.resource, d.text(), "")
 	}
@@ -133,16 +131,10 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 
 // leftRunning lists what a lost node may still run, because it was told to leave it alone, though the cluster would manage it now.
 func leftRunning(n api.Node, p Plan) []string {
-	var out []string
-	if n.Online {
+	if n.Online || n.State == api.NodeUnclean {
 		return nil
 	}
-	for _, r := range n.Resources {
-		if p.Blocked[r] != "" && n.State != api.NodeUnclean {
-			out = append(out, r)
-		}
-	}
-	return out
+	return lists.Filter(n.Resources, func(r string) bool { return p.Blocked[r] != "" })
 }
 
 // protection says whether the promise of the cluster holds now: nothing runs twice, and what fails is recovered.
@@ -233,4 +225,14 @@ func singleCopies(st *api.Status) []string {
 		}
 	}
 	return out
+}
+
+// addProblem reports one problem.
+type addProblem func(name, severity, object, what, hint string)
+
+// appendTo collects problems in a list.
+func appendTo(list *[]api.Problem) addProblem {
+	return func(name, severity, object, what, hint string) {
+		*list = append(*list, api.Problem{Name: name, Severity: severity, Object: object, What: what, Hint: hint})
+	}
 }

@@ -14,7 +14,7 @@ import (
 	"paceline/agent/transition"
 )
 
-func siteProblems(c *cib.CIB, s *api.Sites, add func(name, severity, object, what, hint string)) {
+func siteProblems(c *cib.CIB, s *api.Sites, add addProblem) {
 	checkTicketStops(c, add)
 	if s == nil {
 		return
@@ -54,7 +54,7 @@ func siteProblems(c *cib.CIB, s *api.Sites, add func(name, severity, object, wha
 
 // checkTicketLease compares node-timeout with the ticket lease. A node that is waited for gets no renewal, and a site of two nodes renews
 // nothing meanwhile. A little more than half of the lease is left when a renewal is due.
-func checkTicketLease(c *cib.CIB, lease time.Duration, add func(name, severity, object, what, hint string)) {
+func checkTicketLease(c *cib.CIB, lease time.Duration, add addProblem) {
 	if timeout := settings.NodeTimeout(c); lease > 0 && timeout > lease/2 && len(settings.TicketDependencies(c)) > 0 {
 		add("node-timeout", api.SeverityWarning, "ticket lease",
 			fmt.Sprintf("node-timeout (%s) is more than half the ticket lease (%s): tickets can expire while the cluster waits for a node, and their loss-policy then applies", short(timeout), short(lease)),
@@ -66,7 +66,7 @@ func checkTicketLease(c *cib.CIB, lease time.Duration, add func(name, severity, 
 const siteGrace = 12 * time.Second
 
 // checkTicketStops compares the stop timeouts of an enforced ticket's dependents with the time until the watchdogs reset their nodes.
-func checkTicketStops(c *cib.CIB, add func(name, severity, object, what, hint string)) {
+func checkTicketStops(c *cib.CIB, add addProblem) {
 	var order *transition.StopOrder
 	for _, t := range c.Status.Tickets {
 		window, enforced := settings.Enforced(t)

@@ -180,13 +180,13 @@ func judgeNode(n *api.Node, s *settings.Settings, ns *cib.NodeState, m Member, k
 		}
 	case ns == nil && alive, member && (!online || !joined), alive && !member && !expected, member && unseen:
 		n.State = api.NodePending
-	case ns != nil && member && known && m.State == MemberFailed, planned == string(api.NodeUnclean):
+	case member && known && m.State == MemberFailed, planned == string(api.NodeUnclean):
 		n.State = api.NodeUnclean
 	case m.State == MemberLeft && planned != string(api.NodeOnline):
 		n.State = api.NodeLeft
 	case planned != "":
 		n.State = api.NodeState(planned)
-	case ns != nil && !member && expected:
+	case !member && expected:
 		n.State = api.NodeUnclean
 	case !member:
 		n.State = api.NodeOffline

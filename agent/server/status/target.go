@@ -1,9 +1,10 @@
 package status
 
 import (
+	"slices"
+
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"slices"
 )
 
 // Target is the resource that a request names, with its ancestors and members.
@@ -28,10 +29,8 @@ func Find(c *cib.Configuration, id string) (Target, error) {
 	walk = func(list []*cib.Resource, up []*cib.Resource) bool {
 		for _, r := range list {
 			if r.ID == id {
-				t.Resource = r
-				for _, ancestor := range slices.Backward(up) {
-					t.Ancestors = append(t.Ancestors, ancestor)
-				}
+				t.Resource, t.Ancestors = r, up
+				slices.Reverse(t.Ancestors)
 				return true
 			}
 			if walk(r.Children, append(up, r)) {
@@ -42,7 +41,7 @@ func Find(c *cib.Configuration, id string) (Target, error) {
 	}
 	if !walk(c.Resources, nil) {
 		e := api.Errorf(api.CodeNotFound, "", "there is no resource %q", id)
-		if near := cib.Near(id, resourceIDs(c)); near != "" {
+		if near := cib.Near(id, c.ResourceIDs()); near != "" {
 			return t, e.WithHint("did you mean %s? `paceline status` lists all resources", near)
 		}
 		return t, e.WithHint("`paceline status` lists the resources")
@@ -59,14 +58,6 @@ func Primitives(r *cib.Resource) []string {
 	var out []string
 	for _, c := range r.Children {
 		out = append(out, Primitives(c)...)
-	}
-	return out
-}
-
-func resourceIDs(c *cib.Configuration) []string {
-	var out []string
-	for r := range c.Walk() {
-		out = append(out, r.ID)
 	}
 	return out
 }

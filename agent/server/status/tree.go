@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // tree builds the resources of a status.
@@ -44,7 +45,7 @@ func (t *tree) resources() []api.Resource {
 		}
 	}
 	for _, p := range t.plan.Active {
-		if p.Node != "" && p.Role != "Stopped" {
+		if p.Runs() {
 			t.active[BaseID(p.Resource)] = append(t.active[BaseID(p.Resource)], p)
 		}
 	}
@@ -143,9 +144,7 @@ func (t *tree) resource(r *cib.Resource, ancestors []*cib.Resource) api.Resource
 			out.Blocked = ch.Blocked
 		}
 		for _, n := range ch.Nodes {
-			if !slices.Contains(out.Nodes, n) {
-				out.Nodes = append(out.Nodes, n)
-			}
+			out.Nodes = lists.AppendNew(out.Nodes, n)
 		}
 	}
 	return out
@@ -172,9 +171,7 @@ func (t *tree) fill(out *api.Resource, id string) {
 		in.Failed = in.Failed || t.failed[[2]string{p.Node, id}] // the history of an anonymous clone has no instance numbers
 		out.Instances = append(out.Instances, in)
 		out.Role = better(out.Role, role)
-		if !slices.Contains(out.Nodes, p.Node) {
-			out.Nodes = append(out.Nodes, p.Node)
-		}
+		out.Nodes = lists.AppendNew(out.Nodes, p.Node)
 	}
 	out.Failed, out.Pending, out.Blocked = t.failedID[id], t.inFlight[id], t.blocked[id]
 	if len(out.Instances) == 0 && !out.Disabled && out.Blocked == "" && out.Role != api.RoleUnknown {
@@ -189,7 +186,7 @@ func (t *tree) orphans() []api.Resource {
 	implicit := t.implicit()
 	for _, p := range t.plan.Active {
 		id := BaseID(p.Resource)
-		if p.Node == "" || p.Role == "Stopped" || configured[id] != nil || configured[p.Resource] != nil || implicit(id) {
+		if !p.Runs() || configured[id] != nil || configured[p.Resource] != nil || implicit(id) {
 			continue
 		}
 		i, ok := index[id]
