@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 )
 
 // Findings say how a cluster can be handed over.
@@ -267,8 +268,7 @@ func AssessReturn(s *Source, live *cib.CIB, status *api.Status, watchdog bool) [
 		f.activeDLM(conf, outcome.StillActive(st))
 	}
 	f.rulesOnID(conf, "Pacemaker")
-	slices.Sort(f.Blockers)
-	return slices.Compact(f.Blockers)
+	return lists.SortUnique(f.Blockers)
 }
 
 // notJoined lists the members that are not online in paceline's cluster.

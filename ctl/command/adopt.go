@@ -80,9 +80,7 @@ func (in *invocation) printFindings(r *adopt.Adoption) {
 		if len(lines) > 0 {
 			in.printf("%s:\n", title)
 		}
-		for _, line := range lines {
-			in.printf("  %s\n", line)
-		}
+		printEach(in.Out, "  %s\n", lines)
 	}
 	list("Carries over", r.Findings.Maps)
 	list("Does not carry over", r.Findings.Unused)

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm/draft"
 )
 
@@ -23,7 +24,7 @@ func (in *invocation) knownAgents(s *draft.Session) error {
 		if old := before[r.ID]; name == "" || old != nil && agentOf(base, old) == name {
 			continue
 		}
-		order = appendNew(order, name)
+		order = lists.AppendNew(order, name)
 		users[name] = append(users[name], r.ID)
 	}
 	if len(order) == 0 || in.c.Bool("allow-unknown-agent") {

@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"paceline/agent/api"
@@ -24,7 +25,7 @@ var alertListCommand = command{
 }
 
 func runAlertList(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -55,17 +56,11 @@ func runAlertTest(in *invocation) error {
 	if err != nil {
 		return err
 	}
+	failed := slices.ContainsFunc(r.Receivers, func(x api.AlertTest) bool { return !x.OK })
 	if in.json() {
-		if err := in.writeJSON(r); err != nil {
-			return err
-		}
+		return cmp.Or(in.writeJSON(r), failIf(failed))
 	}
-	failed := false
 	for _, x := range r.Receivers {
-		failed = failed || !x.OK
-		if in.json() {
-			continue
-		}
 		who := cmp.Or(x.Recipient, r.Alert)
 		if x.OK {
 			in.printf("%s: delivered in %v\n", who, time.Duration(x.Took).Round(time.Millisecond))

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 
 	"paceline/agent/api"
@@ -21,17 +22,14 @@ func (in *invocation) change(done string, send func(yes bool) (*api.ChangeReply,
 // changed prints the outcome of a write; done says in one line what was done. A wait that ran out ends with exitUnreachable.
 func (in *invocation) changed(r *api.ChangeReply, done string) error {
 	if in.json() {
-		if err := in.writeJSON(r); err != nil {
-			return err
-		}
-		return in.unsettled(r)
+		return cmp.Or(in.writeJSON(r), in.unsettled(r))
 	}
 	for _, c := range r.Changes {
 		in.printf("%s\n", c.Text)
 	}
 	if r.DryRun {
 		in.wouldBeDone(r.Actions, "")
-	} else if done != "" && len(r.Changes) > 0 || done != "" && r.Settled {
+	} else if done != "" && (len(r.Changes) > 0 || r.Settled) {
 		in.printf("%s (revision %d)\n", done, r.ConfigRevision)
 	}
 	render.Problems(in.Err, r.Problems)

@@ -233,7 +233,7 @@ var corosyncStatusCommand = command{
 }
 
 func runClusterStatus(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil || in.json() {
 		return in.orJSON(st, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/shell"
 )
 
@@ -110,7 +111,7 @@ func (c *command) synopsis() string {
 
 // check refuses a wrong number of arguments.
 func (c *command) check(args []string) error {
-	required := filter(c.args, func(a arg) bool { return !a.optional })
+	required := lists.Filter(c.args, func(a arg) bool { return !a.optional })
 	surplus := len(args) > len(c.args) && !slices.ContainsFunc(c.args, func(a arg) bool { return a.repeat })
 	usage := "usage: paceline " + strings.TrimSpace(c.path+" "+c.synopsis())
 	switch {

@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm/draft"
 	"paceline/ctl/render"
 	"paceline/ctl/rolling"
@@ -308,7 +309,7 @@ func runBlame(in *invocation) error {
 	}
 	out := blamed{Schema: api.Schema, Object: id, Commits: []api.Commit{}}
 	for _, c := range r.Commits {
-		c.Changes = slices.DeleteFunc(slices.Clone(c.Changes), func(x api.Change) bool { return !strings.HasSuffix(x.Object, " "+strconv.Quote(id)) })
+		c.Changes = lists.WithoutFunc(c.Changes, func(x api.Change) bool { return !strings.HasSuffix(x.Object, " "+strconv.Quote(id)) })
 		if len(c.Changes) > 0 {
 			out.Commits = append(out.Commits, c)
 		}

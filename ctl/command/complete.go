@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"paceline/agent/sys/lists"
 	"paceline/ctl/shell"
 )
 
@@ -89,7 +90,7 @@ func candidatesInShell(ctx context.Context, k *facts, level string, before []str
 	}
 	switch before[0] {
 	case "cd":
-		out := filter(here(""), func(c shell.Candidate) bool { return slices.Contains(levelNames(), c.Word) })
+		out := lists.Filter(here(""), func(c shell.Candidate) bool { return slices.Contains(levelNames(), c.Word) })
 		return append(out, shell.Candidate{Word: "..", Text: "the parent level"})
 	case "help":
 		before = before[1:]
@@ -121,9 +122,9 @@ func candidatesAt(ctx context.Context, k *facts, before []string, last string) [
 		at, list, path = c, c.Subcommands, strings.TrimSpace(path+" "+c.Name)
 	}
 	if len(list) > 0 {
-		var out []shell.Candidate
+		var out candidates
 		for _, c := range list {
-			out = append(out, shell.Candidate{Word: c.Name, Text: c.Usage})
+			out.add(c.Name, c.Usage)
 		}
 		return out
 	}
@@ -166,13 +167,18 @@ func rowOf(path string) *command {
 }
 
 func flagCandidates(c *cli.Command) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for _, f := range c.Flags {
 		text := ""
 		if d, ok := f.(cli.DocGenerationFlag); ok {
 			text = strings.ReplaceAll(d.GetUsage(), "`", "")
 		}
-		out = append(out, shell.Candidate{Word: "--" + f.Names()[0], Text: text})
+		out.add("--"+f.Names()[0], text)
 	}
 	return append(out, shell.Candidate{Word: "--help", Text: "show help"})
 }
+
+// candidates collects the completions of a word.
+type candidates []shell.Candidate
+
+func (c *candidates) add(word, text string) { *c = append(*c, shell.Candidate{Word: word, Text: text}) }

@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/ctl/shell"
 )
@@ -110,7 +111,7 @@ func (k *facts) agent(ctx context.Context, name string) *api.Agent {
 
 // named lists what an argument may name.
 func (k *facts) named(ctx context.Context, a arg, last string) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	switch a.kind {
 	case argChoice:
 		return choices(a.values...)
@@ -122,25 +123,25 @@ func (k *facts) named(ctx context.Context, a arg, last string) []shell.Candidate
 			return nil
 		}
 		for _, c := range h.Commits {
-			out = append(out, shell.Candidate{Word: fmt.Sprint(c.Revision), Text: strings.TrimSpace(c.User + " " + c.Message)})
+			out.add(fmt.Sprint(c.Revision), strings.TrimSpace(c.User+" "+c.Message))
 		}
 	case argNode:
 		for _, n := range k.statusNow(ctx).Nodes {
-			out = append(out, shell.Candidate{Word: n.Name, Text: render.StateText(n)})
+			out.add(n.Name, render.StateText(n))
 		}
 	case argResource:
 		for r := range k.configuration(ctx).Walk() {
-			out = append(out, shell.Candidate{Word: r.ID, Text: resourceText(r)})
+			out.add(r.ID, resourceText(r))
 		}
 	case argObject:
 		return objectCandidates(k.configuration(ctx))
 	case argOption:
 		for _, o := range cib.ClusterOptions() {
-			out = append(out, shell.Candidate{Word: o.Name, Text: knownText(o)})
+			out.add(o.Name, knownText(o))
 		}
 	case argTicket:
 		for _, t := range k.configuration(ctx).Tickets() {
-			out = append(out, shell.Candidate{Word: t, Text: "ticket"})
+			out.add(t, "ticket")
 		}
 	case argAgent:
 		return agentCandidates(k.agentNames(ctx), last)
@@ -162,17 +163,17 @@ func resourceText(r *cib.Resource) string {
 
 // agentCandidates offers agents' names part by part (class, provider, type), and types alone where a few letters are given.
 func agentCandidates(names []string, last string) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	seen := map[string]bool{}
 	add := func(word, text string) {
 		if !seen[word] {
 			seen[word] = true
-			out = append(out, shell.Candidate{Word: word, Text: text})
+			out.add(word, text)
 		}
 	}
 	for _, name := range names {
 		if strings.HasPrefix(name, last) {
-			if at := strings.IndexByte(name[len(last):], ':'); at >= 0 && (strings.HasPrefix(name, "ocf:") || last == "" || !strings.Contains(last, ":")) {
+			if at := strings.IndexByte(name[len(last):], ':'); at >= 0 && (strings.HasPrefix(name, "ocf:") || !strings.Contains(last, ":")) {
 				add(name[:len(last)+at+1], "")
 				continue
 			}
@@ -193,9 +194,9 @@ func classCandidates(names []string) []shell.Candidate {
 	var words []string
 	for _, name := range names {
 		parts := strings.SplitN(name, ":", 3)
-		words = appendNew(words, parts[0])
+		words = lists.AppendNew(words, parts[0])
 		if parts[0] == "ocf" && len(parts) == 3 {
-			words = appendNew(words, "ocf:"+parts[1])
+			words = lists.AppendNew(words, "ocf:"+parts[1])
 		}
 	}
 	return choices(words...)
@@ -203,8 +204,8 @@ func classCandidates(names []string) []shell.Candidate {
 
 // objectCandidates are the objects of a configuration that have a name of their own.
 func objectCandidates(c *cib.Configuration) []shell.Candidate {
-	var out []shell.Candidate
-	add := func(id, text string) { out = append(out, shell.Candidate{Word: id, Text: text}) }
+	var out candidates
+	add := out.add
 	for r := range c.Walk() {
 		add(r.ID, string(r.Kind))
 	}

@@ -87,9 +87,9 @@ func (l *languageLine) candidates() []shell.Candidate {
 		return append(l.withSuffix(actionSuffixes), shell.Candidate{Word: "symmetrical="})
 	case "rsc_ticket":
 		if n == 1 {
-			var out []shell.Candidate
+			var out candidates
 			for _, t := range l.named(argTicket) {
-				out = append(out, shell.Candidate{Word: t.Word + ":", Text: t.Text})
+				out.add(t.Word+":", t.Text)
 			}
 			return out
 		}
@@ -101,9 +101,9 @@ func (l *languageLine) candidates() []shell.Candidate {
 	case "role":
 		return choices("read", "write", "deny", "xpath:", "ref:", "type:", "tag:", "property", "node", "cib", "status")
 	case "acl_target", "acl_group":
-		var out []shell.Candidate
+		var out candidates
 		for _, r := range l.k.configuration(l.ctx).ACLs.Roles {
-			out = append(out, shell.Candidate{Word: r.ID, Text: "role"})
+			out.add(r.ID, "role")
 		}
 		return out
 	}
@@ -116,9 +116,9 @@ var (
 )
 
 func choices(words ...string) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for _, w := range words {
-		out = append(out, shell.Candidate{Word: w})
+		out.add(w, "")
 	}
 	return out
 }
@@ -137,27 +137,27 @@ func (l *languageLine) withSuffix(suffixes []string) []shell.Candidate {
 	if !open {
 		return l.named(argResource)
 	}
-	var out []shell.Candidate
+	var out candidates
 	for _, s := range suffixes {
-		out = append(out, shell.Candidate{Word: name + s})
+		out.add(name+s, "")
 	}
 	return out
 }
 
 func (l *languageLine) kind(kind cib.ResourceKind) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for r := range l.k.configuration(l.ctx).Walk() {
 		if r.Kind == kind {
-			out = append(out, shell.Candidate{Word: r.ID, Text: resourceText(r)})
+			out.add(r.ID, resourceText(r))
 		}
 	}
 	return out
 }
 
 func (l *languageLine) agents() []shell.Candidate {
-	out := l.named(argAgent)
+	out := candidates(l.named(argAgent))
 	for _, t := range l.k.configuration(l.ctx).Templates {
-		out = append(out, shell.Candidate{Word: "@" + t.ID, Text: "template for " + t.Agent.String()})
+		out.add("@"+t.ID, "template for "+t.Agent.String())
 	}
 	return out
 }
@@ -189,7 +189,7 @@ func (l *languageLine) sections(a *api.Agent) []shell.Candidate {
 		}
 	}
 	inside := l.args[from:]
-	var out []shell.Candidate
+	var out candidates
 	switch section {
 	case "params":
 		out = l.params(a)
@@ -218,11 +218,11 @@ func (l *languageLine) params(a *api.Agent) []shell.Candidate {
 		}
 		return nil
 	}
-	var out []shell.Candidate
+	var out candidates
 	for _, required := range []bool{true, false} {
 		for _, p := range a.Parameters {
 			if p.Required == required && !p.Deprecated && !l.has(p.Name) {
-				out = append(out, shell.Candidate{Word: p.Name + "=", Text: parameterText(p)})
+				out.add(p.Name+"=", parameterText(p))
 			}
 		}
 	}
@@ -251,16 +251,16 @@ func parameterValues(p api.AgentParameter) []shell.Candidate {
 	if len(values) == 0 && p.Default != "" {
 		values = []string{p.Default}
 	}
-	var out []shell.Candidate
+	var out candidates
 	for _, v := range values {
 		text := ""
 		if v == p.Default {
 			text = "the default"
 		}
-		out = append(out, shell.Candidate{Word: p.Name + "=" + v, Text: text})
+		out.add(p.Name+"="+v, text)
 	}
 	if len(out) == 0 { // nothing to offer but what it is
-		out = append(out, shell.Candidate{Word: p.Name + "=", Text: parameterText(p)})
+		out.add(p.Name+"=", parameterText(p))
 	}
 	return out
 }
@@ -283,10 +283,10 @@ func (l *languageLine) pairs(known []cib.Known) []shell.Candidate {
 		}
 		return parameterValues(p)
 	}
-	var out []shell.Candidate
+	var out candidates
 	for _, o := range known {
 		if !l.has(o.Name) {
-			out = append(out, shell.Candidate{Word: o.Name + "=", Text: knownText(o)})
+			out.add(o.Name+"=", knownText(o))
 		}
 	}
 	return out
@@ -294,7 +294,7 @@ func (l *languageLine) pairs(known []cib.Known) []shell.Candidate {
 
 // operations offers what an agent can do, but for what is never configured.
 func operations(a *api.Agent) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	seen := map[string]bool{"meta-data": true, "validate-all": true}
 	if a == nil || len(a.Actions) == 0 {
 		return choices("start", "stop", "monitor", "promote", "demote")
@@ -311,7 +311,7 @@ func operations(a *api.Agent) []shell.Candidate {
 				text += " interval=" + seconds(x.Interval)
 			}
 		}
-		out = append(out, shell.Candidate{Word: x.Name, Text: text})
+		out.add(x.Name, text)
 	}
 	return out
 }
@@ -352,13 +352,13 @@ func (l *languageLine) location() []shell.Candidate {
 }
 
 func (l *languageLine) topology() []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for _, n := range l.named(argNode) {
-		out = append(out, shell.Candidate{Word: n.Word + ":", Text: "fencing levels for " + n.Word})
+		out.add(n.Word+":", "fencing levels for "+n.Word)
 	}
 	for r := range l.k.configuration(l.ctx).Walk() {
 		if r.Agent.Class == "stonith" {
-			out = append(out, shell.Candidate{Word: r.ID, Text: r.Agent.String()})
+			out.add(r.ID, r.Agent.String())
 		}
 	}
 	return out

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/sys/encoding"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/adopt"
 	"paceline/ctl/crm"
 	"paceline/ctl/crm/draft"
@@ -305,7 +306,7 @@ func (in *invocation) foreign(conf *cib.Configuration) []string {
 			out = append(out, fmt.Sprintf("%s: %s; %s", r.ID, p.problem(name), p.hint(pairs)))
 			continue
 		}
-		order = appendNew(order, name)
+		order = lists.AppendNew(order, name)
 		missing[name] = append(missing[name], r.ID)
 	}
 	for _, name := range order {
@@ -327,7 +328,7 @@ func importReport(w io.Writer, conf *cib.Configuration, left int, unlike []strin
 		if strings.HasPrefix(uncommented(o.Text), "xml ") {
 			asXML++
 		}
-		order = appendNew(order, k)
+		order = lists.AppendNew(order, k)
 		counts[k]++
 	}
 	fmt.Fprintln(w, "Objects to import:")

@@ -51,7 +51,7 @@ func (in *invocation) session() (s *draft.Session, keep func() error, commit boo
 			return nil, nil, false, err
 		}
 		saved, err := d.read(name)
-		if e := (*api.Error)(nil); errors.As(err, &e) && e.Code == api.CodeNotFound {
+		if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeNotFound {
 			return nil, nil, false, e.WithHint("run `paceline cib list` to list shadow copies, or `paceline cib use live` to switch back to the cluster")
 		}
 		if err != nil {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -78,12 +77,7 @@ func (in *invocation) browse(link string) {
 	if !in.Terminal || in.Getenv("DISPLAY") == "" && in.Getenv("WAYLAND_DISPLAY") == "" {
 		return
 	}
-	opener, err := exec.LookPath("xdg-open")
-	if err != nil {
-		return
-	}
-	cmd := exec.Command(opener, link)
-	cmd.Env = os.Environ()
+	cmd := exec.Command("xdg-open", link)
 	if cmd.Start() == nil {
 		go func() { _ = cmd.Wait() }()
 	}

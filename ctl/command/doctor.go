@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 )
 
@@ -44,7 +45,7 @@ func runDoctor(in *invocation) error {
 				return usagef("paceline doctor: unknown check %q", want).withHint("valid checks: " + strings.Join(names, ", "))
 			}
 		}
-		checks = filter(checks, func(c api.Check) bool { return slices.Contains(in.args, c.Name) })
+		checks = lists.Filter(checks, func(c api.Check) bool { return slices.Contains(in.args, c.Name) })
 	}
 	found := 0
 	bad := false

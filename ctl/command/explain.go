@@ -34,9 +34,7 @@ func writeExplanation(w io.Writer, x *api.Explanation) {
 	shown := map[string]string{} // the first node with each output
 	for _, n := range x.Nodes {
 		fmt.Fprintf(w, "\n%s: %s\n", n.Node, n.Verdict)
-		for _, r := range n.Reasons {
-			fmt.Fprintf(w, "  - %s\n", r)
-		}
+		printEach(w, "  - %s\n", n.Reasons)
 		if first, repeated := shown[n.Output]; repeated {
 			render.WriteOutput(w, "(the same output as on "+first+")")
 		} else if n.Output != "" {
@@ -46,8 +44,6 @@ func writeExplanation(w io.Writer, x *api.Explanation) {
 	}
 	if len(x.Would) > 0 {
 		fmt.Fprintln(w, "\nTo change this:")
-		for _, c := range x.Would {
-			fmt.Fprintf(w, "  %s\n", c)
-		}
+		printEach(w, "  %s\n", x.Would)
 	}
 }

@@ -20,7 +20,7 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 	var before *api.Status
 	if !req.DryRun && !req.Confirmed && req.Action != "test" && req.Action != "on" {
 		if h, err := in.api.Health(in.ctx); err == nil && h.Coordinator == req.Node {
-			before, _ = in.api.Status(in.ctx) // without it, a lost connection is an error
+			before, _ = in.status() // without it, a lost connection is an error
 		}
 	}
 	reply, err := in.api.Fence(in.ctx, req)
@@ -29,7 +29,7 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 	}
 	fmt.Fprintf(in.Err, "note: %s was the coordinator: waiting for the next one to confirm the fencing\n", req.Node)
 	for deadline := time.Now().Add(successorMax); time.Now().Before(deadline) && clock.Sleep(in.ctx, successorPoll); {
-		st, failed := in.api.Status(in.ctx)
+		st, failed := in.status()
 		if failed != nil || st.Stale {
 			continue
 		}

@@ -59,9 +59,7 @@ func runFenceDisks(in *invocation) error {
 		if len(r.Devices) == 0 {
 			return usagef("paceline fence sbd create: expected one to three devices")
 		}
-		if in.c.IsSet("watchdog-timeout") {
-			r.WatchdogTimeout = in.c.Int("watchdog-timeout")
-		}
+		r.WatchdogTimeout = in.c.Int("watchdog-timeout")
 		r.Profile, r.MessageWait, r.Overwrite = in.c.String("profile"), api.Duration(in.c.Duration("message-wait")), in.c.Bool("overwrite")
 	}
 	return in.confirmed(func(yes bool) error {

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/agent/timeline"
 	"paceline/ctl/render"
 )
@@ -87,7 +88,7 @@ func (in *invocation) showTimeline(n int, node, resource string, keep func(api.T
 		return err
 	}
 	if keep != nil {
-		t.Events = filter(t.Events, keep)
+		t.Events = lists.Filter(t.Events, keep)
 	}
 	if in.json() {
 		return in.writeJSON(t)
@@ -203,9 +204,7 @@ func (in *invocation) showTransition(t *api.TransitionReply) error {
 	in.printf("  planned  %s for revision %d, cause: %s\n", t.Input.Now.Local().Format("2006-01-02 15:04:05.000"), t.Input.Revision, t.Input.Cause)
 	in.printf("  stored   on %s\n  check    %s\n", t.Keeper, t.Again.Text)
 	in.printf("  result   %s\n", cmp.Or(result, "unknown: the coordinator changed, or the transition is still in progress"))
-	for _, line := range results {
-		in.printf("           %s\n", line)
-	}
+	printEach(in.Out, "           %s\n", results)
 	in.printf("\n")
 	return writePlanText(in.Out, answer{plan: plan})
 }

@@ -13,7 +13,7 @@ func (in *invocation) moveAcrossElection(id string, req api.ResourceRequest) (*a
 	if req.DryRun {
 		return in.api.Resource(in.ctx, id, "move", req)
 	}
-	before, statusErr := in.api.Status(in.ctx)
+	before, statusErr := in.status()
 	r, err := in.api.Resource(in.ctx, id, "move", req)
 	if err == nil || statusErr != nil || before.Stale || !slices.Contains([]api.Code{api.CodeNoCoordinator, api.CodeUnreachable}, api.AsError(err, "", "").Code) {
 		return r, err
@@ -23,7 +23,7 @@ func (in *invocation) moveAcrossElection(id string, req api.ResourceRequest) (*a
 	if waitErr != nil || !o.Settled {
 		return nil, err
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (in *invocation) moveAcrossElection(id string, req api.ResourceRequest) (*a
 		added := func(l api.Constraint) bool {
 			return req.Node != "" && l.Node == req.Node && !slices.Contains(before.Leftovers, l)
 		}
-		if err != nil && api.AsError(err, "", "").Code == api.CodeRefused && slices.ContainsFunc(st.Leftovers, added) {
+		if hasCode(err, api.CodeRefused) && slices.ContainsFunc(st.Leftovers, added) {
 			// The constraint of the first request would move the resource later. `paceline status` lists it if this fails.
 			_, _ = in.api.Resource(in.ctx, id, "clear", api.ResourceRequest{Node: req.Node, Yes: true})
 		}

@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // namedValue is one name and value of an object.
@@ -118,7 +119,7 @@ func pairsOf(index *cib.Index, sets []cib.NVSet, transient bool) []namedValue {
 // showValues prints all values, or only the wanted one, which a script can use as it is.
 func (in *invocation) showValues(v valueAct, kind string, list []namedValue) error {
 	if v.name != "" {
-		list = filter(list, func(x namedValue) bool { return x.Name == v.name })
+		list = lists.Filter(list, func(x namedValue) bool { return x.Name == v.name })
 		if len(list) == 0 {
 			return api.Errorf(api.CodeNotFound, "show "+kind+" "+v.name+" of "+v.object, "it is not set").
 				WithHint("omit the name to show all values")

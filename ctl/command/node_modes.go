@@ -65,7 +65,7 @@ var nodeListCommand = command{
 }
 
 func runNodeList(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ var nodeServerCommand = command{
 }
 
 func runNodeServer(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (in *invocation) modeWords(mode string) (nodes []string, untilReboot bool, 
 	}
 	switch {
 	case in.c.Bool("all"):
-		st, err := in.api.Status(in.ctx)
+		st, err := in.status()
 		if err != nil {
 			return nil, false, err
 		}

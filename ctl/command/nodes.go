@@ -123,7 +123,7 @@ var nodeShowCommand = command{
 }
 
 func runNodeShow(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}

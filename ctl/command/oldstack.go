@@ -32,7 +32,7 @@ func stackNeeds(conf *cib.Configuration) []string {
 func (in *invocation) besideOtherManagers(conf *cib.Configuration) (*cib.Configuration, []string, error) {
 	var problems []api.Problem
 	r, err := in.api.Change(in.ctx, api.ChangeRequest{Configuration: conf, DryRun: true})
-	if e := (*api.Error)(nil); errors.As(err, &e) && (e.Code == api.CodeRefused || e.Code == api.CodeInvalid) {
+	if e, ok := errors.AsType[*api.Error](err); ok && (e.Code == api.CodeRefused || e.Code == api.CodeInvalid) {
 		problems = e.Problems // the commit reports the others
 	} else if err != nil {
 		return nil, nil, err

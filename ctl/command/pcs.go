@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // translation maps a command of another cluster tool to ours. An uppercase word matches any word (NAME:a|b one of those), a final "..." the
@@ -381,7 +383,7 @@ func expandPlaceholders(word string, found map[string]string) string {
 
 // withoutFlags leaves out the flags of another program.
 func withoutFlags(words []string) []string {
-	return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return strings.HasPrefix(w, "--") })
+	return lists.WithoutFunc(words, func(w string) bool { return strings.HasPrefix(w, "--") })
 }
 
 // translateForeign translates a complete command line of another cluster tool.

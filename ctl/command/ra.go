@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
 	"paceline/resources/host/secret"
@@ -50,7 +51,7 @@ func runClasses(in *invocation) error {
 		}
 		list[i].Agents++
 		if p != "" {
-			list[i].Providers = appendNew(list[i].Providers, p)
+			list[i].Providers = lists.AppendNew(list[i].Providers, p)
 		}
 	}
 	if in.json() {
@@ -87,7 +88,7 @@ func runAgents(in *invocation) error {
 	list := []string{}
 	for _, name := range reply.Agents {
 		c, p, kind := agentName(name)
-		classes = appendNew(classes, c)
+		classes = lists.AppendNew(classes, c)
 		switch {
 		case c != class || provider != "" && p != provider:
 		case p != "" && provider == "":
@@ -108,9 +109,7 @@ func runAgents(in *invocation) error {
 			Agents []string `json:"agents"`
 		}{api.Schema, reply.Node, class, list})
 	}
-	for _, name := range list {
-		in.printf("%s\n", name)
-	}
+	printEach(in.Out, "%s\n", list)
 	return nil
 }
 
@@ -144,9 +143,7 @@ func runProviders(in *invocation) error {
 			Providers []string `json:"providers"`
 		}{api.Schema, reply.Node, in.arg(0), list})
 	}
-	for _, p := range list {
-		in.printf("%s\n", p)
-	}
+	printEach(in.Out, "%s\n", list)
 	return nil
 }
 

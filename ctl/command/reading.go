@@ -88,7 +88,7 @@ func plainText(name string, b []byte, most int) ([]byte, error) {
 		break
 	}
 	text, err := encoding.Decode(b)
-	if wrong := (*encoding.Error)(nil); errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*encoding.Error](err); ok {
 		e := api.Errorf(api.CodeInvalid, "read "+name, "it is not valid UTF-8").WithHint("nothing was changed")
 		e.Problems = []api.Problem{{
 			Name: "encoding", Severity: api.SeverityError, Object: fmt.Sprintf("%s:%d:%d", name, wrong.Line, wrong.Column),

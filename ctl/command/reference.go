@@ -179,10 +179,7 @@ func Manual() string {
 		line(".TP\n.B %s\n%s", roff(f.name), roff(f.usage))
 	}
 	eachLevel(func(l level) {
-		title := "COMMANDS"
-		if l.name != "" {
-			title = strings.ToUpper(l.name)
-		}
+		title := cmp.Or(strings.ToUpper(l.name), "COMMANDS")
 		line(".SH %s\n%s.", roff(title), roff(render.Capital(l.short)))
 		for i := range l.commands {
 			l.commands[i].manual(line)

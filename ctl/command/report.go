@@ -60,7 +60,7 @@ func runReport(in *invocation) error {
 		}
 		*t = at
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -195,10 +195,7 @@ func bundle(w io.Writer, folder string, files []reportFile, now time.Time) error
 			return err
 		}
 	}
-	if err := t.Close(); err != nil {
-		return err
-	}
-	return z.Close()
+	return cmp.Or(t.Close(), z.Close())
 }
 
 // reported says what was written. A report without some node's part is worth having, and ends with exitUnreachable.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 
@@ -78,7 +79,7 @@ func (in *invocation) printLog(reply *api.LogReply, previous string) error {
 		if len(reply.Lines) == 0 {
 			note += " is empty"
 		}
-		if others := slices.DeleteFunc(slices.Clone(reply.Nodes), func(n string) bool { return n == reply.Node }); len(others) > 0 {
+		if others := lists.Without(reply.Nodes, reply.Node); len(others) > 0 {
 			note += "; it also runs or has failed on " + strings.Join(others, ", ") + " (see --node)"
 		}
 		in.note(note)

@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
 )
@@ -193,7 +194,7 @@ func runMaintenanceAll(word string) func(*invocation) error {
 
 // confirmNetworkSafe fails if a network outage could still reset a node.
 func (in *invocation) confirmNetworkSafe() error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -235,11 +236,7 @@ func runConstraints(in *invocation) error {
 		return err
 	}
 	only := &cib.Configuration{}
-	for _, k := range conf.Configuration.Constraints {
-		if slices.ContainsFunc(namedBy(k), func(id string) bool { return slices.Contains(ids, id) }) {
-			only.Constraints = append(only.Constraints, k)
-		}
-	}
+	only.Constraints = lists.Filter(conf.Configuration.Constraints, func(k *cib.Constraint) bool { return lists.Overlap(namedBy(k), ids) })
 	if in.json() {
 		return in.writeJSON(struct {
 			Schema      int               `json:"schema"`
@@ -286,17 +283,17 @@ func noResource[T any](id string, known map[string]T) error {
 // namedBy lists the resources that a constraint names.
 func namedBy(k *cib.Constraint) []string {
 	var ids []string
-	var sets []cib.ResourceSet
 	switch {
 	case k.Location != nil:
-		ids, sets = []string{k.Location.Resource}, k.Location.Sets
+		ids = []string{k.Location.Resource}
 	case k.Colocation != nil:
-		ids, sets = []string{k.Colocation.Resource, k.Colocation.With}, k.Colocation.Sets
+		ids = []string{k.Colocation.Resource, k.Colocation.With}
 	case k.Order != nil:
-		ids, sets = []string{k.Order.First, k.Order.Then}, k.Order.Sets
+		ids = []string{k.Order.First, k.Order.Then}
 	case k.Ticket != nil:
-		ids, sets = []string{k.Ticket.Resource}, k.Ticket.Sets
+		ids = []string{k.Ticket.Resource}
 	}
+	sets, _ := k.Parts()
 	for _, s := range sets {
 		ids = append(ids, s.Resources...)
 	}
@@ -311,7 +308,7 @@ var resourceListCommand = command{
 
 // runResourceList prints the resources of a status, and nothing else of it.
 func runResourceList(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}

@@ -153,11 +153,7 @@ func inside(c *cib.Configuration, id string) []string {
 }
 
 func noNode(c *cib.Configuration, name string) error {
-	var names []string
-	for _, n := range c.Nodes {
-		names = append(names, n.Uname)
-	}
-	return api.Errorf(api.CodeNotFound, "find node "+name, "there is no node %q", name).WithHint("known nodes: %s", strings.Join(names, ", "))
+	return api.Errorf(api.CodeNotFound, "find node "+name, "there is no node %q", name).WithHint("known nodes: %s", strings.Join(c.NodeNames(), ", "))
 }
 
 // failcount is one fail count that is not zero.

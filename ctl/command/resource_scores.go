@@ -8,6 +8,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -33,7 +34,7 @@ func runScores(in *invocation) error {
 		}
 		wanted = append(wanted, ids...)
 	}
-	list := filter(scheduler.Plan(state.CIB, time.Now()).Scores(), func(s scheduler.Score) bool {
+	list := lists.Filter(scheduler.Plan(state.CIB, time.Now()).Scores(), func(s scheduler.Score) bool {
 		return len(wanted) == 0 || slices.Contains(wanted, cib.BaseID(s.Resource))
 	})
 	if in.json() {

@@ -56,7 +56,7 @@ func (in *invocation) allThere(verb string) error {
 	if len(in.args) < 2 {
 		return nil // the cluster itself tells
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (in *invocation) arrived(id, verb string) error {
 	if verb != "start" && verb != "stop" && verb != "restart" && verb != "promote" && verb != "demote" {
 		return nil
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func wantsPrimary(list []api.Resource, id string) bool {
 // cluster has settled already.
 func (in *invocation) awaitPrimary(id string) (*api.Status, error) {
 	for began := time.Now(); ; time.Sleep(primaryLook) {
-		st, err := in.api.Status(in.ctx)
+		st, err := in.status()
 		if err != nil {
 			return nil, err
 		}
@@ -249,7 +249,7 @@ var resourceLocateCommand = command{
 }
 
 func runLocate(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
 )
@@ -67,7 +68,7 @@ func promotedOn(r api.Resource, node string) bool {
 // restartOrder lists the nodes of a clone: the primary last, unless it has to be first.
 func (v cloneView) restartOrder() []string {
 	var primaries, replicas []string
-	for _, node := range slices.Compact(slices.Sorted(slices.Values(v.Nodes))) {
+	for _, node := range lists.SortUnique(slices.Clone(v.Nodes)) {
 		if promotedOn(v.Resource, node) {
 			primaries = append(primaries, node)
 		} else {
@@ -93,7 +94,7 @@ func (v cloneView) missing(before cloneView) string {
 }
 
 func (in *invocation) clone(what, id string) (cloneView, error) {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return cloneView{}, err
 	}

@@ -123,15 +123,13 @@ func runRestore(in *invocation) error {
 		return api.Errorf(api.CodeFailed, j.what, "%v", err).
 			WithHint("restore again, or start the database with its previous data: `paceline resource start %s`", j.cloneID)
 	}
-	for _, dir := range kept {
-		in.printf("the previous data is kept in %s; delete it when you no longer need it\n", dir)
-	}
+	printEach(in.Out, "the previous data is kept in %s; delete it when you no longer need it\n", kept)
 	return j.recover(o.DataDir)
 }
 
 // locate finds the database and this node.
 func (j *restoreJob) locate(o *restore.Options) error {
-	st, err := j.api.Status(j.ctx)
+	st, err := j.status()
 	if err != nil {
 		return err
 	}
@@ -180,7 +178,7 @@ func (j *restoreJob) verb(verb string) error {
 // throughElections repeats an idempotent request while the coordinator changes: the database is down until the restore ends.
 func throughElections(request func() error) (err error) {
 	for range electionTries {
-		if err = request(); err == nil || api.AsError(err, "", "").Code != api.CodeNoCoordinator {
+		if err = request(); !hasCode(err, api.CodeNoCoordinator) {
 			break
 		}
 		time.Sleep(time.Second)
@@ -235,7 +233,7 @@ func (j *restoreJob) recover(datadir string) error {
 func (j *restoreJob) awaitRecovery(datadir string) error {
 	for active := time.Now(); ; time.Sleep(primaryLook) {
 		_, signal := os.Stat(filepath.Join(datadir, "recovery.signal"))
-		st, err := j.api.Status(j.ctx)
+		st, err := j.status()
 		if err != nil {
 			return err
 		}

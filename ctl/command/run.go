@@ -161,8 +161,7 @@ func report(s Streams, err error) int {
 	if err == nil {
 		return exitDone
 	}
-	var silent *exitStatus
-	if errors.As(err, &silent) {
+	if silent, ok := errors.AsType[*exitStatus](err); ok {
 		return silent.status
 	}
 	text, hint, status := err.Error(), "", exitFailed
@@ -328,3 +327,10 @@ func (in *invocation) isDryRun() bool { return in.c.Bool("dry-run") }
 
 // commitMessage returns the value of --message.
 func (in *invocation) commitMessage() string { return in.c.String("message") }
+
+// printEach formats every line of a list.
+func printEach(w io.Writer, format string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintf(w, format, line)
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm"
 	"paceline/ctl/crm/draft"
 )
@@ -87,22 +88,19 @@ func matching(c, base *cib.Configuration, objects []crm.Object, word string) (ma
 	case isTerm && kind == "tag":
 		for _, t := range c.Tags {
 			if t.ID == name {
-				for _, id := range append([]string{t.ID}, t.Refs...) {
-					found[id] = true
-				}
-				return found, nil
+				return lists.Set(append([]string{t.ID}, t.Refs...)), nil
 			}
 		}
 		return nil, notThere("tag", name, "run `paceline configure show type:tag` to list tags")
 	}
 	for _, o := range objects {
 		id := o.Key[strings.LastIndexByte(o.Key, ' ')+1:]
-		if ok, err := path.Match(word, id); ok && err == nil || id == word {
+		if ok, _ := path.Match(word, id); ok || id == word {
 			found[o.Key] = true
 		}
 	}
-	for i := range c.Topology {
-		if l := &c.Topology[i]; l.ID == word || l.Target == word && c.NodeByName(word) == nil {
+	for _, l := range c.Topology {
+		if l.ID == word || l.Target == word && c.NodeByName(word) == nil {
 			found["fencing_topology"] = true
 		}
 	}
@@ -203,7 +201,7 @@ func obscured(c *cib.Configuration, patterns []string) (*cib.Configuration, erro
 	}
 	for _, s := range cib.NewIndex(out).Pairs {
 		for _, p := range patterns {
-			if ok, err := path.Match(p, s.Name); ok && err == nil {
+			if ok, _ := path.Match(p, s.Name); ok {
 				s.Value = "******"
 			}
 		}
@@ -226,7 +224,7 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 	out.Options = withID(c.Options, want)
 	out.RscDefaults = withID(c.RscDefaults, want)
 	out.OpDefaults = withID(c.OpDefaults, want)
-	out.Nodes = filter(c.Nodes, func(n *cib.Node) bool { return want(n.Uname) || want(n.ID) })
+	out.Nodes = lists.Filter(c.Nodes, func(n *cib.Node) bool { return want(n.Uname) || want(n.ID) })
 	taken := map[string]bool{}
 	for r, parent := range c.Walk() {
 		if wanted := want(r.ID); parent != nil && taken[parent.ID] {
@@ -239,7 +237,7 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 	out.Templates = withID(c.Templates, want)
 	out.Constraints = withID(c.Constraints, want)
 	topology := want("fencing_topology") && len(c.Topology) > 0
-	out.Topology = filter(c.Topology, func(l cib.FencingLevel) bool { return want(l.ID) || want(l.Target) || topology })
+	out.Topology = lists.Filter(c.Topology, func(l cib.FencingLevel) bool { return want(l.ID) || want(l.Target) || topology })
 	out.Tags = withID(c.Tags, want)
 	out.ACLs.Roles = withID(c.ACLs.Roles, want)
 	out.ACLs.Targets = withID(c.ACLs.Targets, want)
@@ -254,23 +252,5 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 }
 
 func withID[T cib.Keyed](list []T, want func(id string) bool) []T {
-	return filter(list, func(object T) bool { return want(object.Key()) })
-}
-
-func filter[T any](list []T, keep func(T) bool) []T {
-	var out []T
-	for _, x := range list {
-		if keep(x) {
-			out = append(out, x)
-		}
-	}
-	return out
-}
-
-// appendNew appends word unless the list has it.
-func appendNew(list []string, word string) []string {
-	if slices.Contains(list, word) {
-		return list
-	}
-	return append(list, word)
+	return lists.Filter(list, func(object T) bool { return want(object.Key()) })
 }

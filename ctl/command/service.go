@@ -124,7 +124,7 @@ func (in *invocation) guardStop(verb string, reply *serviceReply) error {
 
 // previewStop returns what the cluster would do if a node's daemon stopped, and why that needs confirmation.
 func (in *invocation) previewStop(node string) (*api.ChangeReply, error) {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return nil, err
 	}
@@ -200,8 +200,7 @@ func runWaitForStartup(in *invocation) error {
 func (in *invocation) awaitNode(what string, d time.Duration, reply *serviceReply) error {
 	ctx, cancel := context.WithTimeout(in.ctx, d)
 	defer cancel()
-	tick := time.NewTicker(memberPoll)
-	defer tick.Stop()
+	tick := time.Tick(memberPoll)
 	why := "the daemon is not responding"
 	for {
 		if h, err := in.api.Health(ctx); err == nil {
@@ -216,7 +215,7 @@ func (in *invocation) awaitNode(what string, d time.Duration, reply *serviceRepl
 			why = "the cluster has not settled"
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return api.Errorf(api.CodeTimeout, what, "%s after %v", why, d).WithHint("run `paceline status` to see the progress")
 		}

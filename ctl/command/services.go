@@ -53,7 +53,7 @@ type servicesReply struct {
 }
 
 func runServices(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}

@@ -247,17 +247,17 @@ func levelNames() []string {
 
 // here lists the commands of a level; in the root the levels too.
 func here(level string) []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for _, l := range levels {
 		if level == "" && l.name != "" && len(l.commands) > 0 {
-			out = append(out, shell.Candidate{Word: l.name, Text: l.short})
+			out.add(l.name, l.short)
 			continue
 		}
 		if l.name != level {
 			continue
 		}
 		for _, c := range l.commands {
-			out = append(out, shell.Candidate{Word: strings.TrimPrefix(c.path, level+" "), Text: c.short})
+			out.add(strings.TrimPrefix(c.path, level+" "), c.short)
 		}
 	}
 	return out

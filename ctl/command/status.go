@@ -45,7 +45,7 @@ func runStatus(in *invocation) error {
 	if in.c.Bool("watch") {
 		return in.watchStatus(view)
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil || in.json() {
 		return in.orJSON(st, err)
 	}
@@ -84,3 +84,6 @@ func (in *invocation) folding(write func(w io.Writer)) {
 	write(&b)
 	_, _ = io.WriteString(in.Out, render.Wrap(b.String(), in.Width))
 }
+
+// status asks the daemon for the status of the cluster.
+func (in *invocation) status() (*api.Status, error) { return in.api.Status(in.ctx) }

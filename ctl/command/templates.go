@@ -229,7 +229,7 @@ func (in *invocation) awaitTemplate(r *templates.Result, deadline time.Time) err
 
 // templateMissing says what the cluster still lacks of a committed template; empty if nothing.
 func (in *invocation) templateMissing(r *templates.Result) (string, error) {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return "", err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 )
 
@@ -70,7 +71,7 @@ func (in *invocation) showTickets(ids []string) error {
 		}
 	}
 	if len(ids) > 0 {
-		list = filter(list, func(t ticketView) bool { return slices.Contains(ids, t.ID) })
+		list = lists.Filter(list, func(t ticketView) bool { return slices.Contains(ids, t.ID) })
 	}
 	if in.json() {
 		return in.writeJSON(ticketsReply{api.Schema, list})
@@ -103,7 +104,7 @@ func (in *invocation) ticketTime(id string) error {
 	if err != nil {
 		return err
 	}
-	list := filter(ticketsOf(state.CIB), func(t ticketView) bool { return t.ID == id })
+	list := lists.Filter(ticketsOf(state.CIB), func(t ticketView) bool { return t.ID == id })
 	switch {
 	case len(list) == 0:
 		return noTicket("show the time of ticket "+id, id)

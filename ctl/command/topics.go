@@ -66,9 +66,9 @@ func topicNamed(name string) (topic, bool) {
 }
 
 func topicNames() []shell.Candidate {
-	var out []shell.Candidate
+	var out candidates
 	for _, t := range topics {
-		out = append(out, shell.Candidate{Word: t.name, Text: t.short})
+		out.add(t.name, t.short)
 	}
 	return out
 }

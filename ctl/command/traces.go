@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -49,11 +50,11 @@ func runTraces(in *invocation) error {
 
 // traces asks all nodes at the same time.
 func (in *invocation) traces(id string) (*api.TracesReply, error) {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return nil, err
 	}
-	nodes := filter(st.Nodes, func(n api.Node) bool { return n.Role != api.RoleRemote || n.Online })
+	nodes := lists.Filter(st.Nodes, func(n api.Node) bool { return n.Role != api.RoleRemote || n.Online })
 	parts, errs := make([]*api.TracesReply, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
@@ -77,9 +78,7 @@ func (in *invocation) listTraces(id string, reply *api.TracesReply) error {
 	if in.json() {
 		return in.writeJSON(reply)
 	}
-	for _, m := range reply.Missing {
-		in.printf("no answer from %s\n", m)
-	}
+	printEach(in.Out, "no answer from %s\n", reply.Missing)
 	if len(reply.Files) == 0 {
 		in.printf("no traces of %s; enable tracing with `paceline resource trace %s monitor`\n", id, id)
 		return nil

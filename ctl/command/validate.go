@@ -61,7 +61,7 @@ var configureRsctestCommand = command{
 
 // runResourceTest runs the agents of stopped primitives, with their own parameters.
 func runResourceTest(in *invocation) error {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}

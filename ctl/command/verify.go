@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm/draft"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
@@ -55,7 +55,7 @@ func runVerify(in *invocation) error {
 // withRivals adds what only the running cluster knows: that something else starts what the configuration has, and that the stop timeouts in
 // force do not fit into the quiet time of the sites.
 func (in *invocation) withRivals(conf *cib.Configuration, found []api.Problem) []api.Problem {
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return found // the configuration can be checked without a coordinator
 	}
@@ -110,11 +110,10 @@ func (in *invocation) agents(c *cib.Configuration, primitives []*cib.Resource) c
 		ctx, cancel := context.WithTimeout(in.ctx, agentWait)
 		a, err := in.api.Agent(ctx, name)
 		cancel()
-		e := (*api.Error)(nil)
 		switch {
 		case err == nil:
 			out[name] = &a.Agent
-		case errors.As(err, &e) && e.Code == api.CodeNotFound:
+		case hasCode(err, api.CodeNotFound):
 			out[name] = nil
 		}
 	}
@@ -165,13 +164,13 @@ func (in *invocation) doubts(s *draft.Session) []api.Problem {
 	for _, d := range cibxml.Diff(base, next) {
 		changed[d.Object] = true
 	}
-	touched := filter(next.Primitives(), func(r *cib.Resource) bool { return changed["primitive "+strconv.Quote(r.ID)] })
+	touched := lists.Filter(next.Primitives(), func(r *cib.Resource) bool { return changed["primitive "+strconv.Quote(r.ID)] })
 	k := newChecker(next, in.agents(next, touched))
 	for _, r := range touched {
 		k.primitive(r)
 	}
 	k.idleOptions(base)
-	out := filter(k.list, func(p api.Problem) bool {
+	out := lists.Filter(k.list, func(p api.Problem) bool {
 		return slices.Contains([]string{"missing-parameter", "unknown-parameter", "parameter-type", "unknown-operation", "idle-option", "name-without-resource", "needs-old-stack", api.ProblemRival}, p.Name)
 	})
 	for i := range out {

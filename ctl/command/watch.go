@@ -127,8 +127,7 @@ func (in *invocation) fullScreen(ctx context.Context, view render.View, tty *os.
 	defer reader.Wait()
 	defer cancel()
 	reader.Go(func() { readKeys(ctx, tty, keys) })
-	tick := time.NewTicker(watchTick)
-	defer tick.Stop()
+	tick := time.Tick(watchTick)
 	w := watcher{view: view, began: map[string]time.Time{}}
 	for {
 		w.board.width, w.board.height, err = term.GetSize(int(tty.Fd()))
@@ -150,7 +149,7 @@ func (in *invocation) fullScreen(ctx context.Context, view render.View, tty *os.
 				return nil
 			}
 		case <-size:
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (in *invocation) printWebLinks() error {
 	if err != nil {
 		return err
 	}
-	st, err := in.api.Status(in.ctx)
+	st, err := in.status()
 	if err != nil {
 		return err
 	}
@@ -99,8 +99,6 @@ func (in *invocation) printWebLinks() error {
 	if value == "" {
 		in.printf("the web UI is disabled; enable it with `paceline cluster web --listen :8443`, or run `paceline dashboard` for a local session\n")
 	}
-	for _, l := range links {
-		in.printf("%s\n", l)
-	}
+	printEach(in.Out, "%s\n", links)
 	return nil
 }

@@ -71,8 +71,7 @@ func (p *printer) learn(text string) bool {
 	before := len(p.asXML)
 	back, err := Parse(text)
 	if err != nil {
-		var list Errors
-		if errors.As(err, &list) {
+		if list, ok := errors.AsType[Errors](err); ok {
 			for _, e := range list {
 				if key := p.keyAt(e.Line); key != "" && !strings.HasPrefix(e.Message, "there is no ") {
 					p.asXML[key] = true

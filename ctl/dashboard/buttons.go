@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -112,7 +113,7 @@ func moveTargets(v *api.Status, id string) (nodes []string) {
 	if len(r.Nodes) == 0 || r.Promotable {
 		return nil
 	}
-	active := setOf(r.Nodes)
+	active := lists.Set(r.Nodes)
 	for _, n := range v.Nodes {
 		if n.State == api.NodeOnline && n.Role != api.RoleWitness && !active[n.Name] {
 			nodes = append(nodes, n.Name)

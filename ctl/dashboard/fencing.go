@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
 )
@@ -101,7 +102,7 @@ func (v *live) fenceTargets(once errorsOnce) table {
 }
 
 func (v *live) fenceDevices() table {
-	t, devices := newTable("Devices", "Device", "State", "Monitored on", "Address"), setOf(v.Fencing.Devices)
+	t, devices := newTable("Devices", "Device", "State", "Monitored on", "Address"), lists.Set(v.Fencing.Devices)
 	for r := range extension.Walk(v.Resources...) {
 		if devices[r.ID] {
 			t.add(r.ID, cell{Link: v.linkTo("resource", r.ID), Notes: notes(r.Agent)}, cell{Mark: v.stateOf(r, "")},

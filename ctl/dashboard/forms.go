@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/templates"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) add(w http.ResponseWriter, r *http.Request, p *session) {
 	switch {
 	case page.Chosen != nil:
 		// The password is asked for with the confirmation, so that no page has to carry it.
-		page.Fields = slices.DeleteFunc(slices.Clone(page.Chosen.Fields), isPassword)
+		page.Fields = lists.WithoutFunc(page.Chosen.Fields, isPassword)
 		page.Password = len(page.Fields) < len(page.Chosen.Fields)
 	case name != "":
 		w.WriteHeader(http.StatusNotFound)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/agent/timeline"
 	"paceline/ctl/render"
 )
@@ -58,7 +59,7 @@ func (s *Server) past(ctx context.Context, p *session, n int, node, resource str
 		}
 		if e.Kind == timeline.Transition {
 			x.Kind, x.Acts = "transition", true
-			x.Ordered = slices.DeleteFunc(slices.Clone(x.Ordered), func(o string) bool {
+			x.Ordered = lists.WithoutFunc(x.Ordered, func(o string) bool {
 				operation, _, _ := strings.Cut(o, " ")
 				return slices.Contains([]string{"monitor", "probe", "notify", "cancel"}, operation)
 			})

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/templates"
 	"paceline/resources/extension"
 )
@@ -126,7 +127,7 @@ func (o *object) findResource(v *live) bool {
 	for m := range extension.Walk(r) {
 		o.members[m.ID] = true
 	}
-	o.Failures = first(v.failuresOf(slices.DeleteFunc(slices.Clone(v.Failures), func(f api.Failure) bool { return !o.members[f.Resource] })), findingsShown)
+	o.Failures = first(v.failuresOf(lists.WithoutFunc(v.Failures, func(f api.Failure) bool { return !o.members[f.Resource] })), findingsShown)
 	if o.Notes = modesOf(&r); len(o.Failures) == 0 {
 		o.Notes = append(o.Notes, reasonsOf(&r)...)
 	}

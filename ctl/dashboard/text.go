@@ -43,11 +43,3 @@ func some(names []string) string {
 
 // first returns at most n items.
 func first[T any](list []T, n int) []T { return list[:min(len(list), n)] }
-
-func setOf(list []string) map[string]bool {
-	set := make(map[string]bool, len(list))
-	for _, item := range list {
-		set[item] = true
-	}
-	return set
-}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 )
 
@@ -84,7 +85,7 @@ func (v *live) Headline() headline {
 		h.Lead, h.Summary = healthMarks[v.Health.State], []string{summary}
 		var because []string
 		h.Protection, because = v.protection()
-		h.Because = slices.DeleteFunc(slices.Clone(first(because, findingsShown)), func(b string) bool {
+		h.Because = lists.WithoutFunc(first(because, findingsShown), func(b string) bool {
 			return slices.ContainsFunc(v.Problems, func(p api.Problem) bool { return p.What == b })
 		})
 		h.Explained = len(h.Because) < len(because)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // arguments returns the program and arguments of a script, notify or misc_path statement, or nil if it is refused.
@@ -106,8 +107,7 @@ func passwords(s *statement) []string {
 	for _, child := range s.children {
 		list = append(list, passwords(child)...)
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return lists.SortUnique(list)
 }
 
 // account is the user and group of a script.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // hookOwner is an instance or a sync group with notify scripts.
@@ -35,9 +37,7 @@ func (c *converter) convertHooks(o hookOwner, tracks []track) []string {
 		s := list[0]
 		c.remark(Review, s, "notify scripts run one at a time, and one that has not exited after an hour is killed with its children (command_timeout)")
 		a := c.account(s, 1)
-		if !slices.Contains(accounts, a) {
-			accounts = append(accounts, a)
-		}
+		accounts = lists.AppendNew(accounts, a)
 		commands[a] = append(commands[a], param{event.value, c.shellCommand(s, id(a)+"-"+event.value)})
 		if event.name == "notify" && o.kind == "INSTANCE" && slices.ContainsFunc(tracks, func(t track) bool { return t.weight != 0 }) {
 			c.remark(Review, s, "its last argument is the configured priority, without the weights of trackers")

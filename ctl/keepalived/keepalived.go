@@ -12,6 +12,8 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Source is the configuration of one node.
@@ -36,7 +38,7 @@ type Result struct {
 
 // Count returns the number of notes of a kind.
 func (r Result) Count(kind Kind) int {
-	return len(slices.DeleteFunc(slices.Clone(r.Notes), func(n Note) bool { return n.Kind != kind }))
+	return len(lists.WithoutFunc(r.Notes, func(n Note) bool { return n.Kind != kind }))
 }
 
 var topLevel = regexp.MustCompile(`(?m)^\x{feff}?[ \t]*(@\S+[ \t]+)?(global_defs|vrrp_(instance|script|sync_group)|virtual_server|include[rmwba]?)[\s{]`)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Place is a line of a file; Line is 0 for the file as a whole.
@@ -79,7 +81,7 @@ func (r *report) leaveOut(kind Kind, s *statement, text string) {
 
 // sorted returns the notes by file and line; of a refused conversion, only the errors.
 func (r *report) sorted() []Note {
-	notes := slices.DeleteFunc(slices.Clone(r.notes), func(n Note) bool { return r.refused && n.Kind != Refused })
+	notes := lists.WithoutFunc(r.notes, func(n Note) bool { return r.refused && n.Kind != Refused })
 	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line)) })
 	return notes
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"paceline/agent/sys/lists"
 )
 
 // unit is an instance or a sync group: a group of resources that move together.
@@ -50,7 +52,7 @@ func (im *importer) join(id string, r *role) {
 	}
 	for _, u := range im.units {
 		for _, other := range u.roles {
-			if (u.id != id || other.node == r.node) && slices.ContainsFunc(r.addresses, func(a string) bool { return slices.Contains(other.addresses, a) }) {
+			if (u.id != id || other.node == r.node) && lists.Overlap(r.addresses, other.addresses) {
 				im.add(Refused, r.Place, fmt.Sprintf("one of its addresses is also at %s; an instance needs the same virtual_router_id, addresses and sync group on every node", other.Place))
 				return
 			}
@@ -191,9 +193,7 @@ func (im *importer) assumedPeer(r *role) *role {
 
 func union(list, more []string) []string {
 	for _, id := range more {
-		if !slices.Contains(list, id) {
-			list = append(list, id)
-		}
+		list = lists.AppendNew(list, id)
 	}
 	return list
 }

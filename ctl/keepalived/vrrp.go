@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"paceline/agent/sys/lists"
 )
 
 // instance is a vrrp_instance.
@@ -191,9 +193,8 @@ func (c *converter) convertUnit(block *statement, members []*instance, holders m
 		if nic == "" {
 			continue
 		}
-		if t := (track{attribute: c.linkTracker(nic)}); !slices.Contains(r.tracks, t) {
-			r.tracks = append(r.tracks, t)
-		}
+		t := (track{attribute: c.linkTracker(nic)})
+		r.tracks = lists.AppendNew(r.tracks, t)
 	}
 	slices.Sort(keys)
 	key := strings.Join(keys, ", ")

@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // attributeCall is what a call of crm_attribute or crm_master comes to.
@@ -237,8 +238,8 @@ func (a *attributeCall) matches(c *call) ([]string, error) {
 		}
 		for _, v := range list {
 			// A deleted attribute is listed as an empty private one.
-			if (scope == api.ScopeTransient || v.Value == "") && !slices.Contains(names, v.Name) {
-				names = append(names, v.Name)
+			if scope == api.ScopeTransient || v.Value == "" {
+				names = lists.AppendNew(names, v.Name)
 			}
 		}
 	}

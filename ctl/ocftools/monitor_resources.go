@@ -13,6 +13,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -105,7 +106,7 @@ func groupInstances(group api.Resource, unique bool, wanted int) []api.Resource 
 		out[i].ID, out[i].Children = group.ID+suffix, nil
 		for _, k := range group.Children {
 			k.ID += unless(!unique, suffix)
-			k.Instances = slices.DeleteFunc(slices.Clone(k.Instances), func(in api.Instance) bool {
+			k.Instances = lists.WithoutFunc(k.Instances, func(in api.Instance) bool {
 				return unique && in.Name != k.ID || !unique && slices.Index(nodes, in.Node) != i
 			})
 			out[i].Children = append(out[i].Children, k)

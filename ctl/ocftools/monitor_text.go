@@ -8,6 +8,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // text renders the XML view as text, which scripts also parse.
@@ -282,7 +283,7 @@ func (m *monCall) cloneLines(r *etree.Element) []string {
 	}
 	if stopped {
 		used := r.FindElements(".//node")
-		at["Stopped"+disabled(r)] = slices.DeleteFunc(slices.Clone(m.hosts), func(host string) bool {
+		at["Stopped"+disabled(r)] = lists.WithoutFunc(m.hosts, func(host string) bool {
 			return slices.ContainsFunc(used, func(n *etree.Element) bool { return get(n, "name") == host })
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -47,7 +48,7 @@ func crmNode(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.printNodes(command, c.numberOf(id), h.Node, slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.Node) bool { return n.Role == api.RoleRemote }))
+	return c.printNodes(command, c.numberOf(id), h.Node, lists.WithoutFunc(s.Nodes, func(n api.Node) bool { return n.Role == api.RoleRemote }))
 }
 
 // printNodes runs the commands about node IDs and membership.

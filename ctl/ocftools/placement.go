@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -109,8 +110,8 @@ func activeNodes(r api.Resource, promoted bool) []string {
 	var nodes []string
 	for _, p := range extension.Primitives(r) {
 		for _, in := range p.Instances {
-			if in.Role != "Stopped" && (!promoted || strings.EqualFold(in.Role, "Promoted")) && !slices.Contains(nodes, in.Node) {
-				nodes = append(nodes, in.Node)
+			if in.Role != "Stopped" && (!promoted || strings.EqualFold(in.Role, "Promoted")) {
+				nodes = lists.AppendNew(nodes, in.Node)
 			}
 		}
 	}

@@ -3,10 +3,10 @@ package render
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 )
 
 // shownActions bounds how many actions of a plan are listed: more are only counted.
@@ -14,7 +14,7 @@ const shownActions = 30
 
 // EffectiveActions drops the actions that change nothing: monitors, their cancellations, and notifications.
 func EffectiveActions(list []api.Action) []api.Action {
-	return slices.DeleteFunc(slices.Clone(list), func(a api.Action) bool {
+	return lists.WithoutFunc(list, func(a api.Action) bool {
 		return a.Operation == "monitor" || a.Operation == "cancel" || a.Operation == "notify"
 	})
 }

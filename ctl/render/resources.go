@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -197,7 +198,7 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 			fmt.Fprintf(w, "%s  * %s: [ %s ]\n", indent, role, v.Paint.Good(v.places(nodes)))
 		}
 	}
-	if idle := slices.DeleteFunc(slices.Clone(v.able), func(n string) bool { return slices.Contains(r.Nodes, n) }); len(idle) > 0 {
+	if idle := lists.Without(v.able, r.Nodes...); len(idle) > 0 {
 		fmt.Fprintf(w, "%s  * Stopped: [ %s ]\n", indent, strings.Join(idle, " "))
 		for _, p := range extension.Primitives(r) {
 			for _, n := range idle {
@@ -222,9 +223,8 @@ func (v View) clone(w io.Writer, r api.Resource, indent string) {
 func (v View) gather(r api.Resource, at map[string][]string) {
 	for _, p := range extension.Primitives(r) {
 		for _, i := range p.Instances {
-			if state := i.State(); !slices.Contains(at[state], i.Node) {
-				at[state] = append(at[state], i.Node)
-			}
+			state := i.State()
+			at[state] = lists.AppendNew(at[state], i.Node)
 		}
 	}
 	for _, nodes := range at {

@@ -76,7 +76,7 @@ func (r *Run) Do(ctx context.Context) error {
 		if done {
 			return nil
 		}
-		if e := (*api.Error)(nil); errors.As(err, &e) && (e.Code == api.CodeConflict || r.owns && transient(e)) {
+		if e, ok := errors.AsType[*api.Error](err); ok && (e.Code == api.CodeConflict || r.owns && transient(e)) {
 			waiting, err = e.Why, nil
 		}
 		switch {

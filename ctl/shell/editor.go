@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergochat/readline"
+
+	"paceline/agent/sys/lists"
 )
 
 // ErrInterrupt is what ReadLine returns when the person gave a line up with Ctrl-C.
@@ -94,12 +96,7 @@ func (e *Editor) Close() error { return e.rl.Close() }
 func (e *Editor) Do(line []rune, pos int) ([][]rune, int) {
 	before, last, at := Partial(string(line[:pos]))
 	typed := string(line[:pos])[at:]
-	var list []Candidate
-	for _, c := range e.complete(before, last) {
-		if strings.HasPrefix(c.Word, last) {
-			list = append(list, c)
-		}
-	}
+	list := lists.Filter(e.complete(before, last), func(c Candidate) bool { return strings.HasPrefix(c.Word, last) })
 	if len(list) == 0 {
 		return nil, 0
 	}

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm"
 )
 
@@ -43,7 +44,7 @@ func Remove(c *cib.Configuration, name string) (*cib.Configuration, error) {
 		return nil, err
 	}
 	unmanaged := settings.Unmanaged(&cib.CIB{Configuration: *c}, "")
-	if slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(unmanaged, id) }) {
+	if lists.Overlap(ids, unmanaged) {
 		return nil, api.Errorf(api.CodeRefused, "remove "+name, "it is unmanaged or in maintenance, so it cannot be stopped in order").
 			WithHint("end that first; `paceline doctor` shows the command")
 	}
@@ -101,7 +102,7 @@ func (b *builder) set(id, name, value string) {
 // readdress changes the one virtual IP among the resources.
 func (b *builder) readdress(ids []string, check string) error {
 	param := func(id, name string) string { return settings.Of(b.base).Params(b.base.Resource(id))[name] }
-	owners := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return param(id, "ip") == "" })
+	owners := lists.WithoutFunc(ids, func(id string) bool { return param(id, "ip") == "" })
 	if len(owners) != 1 {
 		return invalid("vip", "the service has %d virtual IPs: use `paceline configure edit`", len(owners))
 	}

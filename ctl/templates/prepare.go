@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // Codes of the problems that Prepare finds, besides those that the nodes report.
@@ -100,7 +101,7 @@ func (t *Template) Prepare(ctx context.Context, cluster Cluster, v Values) (*Res
 // checkSubnets refuses a virtual IP that is in use or that no node can hold, and warns if only some can.
 func (r *Result) checkSubnets(nodes []api.Inspection) {
 	for _, address := range r.needs.addresses {
-		lacking := slices.DeleteFunc(slices.Clone(nodes), func(n api.Inspection) bool { return !slices.Contains(n.MissingSubnets, address) })
+		lacking := lists.WithoutFunc(nodes, func(n api.Inspection) bool { return !slices.Contains(n.MissingSubnets, address) })
 		severity, hint := api.SeverityWarning, "the address can run only on the other nodes"
 		if len(lacking) == len(nodes) {
 			severity, hint = api.SeverityError, "choose an unused address in the nodes' subnet; for a routed address, configure the resource yourself, with nic and cidr_netmask"
