@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -32,9 +33,22 @@ type journalFile interface {
 	Close() error
 }
 
-type diskFile struct{ *os.File }
+// diskFile allocates space ahead of its end, so that a node whose disk fills up can still save a new term, and is not fenced for lack of a session.
+type diskFile struct {
+	*os.File
+	due int // bytes until the next allocation
+}
 
-func (f diskFile) Datasync() error { return unix.Fdatasync(int(f.Fd())) }
+func (f *diskFile) Write(p []byte) (int, error) {
+	if f.due -= len(p); f.due < 0 {
+		if end, err := f.Seek(0, io.SeekEnd); err == nil && unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, end, journalReserve) == nil {
+			f.due = journalReserve / 4
+		}
+	}
+	return f.File.Write(p)
+}
+
+func (f *diskFile) Datasync() error { return unix.Fdatasync(int(f.Fd())) }
 
 // journal appends lines to the truth journal and keeps the State that they add up to. One goroutine writes: lines that
 // arrive while the disk is busy are written and synced together: a change costs one sync of the disk (0.2 to 0.4 ms on a
@@ -123,7 +137,7 @@ func openDisk(path string) (journalFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return diskFile{f}, nil
+	return &diskFile{File: f}, nil
 }
 
 // view calls f with the state, which f must neither change nor keep.

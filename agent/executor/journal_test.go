@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"paceline/agent/cib"
 	"paceline/agent/transition"
 	"paceline/resources"
@@ -397,5 +399,25 @@ func BenchmarkOrder(b *testing.B) {
 	<-served
 	if err := e.Close(b.Context()); err != nil {
 		b.Error(err)
+	}
+}
+
+func TestTheOperationLogAllocatesSpaceAhead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), JournalName)
+	f, err := openDisk(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if err := syscall.Fallocate(int(f.(*diskFile).Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, 1); err != nil {
+		t.Skipf("the file system cannot allocate space ahead: %v", err)
+	}
+	line := make([]byte, 10_000)
+	for size := int64(len(line)); size < 2*journalReserve; size += int64(len(line)) {
+		var st syscall.Stat_t
+		_, err := f.Write(line)
+		if err = errors.Join(err, syscall.Stat(path, &st)); err != nil || st.Size != size || st.Blocks*512 < size+journalReserve/2 {
+			t.Fatalf("after %d bytes, the file has %d in %d blocks: %v", size, st.Size, st.Blocks, err)
+		}
 	}
 }

@@ -24,6 +24,8 @@ const (
 	// thousand operations, and below 50 MiB in all.
 	RotateBytes  = 8 << 20
 	JournalsKept = 5
+	// journalReserve is allocated beyond the end of the file, where the file system supports that.
+	journalReserve = 1 << 20
 )
 
 const (
