@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/crm"
+	"paceline/ctl/crm/draft"
 )
 
 // filterWait bounds a program that a configuration is sent through: it reads what it gets, and has nothing to wait for.
@@ -56,7 +57,8 @@ func runFilter(in *invocation) error {
 		s.Set(next)
 		return in.commitSession(s, cmp.Or(in.commitMessage(), "filter through "+strings.Fields(in.arg(0) + " -")[0]))
 	}
-	if in.isDryRun() {
+	if in.isDryRun() { // it leaves the session as it is
+		s = draft.Restore(s.Save())
 		s.Set(next)
 		return in.commit(s, "", notes)
 	}
