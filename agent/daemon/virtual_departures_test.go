@@ -236,6 +236,17 @@ func TestADepartureBesideARelayedVoter(t *testing.T) {
 	}
 }
 
+// A witness is not in the configuration, and still remembers the address of a node that has shut down.
+func TestAWitnessRemembersStoppedNodes(t *testing.T) {
+	tellWithWitnesses(t, 4, 1, func(w *whole) {
+		w.nodes[1].leave()
+		time.Sleep(5 * time.Second)
+		if known := w.nodes[4].daemon().current().contact.Known(); len(known) != 4 {
+			w.violate("the witness knows %v", known)
+		}
+	})
+}
+
 // A pair and its witness shut down together. All keep their votes, so either node can start with the witness.
 func TestAMajorityStartsAfterAPairStopsWithItsWitness(t *testing.T) {
 	skipIfShort(t)

@@ -60,11 +60,11 @@ func (f *Finder) Known() []string { return f.known.All() }
 
 // Learn remembers the addresses in a view. state lists the members, and may be nil.
 func (f *Finder) Learn(v membership.View, state *cib.CIB) {
-	f.known.Learn(v, f.c.File.Node, membersOf(state, f.c.File.Node))
+	f.known.Learn(v, f.c.File.Node, membersOf(state, f.c.File))
 }
 
-// membersOf lists the configured nodes; nil if self is not among them, since the configuration is then not the cluster's yet.
-func membersOf(c *cib.CIB, self string) []string {
+// membersOf lists the configured nodes; nil if self should be among them and is not, since the configuration is then not the cluster's yet.
+func membersOf(c *cib.CIB, self config.File) []string {
 	if c == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func membersOf(c *cib.CIB, self string) []string {
 	for _, n := range c.Configuration.Nodes {
 		names = append(names, n.Uname)
 	}
-	if !slices.Contains(names, self) {
+	if !self.Witness && !slices.Contains(names, self.Node) {
 		return nil
 	}
 	return names
