@@ -34,6 +34,9 @@ func (n member) RenewKey(ctx context.Context, token string) (api.KeyRotateReply,
 
 // ForceQuorum makes this node the only voter, at an operator's request, and returns when it is the coordinator.
 func (n member) ForceQuorum(ctx context.Context) error {
+	if err := n.checkMostRecent(ctx); err != nil {
+		return err
+	}
 	if err := n.store.ForceQuorum(ctx); err != nil {
 		return err
 	}

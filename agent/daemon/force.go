@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,40 @@ func (n *node) othersAlive() []membership.Member {
 	return slices.DeleteFunc(slices.Clone(n.View().Members), func(m membership.Member) bool { return m.ID == n.id.ID || m.Status != membership.Alive })
 }
 
+// reachableCopies describes the log of each reachable node, this one first. It fails if one does not respond, or has a coordinator.
+func (n *node) reachableCopies(ctx context.Context) (copies []quorum.Copy, err error) {
+	self, _ := n.View().ByID(n.id.ID)
+	for _, m := range append([]membership.Member{self}, n.othersAlive()...) {
+		l, err := askLog.AskNode(ctx, n, m.Name, nodeapi.None{})
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("%s may have a more recent log, but did not report it: %w", m.Name, err)
+		case l.Coordinator != "":
+			return nil, fmt.Errorf("%s reports %s as the coordinator: run the command there", m.Name, l.Coordinator)
+		}
+		copies = append(copies, quorum.Copy{
+			ID: m.ID, Name: m.Name, Witness: m.Role == membership.RoleWitness, Term: l.End.Term, Index: l.End.Index, Voters: l.Voters,
+		})
+	}
+	return copies, nil
+}
+
+// checkMostRecent refuses to force a quorum beside a node with a more recent log. The log of a former voter ends at its demotion, so
+// it cannot tell which nodes vote now.
+func (n *node) checkMostRecent(ctx context.Context) error {
+	if len(n.othersAlive()) == 0 {
+		return nil
+	}
+	copies, err := n.reachableCopies(ctx)
+	if err != nil {
+		return api.Errorf(api.CodeRefused, "force quorum", "%v", err).WithHint("check `paceline status` on that node; to discard its log, stop pacelined there first")
+	}
+	if heir, _ := quorum.Heir(copies); heir.ID != n.id.ID {
+		return api.Errorf(api.CodeRefused, "force quorum", "%s has a more recent log, whose changes would be lost", heir.Name).WithHint("run the command on %s", heir.Name)
+	}
+	return nil
+}
+
 // continueWithout handles an operator's confirmation that a node is off while there is no coordinator: after a shutdown one by one, the
 // nodes that went last are the only voters. When every missing voter is confirmed on this node, and most nodes are reachable, the one with
 // the most recent log forces a quorum. Only the last confirmation is recorded: the others are fenced as unseen nodes are.
@@ -34,21 +69,12 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 		return api.FenceReply{}, api.Errorf(api.CodeRefused, "confirm that "+req.Node+" is off", format, args...).
 			WithHint("`paceline status` shows what this node is waiting for; `paceline cluster force-quorum` is the last resort")
 	}
-	self, _ := n.View().ByID(n.id.ID)
-	var copies []quorum.Copy
-	for _, m := range append([]membership.Member{self}, n.othersAlive()...) {
-		l, err := askLog.AskNode(ctx, n, m.Name, nodeapi.None{})
-		switch {
-		case m.Name == req.Node:
-			return refuse("it is reachable right now")
-		case err != nil:
-			return refuse("%s may have a more recent log, but did not report it: %v", m.Name, err)
-		case l.Coordinator != "":
-			return refuse("%s reports %s as the coordinator: run the command there", m.Name, l.Coordinator)
-		}
-		copies = append(copies, quorum.Copy{
-			ID: m.ID, Name: m.Name, Witness: m.Role == membership.RoleWitness, Term: l.End.Term, Index: l.End.Index, Voters: l.Voters,
-		})
+	if m, _ := n.View().Member(req.Node); m.Status == membership.Alive {
+		return refuse("it is reachable right now")
+	}
+	copies, err := n.reachableCopies(ctx)
+	if err != nil {
+		return refuse("%v", err)
 	}
 	c := n.State()
 	heir, missing := quorum.Heir(copies)

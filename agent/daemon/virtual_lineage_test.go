@@ -178,3 +178,23 @@ func TestColdStartOfTwoWithoutTheLastNode(t *testing.T) {
 		w.startsService(30 * time.Second)
 	})
 }
+
+// One node has lost its vote in a restart, and two voters die. Only the voter that survives may force a quorum.
+func TestAFormerVoterDoesNotDiscardAMoreRecentLog(t *testing.T) {
+	tellWithWitnesses(t, 4, 0, func(w *whole) {
+		w.nodes[1].leave()
+		w.votersBecome("n1", "n3", "n4")
+		w.nodes[1].on()
+		time.Sleep(5 * time.Second)
+		w.expectFencing()
+		w.kill(w.nodes[0])
+		w.kill(w.nodes[2])
+		time.Sleep(10 * time.Second)
+		if err := (member{w.nodes[1].daemon().current()}).ForceQuorum(context.Background()); !strings.Contains(fmt.Sprint(err), "n4 has a more recent log") {
+			w.violate("on the former voter: %v", err)
+		}
+		if err := (member{w.nodes[3].daemon().current()}).ForceQuorum(context.Background()); err != nil {
+			w.violate("on the voter: %v", err)
+		}
+	})
+}

@@ -311,7 +311,8 @@ func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorum
 	}
 	var others []string
 	for _, m := range l.Members {
-		if m.Name == l.Node || m.Role != api.RoleVoter && m.Role != api.RoleWitness {
+		// An unreachable member may have become a voter since this node's log ended.
+		if m.Name == l.Node || m.Role == api.RoleRemote || m.Role == api.RoleMember && m.State == status.MemberAlive {
 			continue
 		}
 		if m.State == status.MemberAlive {
