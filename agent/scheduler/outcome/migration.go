@@ -42,7 +42,11 @@ func reprobeTarget(c *cib.CIB, source *cib.NodeState, resource string) []cib.Cha
 	target := c.NodeState(left.MigrateTarget)
 	h, agent := instance.History(target, resource), instance.History(source, resource).Agent
 	f := instance.Of(h)
-	stoppedSince := f.Last != nil && f.Last.Operation == resources.Stop && slices.Compare(instance.Transition(f.Last), instance.Transition(left)) >= 0
+	stoppedSince := false
+	if f.Last != nil { // a probe of the migration's own transition has preceded it
+		order := slices.Compare(instance.Transition(f.Last), instance.Transition(left))
+		stoppedSince = order >= 0 && f.Last.Operation == resources.Stop || order > 0 && !isPending(left)
+	}
 	switch {
 	case f.MayBeActive():
 	case settings.InMembership(target) && !stoppedSince && agent != settings.RemoteAgent:
