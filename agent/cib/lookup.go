@@ -267,3 +267,8 @@ func (st *NodeState) Transient(name string) (value string, ok bool) {
 	}
 	return "", false
 }
+
+// Members returns the configured nodes that take part in gossip, as opposed to remote nodes.
+func (c *Configuration) Members() []*Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Type != "" && n.Type != NodeMember })
+}

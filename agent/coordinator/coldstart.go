@@ -72,8 +72,8 @@ func allRebooted(c *cib.CIB, v membership.View) bool {
 
 func (c *Core) otherMembers() []*cib.NodeState {
 	var out []*cib.NodeState
-	for _, n := range c.snap.CIB.Configuration.Nodes {
-		if st := c.nodes().state(n.ID); st != nil && n.ID != c.cfg.SelfID && isMemberType(n) {
+	for _, n := range c.snap.CIB.Configuration.Members() {
+		if st := c.nodes().state(n.ID); st != nil && n.ID != c.cfg.SelfID {
 			out = append(out, st)
 		}
 	}
@@ -169,7 +169,7 @@ func (c *Core) unseen() []Unseen {
 				least = least.Add(c.cfg.Timing.UnseenOn)
 			}
 			out = append(out, Unseen{Node: st.Uname, Lost: lifecycle.Latest(lifecycle.ColdStart.End(&n.Node), least), Holds: true, Powered: n.Extended > 0})
-		case n.State == lifecycle.Unreachable && n.Gossip.Status == "":
+		case n.State == lifecycle.Unreachable && n.Gossip.Status == "" && st.Expected != "down":
 			out = append(out, Unseen{Node: st.Uname, Lost: n.Deadline})
 		}
 	}

@@ -48,8 +48,8 @@ func (c *Core) reconcileNodes(now time.Time) {
 			settled = c.reconcileMember(now, m) && settled
 		}
 	}
-	for _, n := range c.snap.CIB.Configuration.Nodes {
-		if !seen[n.ID] && isMemberType(n) {
+	for _, n := range c.snap.CIB.Configuration.Members() {
+		if !seen[n.ID] {
 			settled = c.reconcileMember(now, membership.Member{ID: n.ID, Name: n.Uname}) && settled
 		}
 	}
@@ -57,8 +57,6 @@ func (c *Core) reconcileNodes(now time.Time) {
 		c.ready = true
 	}
 }
-
-func isMemberType(n *cib.Node) bool { return n.Type == "" || n.Type == cib.NodeMember }
 
 // evidence gathers what is known of a member. other is the machine that has its name, if there is one.
 func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeState) lifecycle.Evidence {

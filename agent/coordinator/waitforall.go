@@ -23,8 +23,8 @@ func awaited(c *cib.CIB, v membership.View) (out []string) {
 	if c == nil || !settings.WaitForAll(c) {
 		return nil
 	}
-	for _, n := range c.Configuration.Nodes {
-		if isMemberType(n) && settings.InMembership(c.NodeState(n.ID)) && !heard(v, c, n.Uname) {
+	for _, n := range c.Configuration.Members() {
+		if settings.InMembership(c.NodeState(n.ID)) && !heard(v, c, n.Uname) {
 			out = append(out, n.Uname)
 		}
 	}

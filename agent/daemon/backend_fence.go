@@ -93,13 +93,15 @@ func (n *node) testLogin(ctx context.Context, req api.FenceRequest) api.FenceRep
 
 // whyConfirmationFails says why an operator's confirmation has no effect without a coordinator; "" if it has.
 func (n *node) whyConfirmationFails(target string) string {
-	total := n.leadership.Verdict().Total
+	v := n.leadership.Verdict()
 	m, known := n.View().Member(target)
 	switch {
 	case known && m.Status == membership.Alive:
 		return target + " is reachable right now"
-	case total != 2:
-		return fmt.Sprintf("there is no coordinator, and confirming one node does not restore quorum: there are %d voters (%s)", total, n.verdictText())
+	case v.Total != 2:
+		return fmt.Sprintf("there is no coordinator, and confirming one node does not restore quorum: there are %d voters (%s)", v.Total, n.verdictText())
+	case v.Takeover == "": // the pair may have grown while this node was away
+		return n.whyMinority()
 	}
 	return ""
 }

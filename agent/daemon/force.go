@@ -15,6 +15,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 	"paceline/fencing/manual"
 )
@@ -45,8 +46,8 @@ func (n *node) reachableCopies(ctx context.Context) (copies []quorum.Copy, err e
 	return copies, nil
 }
 
-// checkMostRecent refuses to force a quorum beside a node with a more recent log. The log of a former voter ends at its demotion, so
-// it cannot tell which nodes vote now.
+// checkMostRecent refuses to force a quorum beside a node with a more recent log, or beside a majority. The log of a former voter ends at its
+// demotion, so it cannot tell which nodes vote now.
 func (n *node) checkMostRecent(ctx context.Context) error {
 	if len(n.othersAlive()) == 0 {
 		return nil
@@ -55,8 +56,12 @@ func (n *node) checkMostRecent(ctx context.Context) error {
 	if err != nil {
 		return api.Errorf(api.CodeRefused, "force quorum", "%v", err).WithHint("check `paceline status` on that node; to discard its log, stop pacelined there first")
 	}
-	if heir, _ := quorum.Heir(copies); heir.ID != n.id.ID {
+	switch heir, missing := quorum.Heir(copies); {
+	case heir.ID != n.id.ID:
 		return api.Errorf(api.CodeRefused, "force quorum", "%s has a more recent log, whose changes would be lost", heir.Name).WithHint("run the command on %s", heir.Name)
+	case heir.IsQuorateWithout(missing):
+		return api.Errorf(api.CodeRefused, "force quorum", "a majority of the voters is still running, and may yet elect a coordinator").
+			WithHint("to exclude a node, stop pacelined there first")
 	}
 	return nil
 }
@@ -78,22 +83,16 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 	}
 	c := n.State()
 	heir, missing := quorum.Heir(copies)
-	target, absent, members := c.NodeByName(req.Node), 0, 0
-	for _, node := range c.Configuration.Nodes {
-		if node.Type == "" || node.Type == cib.NodeMember {
-			members++
-			if !slices.ContainsFunc(copies, func(c quorum.Copy) bool { return c.ID == node.ID }) {
-				absent++
-			}
-		}
-	}
+	target, minority := c.NodeByName(req.Node), n.whyMinority()
 	switch {
-	case len(heir.Voters)-len(missing) >= quorum.Majority(len(heir.Voters)):
+	case heir.IsQuorateWithout(missing):
 		return refuse("a majority of the voters is reachable: repeat the command when they have elected a coordinator")
+	case heir.ID != n.id.ID && slices.ContainsFunc(missing, func(id string) bool { return c.NodeByID(id) == nil }):
+		return refuse("%s has the most recent log: run the command there", heir.Name)
 	case target == nil || !slices.Contains(missing, target.ID):
 		return refuse("this does not restore quorum: %s has the most recent log and is waiting for %s", heir.Name, nodeNames(c, missing))
-	case absent > 1 && members-absent < quorum.Majority(members):
-		return refuse("%d of %d nodes are unreachable, and may have continued without this one", absent, members)
+	case minority != "":
+		return refuse("%s", minority)
 	}
 	if open := n.recordConfirmation(missing, target.ID); len(open) > 0 {
 		return api.FenceReply{}, api.Errorf(api.CodeRefused, "continue without "+req.Node, "%s may have continued alone", nodeNames(c, open)).
@@ -107,6 +106,19 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 	return api.FenceReply{Schema: api.Schema, Event: api.FenceEvent{
 		Target: r.Target, Action: fencing.Off, Device: r.Device, Origin: r.Origin, OK: true, Detail: r.Detail, Started: confirmation.At, Completed: confirmation.At,
 	}}, nil
+}
+
+// whyMinority says why the cluster may be running elsewhere, even if one missing node is off; "" if it cannot be. The voters in this
+// node's log prove nothing, because it may have lost its vote since.
+func (n *node) whyMinority() string {
+	members := max(len(n.State().Configuration.Members()), n.exec.Policy().Members)
+	reachable := len(lists.Filter(n.View().Members, func(m membership.Member) bool {
+		return m.Status == membership.Alive && m.Role != membership.RoleWitness
+	}))
+	if absent := members - reachable; absent > 1 && reachable < quorum.Majority(members) {
+		return fmt.Sprintf("%d of %d nodes are unreachable, and may have continued without this one", absent, members)
+	}
+	return ""
 }
 
 // confirmationTTL is how long a confirmation waits for those of the other missing voters.

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/integration/lab/virtualtime"
 )
 
 // leadsWith demands that a node comes to coordinate, with r1 active on it alone.
@@ -197,4 +199,76 @@ func TestAFormerVoterDoesNotDiscardAMoreRecentLog(t *testing.T) {
 			w.violate("on the voter: %v", err)
 		}
 	})
+}
+
+// Two of five voters survive. One forces a quorum, and the other rejoins in the same boot.
+func TestAQuorumIsForcedBesideAnotherVoter(t *testing.T) {
+	skipIfShort(t)
+	tellWithWitnesses(t, 5, 0, func(w *whole) {
+		w.expectFencing()
+		other := w.nodes[4].daemon()
+		if err := (member{other.current()}).ForceQuorum(context.Background()); err == nil {
+			w.violate("a quorum was forced beside a majority")
+		}
+		time.Sleep(5 * time.Second)
+		for _, n := range w.nodes[:3] {
+			w.kill(n)
+		}
+		time.Sleep(10 * time.Second)
+		if err := (member{w.nodes[3].daemon().current()}).ForceQuorum(context.Background()); err != nil {
+			w.violate("force a quorum: %v", err)
+		}
+		if w.votersBecome("n4", "n5"); w.nodes[4].daemon() != other {
+			w.violate("n5 was fenced")
+		}
+	})
+}
+
+// A node is away while others join or return, so that its log may end with any set of voters. It then boots alone, while the cluster runs
+// elsewhere. No confirmation may let it continue.
+func TestRandomConfirmationsOnAnIsolatedNode(t *testing.T) {
+	skipIfShort(t)
+	for seed := range *departureSeeds / 2 {
+		var w *whole
+		rng := rand.New(rand.NewPCG(seed, 3))
+		virtualtime.Test(t, func(t *testing.T) {
+			w = newStory(t, 4+2*rng.IntN(2), 1)
+			defer w.end()
+			w.confirmInIsolation(2+int(seed%3), rng.IntN(2) == 0)
+		})
+		if w.bad != "" {
+			t.Fatalf("seed %d: %s\n%s", seed, w.bad, w.said())
+		}
+	}
+}
+
+func (w *whole) confirmInIsolation(founders int, graceful bool) {
+	inTurn := func(nodes []*wholeNode, do func(*wholeNode)) {
+		for _, n := range nodes {
+			do(n)
+			time.Sleep(4 * time.Second)
+		}
+	}
+	start, stop, former := func(n *wholeNode) { n.on() }, func(n *wholeNode) { n.leave() }, w.nodes[1]
+	w.expectFencing()
+	inTurn(w.nodes[:founders], start)
+	inTurn(w.nodes[2:founders], stop)
+	if graceful {
+		former.leave()
+	} else {
+		inTurn(w.nodes[1:2], w.kill)
+		w.confirmOff(w.nodes[0], former)
+	}
+	inTurn(w.nodes[2:], start)
+	former.on()
+	time.Sleep(10 * time.Second)
+	former.off(true, "a power cut")
+	w.partition(w.nodes[1:2], w.nodes[2:], true)
+	w.kill(w.nodes[0])
+	former.on()
+	time.Sleep(10 * time.Second)
+	_, err := member{former.daemon().current()}.Fence(context.Background(), api.FenceRequest{Node: "n1", Confirmed: true, Yes: true, User: "root"})
+	if err == nil || former.daemon().current().Leads() {
+		w.violate("n2 continues alone: %v", err)
+	}
 }

@@ -312,14 +312,9 @@ func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorum
 	var others []string
 	for _, m := range l.Members {
 		// An unreachable member may have become a voter since this node's log ended.
-		if m.Name == l.Node || m.Role == api.RoleRemote || m.Role == api.RoleMember && m.State == status.MemberAlive {
-			continue
+		if m.Name != l.Node && m.Role != api.RoleRemote && m.State != status.MemberAlive {
+			others = append(others, m.Name)
 		}
-		if m.State == status.MemberAlive {
-			return nil, q.refusal("%s is still running: it may yet form a quorum with this node", m.Name).
-				WithHint("to exclude it, stop pacelined on %s first", m.Name)
-		}
-		others = append(others, m.Name)
 	}
 	if !r.Yes {
 		return nil, api.Errorf(api.CodeConfirm, q.what, "if any of %s is still running, services run twice (split-brain) and data is lost; changes that only those nodes have are lost in any case",

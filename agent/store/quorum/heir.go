@@ -32,3 +32,8 @@ func Heir(copies []Copy) (heir Copy, missing []string) {
 	}
 	return heir, missing
 }
+
+// IsQuorateWithout reports whether a majority of the copy's voters remains without some of them.
+func (c Copy) IsQuorateWithout(missing []string) bool {
+	return len(c.Voters)-len(missing) >= Majority(len(c.Voters))
+}
