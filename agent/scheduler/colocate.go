@@ -157,6 +157,13 @@ func (c *colocation) dependentIsPlaced() bool {
 	}))
 }
 
+// awaitsScores reports whether the dependent must also be with the primary of a clone that has none yet, and whose instances are starting.
+func (c *colocation) awaitsScores() bool {
+	return slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+		return k.priRole == rolePromoted && instanceRole(k.pri) != rolePromoted && k.pri.anyLeaf(func(l *rsc) bool { return l.startPending })
+	})
+}
+
 // applyColocation changes the scores of the dependent r by where the primary is.
 func (w *world) applyColocation(r, pri *rsc, c *colocation) {
 	switch pri.kind {

@@ -60,6 +60,8 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && !slices.ContainsFunc(r.dependentList(), (*colocation).dependentIsPlaced):
 			w.pinned[r.id] = "what it would move for cannot run anyway"
+		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && slices.ContainsFunc(r.dependentList(), (*colocation).awaitsScores):
+			w.pinned[r.id] = "the instances that are starting may change where its dependent runs"
 		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
 			w.starved[r.uber().id] = true
 		case !a.isBlocked():
