@@ -272,3 +272,8 @@ func (st *NodeState) Transient(name string) (value string, ok bool) {
 func (c *Configuration) Members() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Type != "" && n.Type != NodeMember })
 }
+
+// MemberNames returns the names of Members.
+func (c *Configuration) MemberNames() []string {
+	return (&Configuration{Nodes: c.Members()}).NodeNames()
+}

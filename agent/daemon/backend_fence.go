@@ -33,7 +33,7 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 	origin := "user " + req.User
 	began := time.Now()
 	if !here {
-		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1) {
+		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1 || v.Total == 2 && len(n.knownMembers()) > 2) {
 			return n.continueWithout(ctx, req)
 		}
 		if req.Confirmed { // the survivor of two voters is waiting for this confirmation
@@ -100,8 +100,8 @@ func (n *node) whyConfirmationFails(target string) string {
 		return target + " is reachable right now"
 	case v.Total != 2:
 		return fmt.Sprintf("there is no coordinator, and confirming one node does not restore quorum: there are %d voters (%s)", v.Total, n.verdictText())
-	case v.Takeover == "": // the pair may have grown while this node was away
-		return n.whyMinority()
+	case !slices.Contains(nodeNames(n.State(), n.leadership.Voters()), target):
+		return "this does not restore quorum: " + n.verdictText()
 	}
 	return ""
 }

@@ -15,7 +15,6 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/store/quorum"
-	"paceline/agent/sys/lists"
 	"paceline/fencing"
 	"paceline/fencing/manual"
 )
@@ -32,7 +31,9 @@ func (n *node) othersAlive() []membership.Member {
 func (n *node) reachableCopies(ctx context.Context) (copies []quorum.Copy, err error) {
 	self, _ := n.View().ByID(n.id.ID)
 	for _, m := range append([]membership.Member{self}, n.othersAlive()...) {
-		l, err := askLog.AskNode(ctx, n, m.Name, nodeapi.None{})
+		call, cancel := context.WithTimeout(ctx, n.profile.lease)
+		l, err := askLog.AskNode(call, n, m.Name, nodeapi.None{})
+		cancel()
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("%s may have a more recent log, but did not report it: %w", m.Name, err)
@@ -40,7 +41,7 @@ func (n *node) reachableCopies(ctx context.Context) (copies []quorum.Copy, err e
 			return nil, fmt.Errorf("%s reports %s as the coordinator: run the command there", m.Name, l.Coordinator)
 		}
 		copies = append(copies, quorum.Copy{
-			ID: m.ID, Name: m.Name, Witness: m.Role == membership.RoleWitness, Term: l.End.Term, Index: l.End.Index, Voters: l.Voters,
+			ID: m.ID, Name: m.Name, Witness: m.Role == membership.RoleWitness, Term: l.End.Term, Index: l.End.Index, Voters: l.Voters, Members: l.Members,
 		})
 	}
 	return copies, nil
@@ -67,7 +68,7 @@ func (n *node) checkMostRecent(ctx context.Context) error {
 }
 
 // continueWithout handles an operator's confirmation that a node is off while there is no coordinator: after a shutdown one by one, the
-// nodes that went last are the only voters. When every missing voter is confirmed on this node, and most nodes are reachable, the one with
+// nodes that went last are the only voters. When every absent node is confirmed on this node, the one with
 // the most recent log forces a quorum. Only the last confirmation is recorded: the others are fenced as unseen nodes are.
 func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.FenceReply, error) {
 	refuse := func(format string, args ...any) (api.FenceReply, error) {
@@ -83,19 +84,19 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 	}
 	c := n.State()
 	heir, missing := quorum.Heir(copies)
-	target, minority := c.NodeByName(req.Node), n.whyMinority()
+	absent := quorum.Absent(copies, nodeNames(c, missing))
 	switch {
 	case heir.IsQuorateWithout(missing):
 		return refuse("a majority of the voters is reachable: repeat the command when they have elected a coordinator")
 	case heir.ID != n.id.ID && slices.ContainsFunc(missing, func(id string) bool { return c.NodeByID(id) == nil }):
 		return refuse("%s has the most recent log: run the command there", heir.Name)
-	case target == nil || !slices.Contains(missing, target.ID):
-		return refuse("this does not restore quorum: %s has the most recent log and is waiting for %s", heir.Name, nodeNames(c, missing))
-	case minority != "":
-		return refuse("%s", minority)
+	case !slices.Contains(absent, req.Node):
+		return refuse("this does not restore quorum: %s has the most recent log and is waiting for %s", heir.Name, strings.Join(absent, ", "))
+	case slices.ContainsFunc(absent, func(name string) bool { return c.NodeByName(name) == nil }):
+		return refuse("any of %s may have continued without this node, whose configuration does not list them all", strings.Join(absent, ", "))
 	}
-	if open := n.recordConfirmation(missing, target.ID); len(open) > 0 {
-		return api.FenceReply{}, api.Errorf(api.CodeRefused, "continue without "+req.Node, "%s may have continued alone", nodeNames(c, open)).
+	if open := n.recordConfirmation(absent, req.Node); len(open) > 0 {
+		return api.FenceReply{}, api.Errorf(api.CodeRefused, "continue without "+req.Node, "%s may have continued alone", strings.Join(open, ", ")).
 			WithHint("the confirmation is kept for %v; check that the others are off too, and confirm each on this node", confirmationTTL)
 	}
 	confirmation := manual.Confirmation{Node: req.Node, User: req.User, At: time.Now()}
@@ -108,44 +109,31 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 	}}, nil
 }
 
-// whyMinority says why the cluster may be running elsewhere, even if one missing node is off; "" if it cannot be. The voters in this
-// node's log prove nothing, because it may have lost its vote since.
-func (n *node) whyMinority() string {
-	members := max(len(n.State().Configuration.Members()), n.exec.Policy().Members)
-	reachable := len(lists.Filter(n.View().Members, func(m membership.Member) bool {
-		return m.Status == membership.Alive && m.Role != membership.RoleWitness
-	}))
-	if absent := members - reachable; absent > 1 && reachable < quorum.Majority(members) {
-		return fmt.Sprintf("%d of %d nodes are unreachable, and may have continued without this one", absent, members)
-	}
-	return ""
-}
-
-// confirmationTTL is how long a confirmation waits for those of the other missing voters.
+// confirmationTTL is how long a confirmation waits for those of the other absent nodes.
 const confirmationTTL = 10 * time.Minute
 
-// recordConfirmation notes that an operator has confirmed a missing voter as off, and returns those still unconfirmed.
-func (n *node) recordConfirmation(missing []string, id string) []string {
+// recordConfirmation notes that an operator has confirmed an absent node as off, and returns those still unconfirmed.
+func (n *node) recordConfirmation(absent []string, name string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.confirmedOff == nil {
 		n.confirmedOff = map[string]time.Time{}
 	}
-	n.confirmedOff[id] = time.Now()
-	return slices.DeleteFunc(slices.Clone(missing), func(id string) bool {
-		m, _ := n.view.ByID(id)
-		return time.Since(n.confirmedOff[id]) < confirmationTTL && !m.Since.After(n.confirmedOff[id]) // else it was seen again
+	n.confirmedOff[name] = time.Now()
+	return slices.DeleteFunc(absent, func(name string) bool {
+		m, _ := n.view.Member(name)
+		return time.Since(n.confirmedOff[name]) < confirmationTTL && !m.Since.After(n.confirmedOff[name]) // else it was seen again
 	})
 }
 
-func nodeNames(c *cib.CIB, ids []string) string {
+func nodeNames(c *cib.CIB, ids []string) []string {
 	names := slices.Clone(ids)
 	for i, id := range ids {
 		if node := c.NodeByID(id); node != nil {
 			names[i] = node.Uname
 		}
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 // handleForce serves askForce. The election continues if the caller stops waiting.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"paceline/agent/api"
 	"paceline/agent/network/membership"
@@ -23,13 +24,19 @@ type logCopy struct {
 	Started     store.LogEnd `json:"started,omitzero"`      // see Store.Unchallenged
 	Voters      []string     `json:"voters,omitempty"`      // IDs
 	Coordinator string       `json:"coordinator,omitempty"` // as known to that node
+	Members     []string     `json:"members,omitempty"`     // see knownMembers
 }
 
 func (n *node) describeLog(context.Context, peer.Identity, nodeapi.None) (logCopy, error) {
 	end, err := n.store.LogEnd()
 	name, _ := n.leadership.Coordinator()
 	started, _ := n.store.Unchallenged()
-	return logCopy{End: end, Started: started, Voters: n.leadership.Voters(), Coordinator: name}, err
+	return logCopy{End: end, Started: started, Voters: n.leadership.Voters(), Coordinator: name, Members: n.knownMembers()}, err
+}
+
+// knownMembers names the members by this node's log, and by its last coordinator.
+func (n *node) knownMembers() []string {
+	return slices.Compact(slices.Sorted(slices.Values(append(n.State().Configuration.MemberNames(), n.exec.Policy().Members...))))
 }
 
 // observeLineages passes a view's lineages to the store. That happens before the coordinator sees the view, so that the coordinator of a

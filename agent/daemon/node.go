@@ -115,7 +115,7 @@ type node struct {
 	unreached []api.Problem // unreachable from here, although gossip reports them as alive
 	view      membership.View
 
-	confirmedOff map[string]time.Time // by ID; see unconfirmed
+	confirmedOff map[string]time.Time // by name; see recordConfirmation
 }
 
 // startNode starts d.node. contacts are gossip addresses to begin with, beside those remembered. With late the machine may not have the

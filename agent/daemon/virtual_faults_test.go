@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/invariants"
 	"paceline/resources"
+	"paceline/resources/host/clock"
 )
 
 // The faults of TestWholeNodesUnderFaults that take their time: slow devices, long operations, and the openings, which need a cluster at rest.
@@ -218,7 +219,11 @@ func (w *whole) forcedQuorum(rng *rand.Rand) {
 	if n := survivor.daemon().current(); n.Voter() {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()
-		if err := (member{n}).ForceQuorum(ctx); err != nil {
+		err := member{n}.ForceQuorum(ctx)
+		for strings.Contains(fmt.Sprint(err), "did not report it") && clock.Sleep(ctx, time.Second) { // until gossip has noticed the power cut
+			err = member{n}.ForceQuorum(ctx)
+		}
+		if err != nil {
 			w.violate("force a quorum on %s: %v", survivor.name, err)
 		}
 		mark := cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: survivor.name, Name: forcedMark, Value: &survivor.name}}

@@ -272,3 +272,26 @@ func (w *whole) confirmInIsolation(founders int, graceful bool) {
 		w.violate("n2 continues alone: %v", err)
 	}
 }
+
+// A node returns after most others have stopped, and ends up as the only voter. Their logs still list it as stopped, and without a vote.
+func TestAStoppedNodeMustBeConfirmedToo(t *testing.T) {
+	skipIfShort(t)
+	tellWithWitnesses(t, 5, 0, func(w *whole) {
+		w.expectFencing()
+		for _, i := range []int{4, 0, 1, 2} {
+			w.nodes[i].leave()
+		}
+		w.nodes[4].on()
+		w.votersBecome("n4", "n5")
+		w.nodes[3].leave()
+		w.partition(w.nodes[:3], w.nodes[4:], true)
+		for _, n := range w.nodes[:3] {
+			n.on()
+		}
+		time.Sleep(10 * time.Second)
+		_, err := member{w.nodes[2].daemon().current()}.Fence(context.Background(), api.FenceRequest{Node: "n4", Confirmed: true, Yes: true, User: "root"})
+		if !strings.Contains(fmt.Sprint(err), "n5 may have continued alone") {
+			w.violate("the confirmation of n4: %v", err)
+		}
+	})
+}

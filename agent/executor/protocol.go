@@ -68,8 +68,8 @@ type Policy struct {
 	Grace time.Duration `json:"grace,omitempty"`
 	// NodeTimeout is the cluster option, for nodes that hold no log; 0 if it is not set.
 	NodeTimeout time.Duration `json:"node_timeout,omitempty"`
-	// Members is the number of configured members, which the log of a former voter may understate.
-	Members int `json:"members,omitempty"`
+	// Members names the configured members, of which the log of a former voter may lack some.
+	Members []string `json:"members,omitempty"`
 	// Revision is that of the coordinator's state. WebListen is the cluster option, and Tokens has the IDs of the access tokens. All three
 	// are for nodes that receive no commits.
 	Revision  uint64 `json:"revision,omitempty"`

@@ -318,7 +318,7 @@ func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorum
 	}
 	if !r.Yes {
 		return nil, api.Errorf(api.CodeConfirm, q.what, "if any of %s is still running, services run twice (split-brain) and data is lost; changes that only those nodes have are lost in any case",
-			cmp.Or(status.List(others), "the other voters")).
+			cmp.Or(status.List(others), "the unreachable nodes")).
 			WithHint("verify that they are powered off, then add --yes; in a two-node cluster, `paceline node fence --confirmed NODE` is enough")
 	}
 	s.log.Warn("forcing quorum", "user", q.who.user, "lost", others)

@@ -71,6 +71,9 @@ func (s *handler) findNode(ctx context.Context, c *cib.CIB, name string) (*cib.N
 // fence carries out what a person ordered.
 func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, snap status.Snapshot) (any, error) {
 	r.Node, r.User = q.PathValue("node"), q.who.user
+	if len(snap.CIB.Configuration.Nodes) == 0 {
+		return nil, api.Errorf(api.CodeNoCoordinator, q.what, "this node has no copy of the configuration, and no coordinator").WithHint("run the command on a voter")
+	}
 	node, err := s.findNode(ctx, snap.CIB, r.Node)
 	if err != nil {
 		return nil, err

@@ -237,7 +237,7 @@ func (m *Monitor) policyOf(c *cib.CIB, node string) executor.Policy {
 		noQuorum = executor.PolicyStop // which leaves unmanaged resources running
 	}
 	return executor.Policy{
-		Revision: m.snapshot().Revision, WebListen: web, Tokens: tokens, Members: len(c.Configuration.Members()),
+		Revision: m.snapshot().Revision, WebListen: web, Tokens: tokens, Members: c.Configuration.MemberNames(),
 		NoQuorum: noQuorum, Unmanaged: settings.Unmanaged(c, node), WatchdogFencing: settings.SelfFencing(c) && !release, Release: release,
 		Tickets: ticketDependencies(c), Frozen: frozen(c), StopOrder: m.stopOrders.get(c), NodeTimeout: settings.NodeTimeout(c),
 	}

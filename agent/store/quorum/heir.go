@@ -11,6 +11,7 @@ type Copy struct {
 	Witness     bool
 	Term, Index uint64   // of its last entry
 	Voters      []string // IDs, as this log has them
+	Members     []string // the names of those that its node knows of
 }
 
 // Heir returns the copy that a forced quorum continues from, which is the most recent one, and the voters by that copy that are not
@@ -36,4 +37,16 @@ func Heir(copies []Copy) (heir Copy, missing []string) {
 // IsQuorateWithout reports whether a majority of the copy's voters remains without some of them.
 func (c Copy) IsQuorateWithout(missing []string) bool {
 	return len(c.Voters)-len(missing) >= Majority(len(c.Voters))
+}
+
+// Absent names the nodes that must be off before the log is forked: the missing voters, and each unreachable member that any copy knows of.
+// Any of those may have become the only voter since the copies end.
+func Absent(copies []Copy, missing []string) []string {
+	for _, c := range copies {
+		missing = append(missing, c.Members...)
+	}
+	slices.Sort(missing)
+	return slices.DeleteFunc(slices.Compact(missing), func(name string) bool {
+		return slices.ContainsFunc(copies, func(c Copy) bool { return c.Name == name })
+	})
 }
