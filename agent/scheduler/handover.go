@@ -25,6 +25,9 @@ func (r *rsc) handoverNode() *node {
 // It is already running there: abandoning the migration would restart it, whereas the next plan can migrate it again.
 func (w *world) completesMigration(r *rsc) bool {
 	to := r.handoverNode()
+	if to.usable() && r.guest == nil {
+		w.checkOn(r, to) // for others, that follows the placement
+	}
 	if to == nil || r.bans[to] == occupied || r.failed || r.restart ||
 		r.next == roleStopped || r.target == roleStopped || !to.online || to.unclean || to.shutdown || to.pending {
 		return false

@@ -65,7 +65,8 @@ func (w *world) learnFromBlocks() {
 		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
 			w.starved[r.uber().id] = true
 		case !a.isBlocked():
-		case a.task == taskStart && r.at(a.node) <= 0 && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot(): // one that prefers the guest waits for it
+		case a.task == taskStart && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot() &&
+			(r.at(a.node) <= 0 || !slices.ContainsFunc(w.all, (*rsc).changes)): // one that prefers the guest waits while the plan may unblock it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
 		case a.restartsOthers, a.task == taskStop && r.keepsExpected() && !slices.ContainsFunc(r.acting(taskStop), (*action).done):
 			w.futile[a.key] = true

@@ -80,6 +80,9 @@ func (w *world) checkEpisode(step Step) {
 	if slices.ContainsFunc(w.episode, l.causesTimedStandby) {
 		return // everything may leave that node, and return
 	}
+	if step.Verb == "ticket" && l.freezes {
+		return // like the end of maintenance, a grant releases the restarts that were due
+	}
 	restarted := l.under[step.arg(0)]
 	if step.Verb != "restart" && step.Verb != "param" {
 		restarted = nil
