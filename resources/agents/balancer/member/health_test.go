@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"io"
 	"net"
 	"strings"
@@ -42,6 +43,7 @@ func TestHealth(t *testing.T) {
 	t.Cleanup(r.Close)
 	params := map[string]string{"health_port": "8099", "ports": "80"}
 	run(t, r, "start", 5*time.Second, params, 0, "")
+	run(t, r, "start", 5*time.Second, params, 0, "") // a coordinator may repeat it
 	run(t, r, "monitor", 5*time.Second, params, 0, "")
 	const http = "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 	if got := ask(t, ""); got != "up ready 100%\n" {
@@ -72,4 +74,17 @@ func TestHealth(t *testing.T) {
 	withoutHost := New(Config{RunDir: t.TempDir()}) // no DNS name can lead to it
 	t.Cleanup(withoutHost.Close)
 	run(t, withoutHost, "start", 5*time.Second, map[string]string{}, 6, "neither balancer nor health_port is set")
+}
+
+// A stop does not wait for the instance's loop, which may be about to update it once more.
+func TestACanceledLoopLeavesTheHealthPortClosed(t *testing.T) {
+	nstest.Need(t)
+	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	s := &instance{resource: "x", m: member{Health: 8099}}
+	defer s.closeHealth()
+	if err := r.reconcile(ctx, s); err == nil || s.health != nil {
+		t.Errorf("the update returned %v, and the listener is %v", err, s.health)
+	}
 }

@@ -176,6 +176,7 @@ func (m *member) Start(ctx context.Context) error {
 	plugin.Doing(ctx, "notifying balancer %s", m.Balancer)
 	m.r.expiry.Cancel(req.Resource)
 	if err := m.r.reconcile(ctx, s); err != nil {
+		s.closeHealth() // no stop would find it
 		return err
 	}
 	m.r.supervise(ctx, s)
@@ -186,6 +187,9 @@ func (m *member) Start(ctx context.Context) error {
 func (r *Runner) reconcile(ctx context.Context, s *instance) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if ctx.Err() != nil { // a stop may have closed the health port and deregistered the backend
+		return ctx.Err()
+	}
 	s.err = r.apply(ctx, s)
 	return s.err
 }
