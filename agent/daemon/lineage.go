@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"paceline/agent/api"
 	"paceline/agent/network/membership"
@@ -13,6 +12,7 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 )
 
 // askLog asks any member about its copy of the log.
@@ -36,7 +36,7 @@ func (n *node) describeLog(context.Context, peer.Identity, nodeapi.None) (logCop
 
 // knownMembers names the members by this node's log, and by its last coordinator.
 func (n *node) knownMembers() []string {
-	return slices.Compact(slices.Sorted(slices.Values(append(n.State().Configuration.MemberNames(), n.exec.Policy().Members...))))
+	return lists.SortUnique(append(n.State().Configuration.MemberNames(), n.exec.Policy().Members...))
 }
 
 // observeLineages passes a view's lineages to the store. That happens before the coordinator sees the view, so that the coordinator of a

@@ -193,8 +193,7 @@ func (c *converter) convertUnit(block *statement, members []*instance, holders m
 		if nic == "" {
 			continue
 		}
-		t := (track{attribute: c.linkTracker(nic)})
-		r.tracks = lists.AppendNew(r.tracks, t)
+		r.tracks = lists.AppendNew(r.tracks, track{attribute: c.linkTracker(nic)})
 	}
 	slices.Sort(keys)
 	key := strings.Join(keys, ", ")
