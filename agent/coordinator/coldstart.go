@@ -58,6 +58,11 @@ func (c *Core) beginColdStart(e Elected) {
 			batch = append(batch, facts.Awaited.Set(st.ID, st.Incarnation))
 		}
 	}
+	for _, r := range c.remoteNodes() { // they connect only in a plan, so the scheduler holds back what they may run
+		if st := state.NodeState(r.ID); e.Forked && r.Guest == nil && st != nil {
+			batch = append(batch, facts.Awaited.Update(st, st.Incarnation)...)
+		}
+	}
 	c.commitOnce("mark", batch...)
 }
 

@@ -91,7 +91,7 @@ func (c *Core) reconcileRemotes(now time.Time) {
 func (c *Core) remoteJoined(r settings.RemoteNode, s *session) bool {
 	st := c.snap.CIB.NodeState(r.ID)
 	return settings.InMembership(st) && st.Boot == s.Boot && st.Incarnation == s.Incarnation &&
-		c.snap.CIB.NodeByName(r.Name) != nil && facts.Address.Of(st) == s.address
+		c.snap.CIB.NodeByName(r.Name) != nil && facts.Address.Of(st) == s.address && !facts.Awaited.Has(st)
 }
 
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
@@ -143,6 +143,9 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		return
 	}
 	batch := c.rejoined(st, s)
+	if facts.Awaited.Has(st) {
+		batch = append(outcome.Resumed(st, nil), facts.Awaited.Clear(st.ID))
+	}
 	cause, fresh := "connected", len(batch) == 0
 	if c.snap.CIB.NodeByName(r.Name) == nil {
 		batch = append(batch, cib.Change{PutNode: &cib.PutNode{ID: r.ID, Uname: r.Name, Type: cib.NodeRemote}})
@@ -155,7 +158,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		}
 	} else if st.Boot != s.Boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)
-		cause, fresh = "connected after a reboot", len(st.Resources) == 0
+		cause, fresh = "connected after a reboot", fresh && len(st.Resources) == 0
 	}
 	batch = append(batch,
 		cib.Change{NodeStatus: &cib.NodeStatus{

@@ -33,7 +33,8 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 	origin := "user " + req.User
 	began := time.Now()
 	if !here {
-		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1 || v.Total == 2 && len(n.knownMembers()) > 2) {
+		members, _ := n.knownMembers()
+		if v := n.leadership.Verdict(); req.Confirmed && v.Takeover == "" && (len(n.othersAlive()) > 0 || v.Total == 1 || v.Total == 2 && len(members) > 2) {
 			return n.continueWithout(ctx, req)
 		}
 		if req.Confirmed { // the survivor of two voters is waiting for this confirmation

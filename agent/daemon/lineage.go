@@ -12,7 +12,6 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
-	"paceline/agent/sys/lists"
 )
 
 // askLog asks any member about its copy of the log.
@@ -25,18 +24,24 @@ type logCopy struct {
 	Voters      []string     `json:"voters,omitempty"`      // IDs
 	Coordinator string       `json:"coordinator,omitempty"` // as known to that node
 	Members     []string     `json:"members,omitempty"`     // see knownMembers
+	Revision    uint64       `json:"revision,omitempty"`    // of Members
 }
 
 func (n *node) describeLog(context.Context, peer.Identity, nodeapi.None) (logCopy, error) {
 	end, err := n.store.LogEnd()
 	name, _ := n.leadership.Coordinator()
 	started, _ := n.store.Unchallenged()
-	return logCopy{End: end, Started: started, Voters: n.leadership.Voters(), Coordinator: name, Members: n.knownMembers()}, err
+	members, revision := n.knownMembers()
+	return logCopy{End: end, Started: started, Voters: n.leadership.Voters(), Coordinator: name, Members: members, Revision: revision}, err
 }
 
-// knownMembers names the members by this node's log, and by its last coordinator.
-func (n *node) knownMembers() []string {
-	return lists.SortUnique(append(n.State().Configuration.MemberNames(), n.exec.Policy().Members...))
+// knownMembers names the members by this node's log or by its last coordinator, whichever has the later revision.
+func (n *node) knownMembers() (names []string, revision uint64) {
+	own, told := n.store.Snapshot(), n.exec.Policy()
+	if told.Members != nil && told.Revision > own.Revision {
+		return told.Members, told.Revision
+	}
+	return own.CIB.Configuration.MemberNames(), own.Revision
 }
 
 // observeLineages passes a view's lineages to the store. That happens before the coordinator sees the view, so that the coordinator of a

@@ -1,10 +1,12 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 )
 
 // This file applies safety rule 1 to all types of resources. holdExcess blocks what cannot become safe in this transition, and
@@ -37,13 +39,25 @@ func (w *world) will(r *rsc, task string, n *node) bool {
 func (w *world) holdExcess() (held bool) {
 	for _, a := range w.actions {
 		if a.activates() && a.rsc.agent.Class != "stonith" {
-			if why := w.excess(a); why != "" {
+			if why := cmp.Or(w.excess(a), w.unreportedRemote(a)); why != "" {
 				a.block(why)
 				held = true
 			}
 		}
 	}
 	return held
+}
+
+// unreportedRemote returns why a start or promotion waits for a remote node whose record is older than a forced quorum, or "".
+func (w *world) unreportedRemote(a *action) string {
+	if r := a.rsc; a.task == taskPromote || !r.spreads() && !slices.ContainsFunc(r.running, (*node).reached) {
+		for _, n := range w.nodes {
+			if n.conn != nil && !n.conn.removed && facts.Awaited.Has(n.stat) && w.fences[n] == nil && !r.withheldFrom.has(n) {
+				return fmt.Sprintf("it may be active on remote node %s, which has not connected since quorum was forced: start its connection, or run `paceline node fence %[1]s`", n.name)
+			}
+		}
+	}
+	return ""
 }
 
 // excess returns why a start or promotion would exceed the limit, or "".

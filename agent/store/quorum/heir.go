@@ -12,6 +12,7 @@ type Copy struct {
 	Term, Index uint64   // of its last entry
 	Voters      []string // IDs, as this log has them
 	Members     []string // the names of those that its node knows of
+	Revision    uint64   // at which those were the members
 }
 
 // Heir returns the copy that a forced quorum continues from, which is the most recent one, and the voters by that copy that are not
@@ -39,14 +40,13 @@ func (c Copy) IsQuorateWithout(missing []string) bool {
 	return len(c.Voters)-len(missing) >= Majority(len(c.Voters))
 }
 
-// Absent names the nodes that must be off before the log is forked: the missing voters, and each unreachable member that any copy knows of.
+// Absent names the nodes that must be off before the log is forked: the missing voters, and each unreachable member in the most recent list.
 // Any of those may have become the only voter since the copies end.
 func Absent(copies []Copy, missing []string) []string {
-	for _, c := range copies {
-		missing = append(missing, c.Members...)
-	}
-	slices.Sort(missing)
-	return slices.DeleteFunc(slices.Compact(missing), func(name string) bool {
+	newest := slices.MaxFunc(copies, func(a, b Copy) int { return cmp.Compare(a.Revision, b.Revision) })
+	names := slices.Concat(missing, newest.Members)
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
 		return slices.ContainsFunc(copies, func(c Copy) bool { return c.Name == name })
 	})
 }
