@@ -68,8 +68,8 @@ func (n *node) checkMostRecent(ctx context.Context) error {
 }
 
 // continueWithout handles an operator's confirmation that a node is off while there is no coordinator: after a shutdown one by one, the
-// nodes that went last are the only voters. When every absent node is confirmed on this node, the one with
-// the most recent log forces a quorum. Only the last confirmation is recorded: the others are fenced as unseen nodes are.
+// nodes that went last are the only voters. When every absent node is confirmed on this node, the one with the most recent log forces a
+// quorum. Only the last confirmation is recorded: the other nodes may have booted since, and are fenced as unseen nodes are.
 func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.FenceReply, error) {
 	refuse := func(format string, args ...any) (api.FenceReply, error) {
 		return api.FenceReply{}, api.Errorf(api.CodeRefused, "confirm that "+req.Node+" is off", format, args...).
