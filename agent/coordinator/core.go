@@ -98,6 +98,7 @@ type planning struct {
 	planned       uint64               // its revision
 	plannedConfig uint64               // and that of its configuration
 	skipped       []*cib.Configuration // see noteRemovals
+	migrating     map[string]bool      // see migratingResources
 	looked        uint64               // revision that lookAhead has seen
 	recheck       time.Time
 	unwatched     scheduler.Unwatched // see probeResumed

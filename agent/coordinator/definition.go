@@ -49,10 +49,23 @@ func (c *Core) catchUpDefinitions(now time.Time) {
 	}
 }
 
+// migratingResources returns the resources that a plan finds in an incomplete migration, so that the probes of all others need no search.
+func migratingResources(c *cib.CIB) map[string]bool {
+	out := map[string]bool{}
+	for _, st := range c.Status.Nodes {
+		for _, h := range st.Resources {
+			if slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool { return transition.DefinitionOf(op).MigratedAt > 0 }) {
+				out[h.ID] = true
+			}
+		}
+	}
+	return out
+}
+
 // followMigration gives an order for the target of a migration the agent and the parameters with which the service left its source. The
 // target's operation log does not have them yet.
 func (c *Core) followMigration(a *transition.Action) {
-	if a.IntervalMS > 0 || !slices.Contains([]string{resources.MigrateFrom, resources.Stop, resources.Monitor}, a.Operation) {
+	if !c.migrating[a.Resource] || a.IntervalMS > 0 || !slices.Contains([]string{resources.MigrateFrom, resources.Stop, resources.Monitor}, a.Operation) {
 		return
 	}
 	state := *c.snap.CIB

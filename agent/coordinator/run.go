@@ -83,6 +83,7 @@ func (c *Core) schedule(now time.Time) {
 		return
 	}
 	c.plan, c.planned, c.looked, c.plannedConfig = plan, c.snap.Revision, c.snap.Revision, c.snap.ConfigRevision
+	c.migrating = migratingResources(c.snap.CIB)
 	c.recordLeftAlone()
 	c.noteUnsafe(now, m != nil)
 	c.setRecheck(now, plan)
