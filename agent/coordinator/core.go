@@ -206,7 +206,7 @@ func (c *Core) take(now time.Time, ev Event) {
 	case JobAsked:
 		c.jobAsked(now, e)
 	case FenceReported:
-		c.fencer.Report(now, e.Result)
+		c.fenceReported(now, e.Result)
 	case Committed:
 		c.committed(now, e)
 	case Changed:

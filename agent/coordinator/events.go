@@ -57,6 +57,7 @@ type SessionUp struct {
 	Running []string
 	// FenceOrders are those on which the node's devices are working, whoever gave them.
 	FenceOrders []fencing.Order
+	FencingIdle bool // see executor.Welcome
 	// Tasks names the operation of each resource that has exactly one in Running; see Runs.
 	Tasks map[string]string
 	// Unacked are the resources of results that the node is about to repeat, one for each; of recurring operations none.

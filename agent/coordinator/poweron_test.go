@@ -116,6 +116,33 @@ func TestAnUnansweredOffDelaysThePowerOn(t *testing.T) {
 	}
 }
 
+func TestAnOrderThatWasLostWithItsSessionDelaysNothing(t *testing.T) {
+	for name, next := range map[string]struct {
+		incarnation string
+		idle, over  bool
+	}{
+		"idle":           {"inc1", true, true},
+		"busy":           {"inc1", false, false},
+		"another daemon": {"inc2", true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := switched(t, "bmc")
+			w.loseC("bmc")
+			lost := w.ordered("bmc", fencing.On)
+			up := w.core.sessions[lost.Node].SessionUp
+			w.step(SessionDown{Node: lost.Node})
+			w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+			w.sleep(time.Second)
+			w.noOrder("the first order may still restore the power")
+			up.Incarnation, up.FencingIdle = next.incarnation, next.idle
+			if w.step(up); next.over {
+				w.ordered("bmc", fencing.Off)
+			}
+			w.noOrder("the first order may still restore the power")
+		})
+	}
+}
+
 func TestPowerOnIsRetriedAndReported(t *testing.T) {
 	w := switched(t, "bmc")
 	w.loseC("bmc")

@@ -26,7 +26,7 @@ func TestTheNextCoordinatorInheritsAnOrderAtItsDevice(t *testing.T) {
 			synctest.Wait()
 			first.close()
 			next := dial(t, e, hello(6))
-			if list := next.welcome.FenceOrders; len(list) != 1 || list[0].Target != "n2" || list[0].Device.Params != nil {
+			if list := next.welcome.FenceOrders; len(list) != 1 || list[0].Target != "n2" || list[0].Device.Params != nil || next.welcome.FencingIdle {
 				t.Errorf("term %d: the node lists %+v", term, list)
 			}
 			if r := (<-next.s.Events()).Fence; r == nil || !r.OK || r.Term != term || r.Fence != 9 {
@@ -34,7 +34,7 @@ func TestTheNextCoordinatorInheritsAnOrderAtItsDevice(t *testing.T) {
 			}
 			next.close()
 			last := dial(t, e, hello(7))
-			if list := last.welcome.FenceOrders; list != nil {
+			if list := last.welcome.FenceOrders; list != nil || !last.welcome.FencingIdle {
 				t.Errorf("term %d: afterwards, the node lists %+v", term, list)
 			}
 			last.close()

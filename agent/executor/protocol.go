@@ -128,6 +128,8 @@ type Welcome struct {
 	Running []Running `json:"running"`
 	// FenceOrders lists the orders on which devices are working, without parameters. Their results follow. Release 852a561 lists none.
 	FenceOrders []fencing.Order `json:"fence_orders,omitempty"`
+	// FencingIdle says that every fence order that has reached this daemon has ended.
+	FencingIdle bool `json:"fencing_idle,omitempty"`
 	// Unacked are the resources of results that follow, one for each: they were not acknowledged. Of recurring monitors none.
 	Unacked []string `json:"unacked,omitempty"`
 	// CutOff says why the node has acted for itself since the last session; empty if it has not.

@@ -148,7 +148,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		}
 	}
 	e.stepLease(leaseHello{lease: h.NodeLease, policy: h.Policy})
-	before.Running, before.FenceOrders = e.inFlight(), e.ordersAtDevices()
+	before.Running, before.FenceOrders, before.FencingIdle = e.inFlight(), e.ordersAtDevices(), e.fencings == 0
 	for _, r := range e.j.unacked(nil) {
 		if r.IntervalMS == 0 {
 			before.Unacked = append(before.Unacked, r.Resource)

@@ -47,7 +47,7 @@ func (f *Fencer) sendOn(ask fencing.Ask, wanted func() bool) {
 	o := &onOrder{OnOrder: facts.OnOrder{Target: order.Target, Device: order.Device.ID, Budget: order.Budget}, nodeID: st.ID, key: onOrderKey(order.Term, order.Fence, order.Step)}
 	f.power.orders = append(f.power.orders, o)
 	f.Commit(func(now time.Time, err error) {
-		if o.until = now; err == nil && wanted() {
+		if o.until = now; err == nil && wanted() && f.Link(ask.Node).Up {
 			o.until = now.Add(order.Budget + orderGrace)
 			f.Send(now, ask)
 		}
