@@ -17,7 +17,7 @@ type outlook int
 
 const (
 	allManaged outlook = iota // maintenance has ended, and nothing else has changed
-	firstStops                // the plan has stopped only what has no active dependent
+	firstStops                // the plan has stopped only what has no active dependent, and started the dependents that wait for nothing
 	begun                     // the plan has run its stops, but not those of the voluntary changes
 	overtaking                // the plan has run its stops, but not those of what it displaces to a worse node
 	halfway                   // the plan has run its stops, and none of its starts
@@ -51,6 +51,12 @@ func (w *world) learnFromOutlooks(known int) {
 	if w.count() == known {
 		maps.Copy(w.pinned, promotions)
 	}
+}
+
+// startsAtOnce reports whether the plan starts a colocated primitive that is stopped, and that waits for no other action.
+func (r *rsc) startsAtOnce() bool {
+	awaits := func(e *edge) bool { return e.flags&hidden == 0 && e.first.done() }
+	return r.primitive() && r.running == nil && len(r.with) > 0 && slices.ContainsFunc(r.acting(taskStart), func(a *action) bool { return !slices.ContainsFunc(a.in, awaits) })
 }
 
 func (r *rsc) isDisplaced() bool { return r.assigned != nil && r.at(r.assigned) < r.at(r.current()) }
@@ -88,7 +94,7 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 	for i, r := range w.all {
 		then := next.all[i]
 		then.running = nil
-		if o == finished {
+		if o == finished || o == firstStops && r.startsAtOnce() {
 			for _, p := range w.activeAfter(r) {
 				then.role, then.failed = parseRole(p.Role), false
 				then.runOn(next.byName[p.Node])
