@@ -249,7 +249,10 @@ func (s *Store) Health() error {
 	s.mu.Lock()
 	r, cause, closed := s.run, s.cause, s.closed
 	s.mu.Unlock()
-	if closed || r == nil {
+	switch {
+	case !closed && (errors.Is(cause, errForcing) || errors.Is(cause, errSuperseding)): // raft restarts on a healthy disk
+		return nil
+	case closed || r == nil:
 		return unavailable(closed, cause)
 	}
 	return r.mayStand()
