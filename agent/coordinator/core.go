@@ -12,6 +12,7 @@ import (
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 )
@@ -230,7 +231,7 @@ func (c *Core) take(now time.Time, ev Event) {
 }
 
 func (c *Core) elected(now time.Time, e Elected) {
-	c.term, c.view, c.voters, c.answered = e.Term, e.View, setOf(e.Voters), setOf(e.Answered)
+	c.term, c.view, c.voters, c.answered = e.Term, e.View, lists.Set(e.Voters), lists.Set(e.Answered)
 	c.fencer.Term, c.fencer.View = e.Term, e.View.Seq
 	c.adopt(e.Snapshot)
 	c.cluster.Elected, c.cluster.Forked = now, e.Forked

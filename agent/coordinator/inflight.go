@@ -11,6 +11,7 @@ import (
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -143,7 +144,7 @@ func (c *Core) dropStalePending(e SessionUp) {
 	if st == nil || st.Boot != e.Boot {
 		return
 	}
-	running := setOf(e.Running)
+	running := lists.Set(e.Running)
 	var batch []cib.Change
 	for _, h := range st.Resources {
 		if !running[h.ID] {

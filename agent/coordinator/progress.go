@@ -8,6 +8,7 @@ import (
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -97,7 +98,7 @@ func (c *Core) pending() (flying, waits []*transition.Action) {
 	for _, m := range c.draining {
 		running := m.Flying(transition.KindResource)
 		flying = append(flying, running...)
-		isRunning := setOf(running) // batches have thousands of probes in flight
+		isRunning := lists.Set(running) // batches have thousands of probes in flight
 		waits = append(waits, slices.DeleteFunc(m.Outstanding(), func(a *transition.Action) bool { return isRunning[a] })...)
 	}
 	if c.machine == nil {

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -190,7 +191,7 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 	case Viewed:
 		t.gossip, t.view, t.tasks.View = e.View, e.View, e.View.Seq
 	case LeaderIs:
-		if !slices.Equal(t.voters, e.Voters) && !maps.Equal(setOf(t.voters), setOf(e.Voters)) {
+		if !slices.Equal(t.voters, e.Voters) && !maps.Equal(lists.Set(t.voters), lists.Set(e.Voters)) {
 			t.together = false // with whom it was together is not with whom it votes now
 		}
 		t.noteRace(now, e)

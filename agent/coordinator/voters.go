@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 )
 
 // reconcileVoters asks for the next change of the voter set.
@@ -62,15 +63,7 @@ func (c *Core) votersAre(e VotersAre) {
 	if e.Err != nil {
 		c.say("warn", "cannot change the voter set", "err", e.Err)
 	}
-	c.voters = setOf(e.IDs)
-}
-
-func setOf[T comparable](ids []T) map[T]bool {
-	set := map[T]bool{}
-	for _, id := range ids {
-		set[id] = true
-	}
-	return set
+	c.voters = lists.Set(e.IDs)
 }
 
 // outvoices reports whether a node has responded to this coordinator, although gossip had reported it failed before the election.
