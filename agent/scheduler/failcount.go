@@ -87,12 +87,12 @@ func (w *world) blockingFailure(r *rsc, n *node) bool {
 
 // lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
 // what it was before that stop, although nobody knows what is left of it.
-// Two more failures last until they are recovered. After the loss of a connection, the next monitor would get a healthy node fenced. A failed
-// migration is the only sign that the resource may be on its target.
+// Other failures, except those of probes, last until they are recovered: dependents may need longer than failure-timeout to stop. After the loss of a
+// connection, the next monitor would get a healthy node fenced. A failed migration is the only sign that the resource may be on its target.
 func (w *world) lasts(k *record) bool {
 	r := k.rsc
 	return w.hopeless(k) && r.target != roleStopped ||
-		(r.isRemote && k.interval > 0 || k.op.MigrateTarget != "" && k.fail > failIgnore) && r.awaitsRecovery(k.node)
+		(r.isRemote && k.interval > 0 || k.fail >= failRestart && !k.probe() && k.task != taskStop) && r.awaitsRecovery(k.node)
 }
 
 // awaitsRecovery reports whether a coordinator has recorded a failure of r on n that nothing has repaired yet.
