@@ -72,7 +72,9 @@ func (w *world) checkStatus(c *cib.CIB, l *layout) {
 	}
 	for _, m := range w.machines {
 		for _, x := range m.instances {
-			held := x.guest != "" && l.leafOf(x.service) == nil && l.freezes && w.ticketLost // a deleted container, by what is frozen in it
+			blocked := func(b scheduler.Blocked) bool { return b.Resource == x.resource && b.Node == m.name }
+			// What is frozen holds its deleted container or prerequisite.
+			held := l.leafOf(x.service) == nil && l.freezes && w.ticketLost && (x.guest != "" || slices.ContainsFunc(plan.Blocked, blocked))
 			if x.configured && x.running() && !held && !slices.Contains(shown[x.service], m.name) {
 				w.violate(RuleLeak, c, "%s runs on %s, unknown to the cluster", x.resource, m.name)
 			}
