@@ -58,12 +58,27 @@ func (c *Core) beginColdStart(e Elected) {
 			batch = append(batch, facts.Awaited.Set(st.ID, st.Incarnation))
 		}
 	}
-	for _, r := range c.remoteNodes() { // they connect only in a plan, so the scheduler holds back what they may run
-		if st := state.NodeState(r.ID); e.Forked && r.Guest == nil && st != nil {
-			batch = append(batch, facts.Awaited.Update(st, st.Incarnation)...)
-		}
+	if e.Forked {
+		batch = append(batch, c.remoteMarks()...)
 	}
 	c.commitOnce("mark", batch...)
+}
+
+// remoteMarks marks the remote nodes, to which a missing member may have given work. They connect only in a plan, so the scheduler waits for them.
+// Without a fork, one without a fence device is taken to be as recorded, like a stopped member.
+func (c *Core) remoteMarks() (batch []cib.Change) {
+	state := c.snap.CIB
+	for _, r := range c.remoteNodes() {
+		if r.Guest != nil || state.Configuration.Resource(r.Name) == nil || !c.cluster.Forked && !fencer.ReachesStopped(state, r.Name) {
+			continue
+		}
+		status := &cib.NodeStatus{ID: r.ID, Uname: r.Name}
+		if st := state.NodeState(r.ID); st != nil && st.Cause == outcome.FencedCause(fencing.Off) {
+			status.Cause = fencer.LostWhileOff
+		}
+		batch = append(append(batch, c.putRemote(r)...), cib.Change{NodeStatus: status}, facts.Awaited.Set(r.ID, "true"))
+	}
+	return batch
 }
 
 // allRebooted reports a cold start: no reachable member is in the boot on record. A machine that stayed on, even if its daemon did not,
@@ -95,6 +110,9 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 		n, mark := c.member(st.ID), facts.Awaited.Of(st)
 		if mark == "" || mark != st.Incarnation || mistaken && slices.Contains(c.cold.marked, st.ID) ||
 			settings.Online(st) && c.isUpAs(st.Uname, mark) {
+			if n.holds && mark == "" && n.Gossip.Status != membership.Alive && !c.cluster.Forked {
+				c.commitOnce("mark", c.remoteMarks()...)
+			}
 			n.holds = false
 			c.commitOnce("unmark:"+st.ID, facts.Awaited.Update(st, "")...)
 			continue
@@ -108,7 +126,7 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 	if holds {
 		c.releaseIdle(now)
 	}
-	return holds
+	return holds || c.busy["mark"]
 }
 
 // releaseIdle lets the members that ask to shut down do so, if nothing is active on them. No plan does that during the wait.

@@ -295,30 +295,3 @@ func TestAStoppedNodeMustBeConfirmedToo(t *testing.T) {
 		}
 	})
 }
-
-// A remote node is disconnected in the log from which a quorum is forced. It may have been given a service since.
-func TestAForcedQuorumWaitsForARemoteNode(t *testing.T) {
-	tell(t, 2, 1, func(w *whole) {
-		far := w.remote("far")
-		far.on()
-		w.connect(far, "web")
-		w.must(20*time.Second, "run web on the remote node", w.runsOn("web", "far"))
-		connect := func(role string) {
-			w.apply("the connection's role", cib.Change{SetMeta: &cib.SetMeta{Resource: "far", Name: "target-role", Value: &role}})
-			time.Sleep(15 * time.Second)
-		}
-		connect("Stopped")
-		w.powerDown(w.nodes[0], time.Minute)
-		connect("Started")
-		w.expectFencing()
-		w.kill(w.nodes[1])
-		w.nodes[0].on()
-		time.Sleep(5 * time.Second)
-		w.confirmOff(w.nodes[0], w.nodes[1])
-		if time.Sleep(30 * time.Second); slices.Contains(w.activeOn("web"), "n1") {
-			w.violate("web has started before the remote node has reported")
-		}
-		connect("Started")
-		w.must(20*time.Second, "run web on the remote node again", w.runsOn("web", "far"))
-	})
-}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/facts"
 )
 
 // This file applies safety rule 1 to all types of resources. holdExcess blocks what cannot become safe in this transition, and
@@ -46,18 +45,6 @@ func (w *world) holdExcess() (held bool) {
 		}
 	}
 	return held
-}
-
-// unreportedRemote returns why a start or promotion waits for a remote node whose record is older than a forced quorum, or "".
-func (w *world) unreportedRemote(a *action) string {
-	if r := a.rsc; a.task == taskPromote || !r.spreads() && !slices.ContainsFunc(r.running, (*node).reached) {
-		for _, n := range w.nodes {
-			if n.conn != nil && !n.conn.removed && facts.Awaited.Has(n.stat) && w.fences[n] == nil && !r.withheldFrom.has(n) {
-				return fmt.Sprintf("it may be active on remote node %s, which has not connected since quorum was forced: start its connection, or run `paceline node fence %[1]s`", n.name)
-			}
-		}
-	}
-	return ""
 }
 
 // excess returns why a start or promotion would exceed the limit, or "".

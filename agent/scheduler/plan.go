@@ -168,6 +168,7 @@ func (l lessons) unpack(c *cib.CIB, now time.Time) *world {
 	w.unpackResources()
 	w.unpackHistory()
 	w.separateStrays()
+	w.fenceAwaited()
 	for _, r := range w.all {
 		if !r.managed && !r.blocked {
 			r.managed, w.inMaintenance = l.managesAll, !l.managesAll

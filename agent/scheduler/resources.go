@@ -252,7 +252,9 @@ func (w *world) unpackPrimitive(r *rsc) {
 	w.unpackRequires(r)
 	if r.isRemote {
 		if n := w.byName[r.id]; n != nil && !n.bundle {
-			n.conn = r
+			if n.conn = r; n.isAwaited() {
+				r.target = roleUnknown
+			}
 		}
 		w.unpackReconnect(r)
 	}

@@ -20,7 +20,7 @@ var (
 	// Shutdown is when the node asked to shut down, in Unix seconds. See ShuttingDown.
 	Shutdown = Text("shutdown")
 
-	// Awaited is the incarnation of a member for which a cold start waits, or of a remote node that has not connected since a forced quorum.
+	// Awaited is the incarnation of a member for which a cold start waits. On a remote node, any value means that its record may be stale.
 	Awaited = Text("#awaited")
 
 	// LeftAlone is what the node's partition policy may list as unmanaged; see settings.LeftAlone.

@@ -1,0 +1,41 @@
+package scheduler
+
+import (
+	"fmt"
+	"slices"
+
+	"paceline/agent/cib/facts"
+)
+
+// When the cluster continues from a log that may be stale, neither the history nor the configuration says what a remote node runs. It is
+// connected even if its connection is disabled, and fenced if that fails. Either removes its mark.
+
+func (n *node) isAwaited() bool { return n.kind == kindRemote && facts.Awaited.Has(n.stat) }
+
+// isInDoubt is isAwaited, unless the machine has answered that it was never set up, or fencing was disabled since.
+func (w *world) isInDoubt(n *node) bool {
+	return n.isAwaited() && w.opts.fencing && (n.conn == nil || !w.neverThere(n.conn, n))
+}
+
+func (w *world) fenceAwaited() {
+	for _, n := range w.nodes {
+		if w.isInDoubt(n) && (n.conn == nil || n.conn.failed || w.keepsFailing(n.conn)) {
+			n.needsReset = true
+			w.mark(n, "it cannot be connected, and a missing member may have given it resources")
+		}
+	}
+}
+
+// unreportedRemote returns why a start or promotion waits for an awaited node, or "". What a connection needs does not wait.
+func (w *world) unreportedRemote(a *action) string {
+	r := a.rsc
+	i := slices.IndexFunc(w.nodes, func(n *node) bool { return w.isInDoubt(n) && w.fences[n] == nil })
+	needs := func(n *node) bool {
+		return n.isAwaited() && n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
+	}
+	if i < 0 || r.uber().anyLeaf(func(l *rsc) bool { return l.isRemote }) || slices.ContainsFunc(w.nodes, needs) ||
+		a.task != taskPromote && (r.spreads() || slices.ContainsFunc(r.running, (*node).reached)) {
+		return ""
+	}
+	return fmt.Sprintf("it may be active on remote node %s, which has yet to connect: if its connection cannot start, run `paceline node fence %[1]s`", w.nodes[i].name)
+}
