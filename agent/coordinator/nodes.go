@@ -168,7 +168,7 @@ func (c *Core) await(now time.Time, n *tracked, other *cib.NodeState) (settled b
 	if n.Excluded && settings.Online(st) {
 		c.nodeCommit(st.ID, st.Uname+" is pending: "+n.Reason, []cib.Change{{NodeStatus: &cib.NodeStatus{ID: st.ID, Join: "pending", Since: now.UnixMilli(), Cause: n.Reason}}})
 	}
-	return n.Wait != lifecycle.Election && (failed || !settings.Online(st))
+	return n.Wait != lifecycle.Election && !n.Queued && (failed || !settings.Online(st))
 }
 
 func isPresent(st *cib.NodeState) bool {

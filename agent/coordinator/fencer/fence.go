@@ -244,7 +244,7 @@ func (f *Fencer) stepFences(now time.Time) {
 		case x.manual && !f.Cluster().Ready && f.Before(now, x.Since.Add(RetryMin)): // a new coordinator has no sessions yet
 		case x.manual && f.Link(x.Target).Committing: // the order must name the boot that is joining
 		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
-		case (x.Blocked == "" || x.epoch == f.state().Header.Epoch) && f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
+		case !f.mayBeUnblocked(x) && f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
 		case f.costsQuorum(now, x):
@@ -253,6 +253,12 @@ func (f *Fencer) stepFences(now time.Time) {
 			f.startFence(now, x)
 		}
 	}
+}
+
+// mayBeUnblocked reports whether a blocked fencing is worth an early retry. The plan for the change comes first, because it may cancel it.
+func (f *Fencer) mayBeUnblocked(x *fence) bool {
+	c := f.Cluster()
+	return x.Blocked != "" && x.epoch != c.CIB.Header.Epoch && !c.Committing && !c.Replanning
 }
 
 // costsQuorum reports whether a fencing has to wait because the majority needs its target, so that no result could be committed. The survivor
