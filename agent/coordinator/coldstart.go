@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
@@ -25,9 +26,10 @@ import (
 type coldStart struct {
 	// found is the state at the election, and marked has the IDs that this coordinator marked. Gossip may lag at an election, so the marks
 	// are removed if it later shows a member that was running all along.
-	found    *cib.CIB
-	marked   []string
-	released bool // a member was allowed to shut down during the wait
+	found         *cib.CIB
+	marked        []string
+	unmarkRemotes []cib.Change // for when no member turns out to be missing
+	released      bool         // a member was allowed to shut down during the wait
 }
 
 // beginColdStart marks the members whose recorded state may be stale. It is the first commit of a term.
@@ -58,7 +60,7 @@ func (c *Core) beginColdStart(e Elected) {
 			batch = append(batch, facts.Awaited.Set(st.ID, st.Incarnation))
 		}
 	}
-	if e.Forked {
+	if e.Forked || c.missesMember() {
 		batch = append(batch, c.remoteMarks()...)
 	}
 	c.commitOnce("mark", batch...)
@@ -72,13 +74,26 @@ func (c *Core) remoteMarks() (batch []cib.Change) {
 		if r.Guest != nil || state.Configuration.Resource(r.Name) == nil || !c.cluster.Forked && !fencer.ReachesStopped(state, r.Name) {
 			continue
 		}
-		status := &cib.NodeStatus{ID: r.ID, Uname: r.Name}
-		if st := state.NodeState(r.ID); st != nil && st.Cause == outcome.FencedCause(fencing.Off) {
-			status.Cause = fencer.LostWhileOff
+		if !c.cluster.Forked && !facts.Awaited.Has(state.NodeState(r.ID)) {
+			c.cold.unmarkRemotes = append(c.cold.unmarkRemotes, facts.Awaited.Clear(r.ID))
 		}
-		batch = append(append(batch, c.putRemote(r)...), cib.Change{NodeStatus: status}, facts.Awaited.Set(r.ID, "true"))
+		batch = append(append(batch, c.putRemote(r)...), cib.Change{NodeStatus: &cib.NodeStatus{ID: r.ID, Uname: r.Name}}, facts.Awaited.Set(r.ID, "true"))
+		for _, host := range state.Status.Nodes { // only a new failure gets it fenced
+			if instance.On(host, r.Name).State != instance.Failed {
+				batch = append(batch, outcome.Expire(host, r.Name)...)
+			}
+		}
 	}
 	return batch
+}
+
+// missesMember reports whether gossip has yet to see a node that was a member at the election.
+func (c *Core) missesMember() bool {
+	return slices.ContainsFunc(c.cold.found.Configuration.Members(), func(n *cib.Node) bool {
+		_, seen := c.view.ByID(n.ID)
+		st := c.cold.found.NodeState(n.ID)
+		return !seen && st != nil && st.Incarnation != ""
+	})
 }
 
 // allRebooted reports a cold start: no reachable member is in the boot on record. A machine that stayed on, even if its daemon did not,
@@ -110,9 +125,6 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 		n, mark := c.member(st.ID), facts.Awaited.Of(st)
 		if mark == "" || mark != st.Incarnation || mistaken && slices.Contains(c.cold.marked, st.ID) ||
 			settings.Online(st) && c.isUpAs(st.Uname, mark) {
-			if n.holds && mark == "" && n.Gossip.Status != membership.Alive && !c.cluster.Forked {
-				c.commitOnce("mark", c.remoteMarks()...)
-			}
 			n.holds = false
 			c.commitOnce("unmark:"+st.ID, facts.Awaited.Update(st, "")...)
 			continue
@@ -125,6 +137,9 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 	}
 	if holds {
 		c.releaseIdle(now)
+	} else if c.cold.unmarkRemotes != nil && (mistaken || !c.missesMember()) {
+		c.commitOnce("mark", c.cold.unmarkRemotes...)
+		c.cold.unmarkRemotes = nil
 	}
 	return holds || c.busy["mark"]
 }

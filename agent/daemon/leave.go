@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/lifecycle"
@@ -287,7 +288,7 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if known == nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeNotFound, what, "no such node")
 	}
-	if st := c.NodeState(known.ID); st != nil && st.Expected != "down" && (known.Type != cib.NodeRemote || settings.InMembership(st)) {
+	if st := c.NodeState(known.ID); facts.Awaited.Has(st) || st != nil && st.Expected != "down" && (known.Type != cib.NodeRemote || settings.InMembership(st)) {
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "it is still a member, or may still be running resources").
 			WithHint("run `paceline cluster leave` on it; if it is down, run `paceline node fence %s` first", name)
 	} else if st != nil && len(outcome.StillActive(st)) > 0 { // its daemon was stopped while they were unmanaged

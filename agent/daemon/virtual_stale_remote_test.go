@@ -1,7 +1,10 @@
 package daemon
 
 import (
+	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +15,7 @@ import (
 // n1 continues from a log in which a remote node runs nothing. n2 has given it a service since, and has died.
 func TestAStaleLogDoesNotSpeakForARemoteNode(t *testing.T) {
 	skipIfShort(t)
-	for _, idle := range []string{"disabled", "banned", "never joined"} {
+	for _, idle := range []string{"disabled", "banned", "never joined", "connection banned"} {
 		for _, forks := range []bool{true, false} {
 			for _, reachable := range []bool{true, false} {
 				t.Run(fmt.Sprintf("%s, fork %v, reachable %v", idle, forks, reachable), func(t *testing.T) {
@@ -48,6 +51,10 @@ func (w *whole) continueBesideRemote(idle string, forks, reachable bool) {
 		w.bootWithout(stale, other)
 	} else {
 		stale.on()
+		time.Sleep(5 * time.Second)
+		if _, err := stale.daemon().current().removeOther(context.Background(), other.name); !strings.Contains(fmt.Sprint(err), "may still be running") {
+			w.violate("the removal of the awaited member: %v", err)
+		}
 	}
 	time.Sleep(2 * time.Minute)
 	if on := w.activeOn("web"); len(on) != 1 || !reachable && on[0] != stale.name {
@@ -60,6 +67,48 @@ func (w *whole) continueBesideRemote(idle string, forks, reachable bool) {
 		}
 	default:
 	}
+}
+
+// A remote node is disabled and off. Nothing is in doubt if all members return, even if one is late.
+func TestAColdStartOfAllMembersSparesARemoteNode(t *testing.T) {
+	tell(t, 2, 1, func(w *whole) {
+		far := w.remote("far")
+		w.addIdleRemote(far, "disabled")
+		time.Sleep(15 * time.Second)
+		far.off(true, "it is being repaired")
+		for _, n := range slices.Backward(w.nodes) {
+			w.powerDown(n, time.Minute)
+			time.Sleep(3 * time.Second)
+		}
+		for _, n := range w.nodes {
+			n.on()
+			time.Sleep(10 * time.Second)
+		}
+		if time.Sleep(time.Minute); len(w.activeOn("web")) != 1 || w.fencings() > 0 {
+			w.violate("web is active on %v after %d fencings", w.activeOn("web"), w.fencings())
+		}
+	})
+}
+
+// An old failure of its connection does not deny a remote node its attempt after a fork.
+func TestAForkConnectsARemoteNodeThatFailedEarlier(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		far := w.remote("far")
+		w.addIdleRemote(far, "disabled")
+		w.apply("a fail count", cib.Change{SetTransient: &cib.SetTransient{NodeID: w.nodeState(w.nodes[0]).ID, Name: "fail-count-far#start_0", Value: new("1")}})
+		time.Sleep(15 * time.Second)
+		w.expectFencing()
+		w.kill(w.nodes[1])
+		w.kill(w.nodes[2])
+		time.Sleep(10 * time.Second)
+		w.force(w.nodes[0])
+		select {
+		case <-far.done:
+			w.violate("the remote node was fenced")
+		case <-time.After(time.Minute):
+			w.must(time.Second, "run web", w.runsOn("web", "n1"))
+		}
+	})
 }
 
 // addIdleRemote configures a remote node that cannot run web. The function that it returns ends that.
@@ -77,8 +126,9 @@ func (w *whole) addIdleRemote(far *wholeRemote, why string) (use func()) {
 	role("Stopped")
 	w.setClusterOption("stop-all-resources", "false")
 	allowed := w.coordinator().current().State().Configuration
-	if c := allowed; why == "banned" {
-		c.Constraints = append([]*cib.Constraint{{Location: &cib.Location{ID: "ban", Resource: "web", Node: far.name, Score: "-INFINITY"}}}, c.Constraints...)
+	if ban, ok := map[string][2]string{"banned": {"web", far.name}, "connection banned": {far.name, "n1"}}[why]; ok {
+		c := allowed
+		c.Constraints = append([]*cib.Constraint{{Location: &cib.Location{ID: "ban", Resource: ban[0], Node: ban[1], Score: "-INFINITY"}}}, c.Constraints...)
 		w.apply("a ban", cib.Change{Configure: &cib.Configure{Configuration: c}})
 	}
 	return func() {

@@ -19,10 +19,21 @@ func (w *world) isInDoubt(n *node) bool {
 
 func (w *world) fenceAwaited() {
 	for _, n := range w.nodes {
-		if w.isInDoubt(n) && (n.conn == nil || n.conn.failed || w.keepsFailing(n.conn)) {
+		failed := func(host *node) bool {
+			return !host.lost() && (n.conn.failedOn[host] || rawFailures(n.conn, host, "").count > 0)
+		}
+		if w.isInDoubt(n) && (n.conn == nil || slices.ContainsFunc(w.nodes, failed)) {
 			n.needsReset = true
 			w.mark(n, "it cannot be connected, and a missing member may have given it resources")
 		}
+	}
+}
+
+// connectAnyway gives any usable member to the connection of an awaited node, if its constraints leave it none.
+func (w *world) connectAnyway(r *rsc) {
+	i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.kind == kindMember && n.usable() })
+	if n := w.byName[r.id]; i >= 0 && n != nil && r.parent == nil && w.isInDoubt(n) && !n.needsReset {
+		w.assign(r, w.nodes[i], "")
 	}
 }
 

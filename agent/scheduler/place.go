@@ -88,7 +88,9 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 		r.keptForHandover = true
 		w.assign(r, r.handoverNode(), "")
 	default:
-		w.choose(r, prefer)
+		if w.choose(r, prefer); r.isRemote && r.assigned == nil {
+			w.connectAnyway(r)
+		}
 	}
 	r.placed = true
 	if r.isRemote || r.guest != nil {

@@ -62,7 +62,8 @@ func offRequested(now time.Time, c *cib.CIB, st *cib.NodeState, reboot cib.Fence
 // keepOff returns Request.StayOff. The action stays a reboot, so that its timeouts and retries apply, and because a poison pill "off" would
 // keep the daemon from starting.
 func (f *Fencer) keepOff(x *fence, st *cib.NodeState, devices []fencing.Device) (stayOff []string) {
-	if x.manual || x.Action != fencing.Reboot || st.Cause != LostAtFork && st.Cause != LostWhileOff || f.Link(x.Target).Reachable {
+	wasOff := st.Cause == LostWhileOff || facts.Awaited.Has(st) && st.Cause == outcome.FencedCause(fencing.Off) // the latter is a remote node
+	if x.manual || x.Action != fencing.Reboot || st.Cause != LostAtFork && !wasOff || f.Link(x.Target).Reachable {
 		return nil
 	}
 	x.staysOff = true
