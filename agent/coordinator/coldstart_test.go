@@ -36,3 +36,17 @@ func TestColdStartWithPoisonPills(t *testing.T) {
 		}
 	}
 }
+
+// The log ends while the coordinator's own node is leaving. A plan without that node would fence the remote nodes that it can connect.
+func TestTheFirstPlanWaitsForARebootedMember(t *testing.T) {
+	w := newWorld(t, "a")
+	c := *w.snap.CIB
+	c.Status.Nodes = []*cib.NodeState{{ID: "id-a", Uname: "a", InCCM: "true", CRMD: "online", Join: "down", Expected: "down", Boot: "old", Incarnation: "old"}}
+	w.core, w.snap = NewCore(w.core.cfg), Snapshot{Revision: 100, CIB: &c}
+	if w.step(Elected{Term: 9, Snapshot: w.snap, View: w.view, Voters: []string{"id-a"}, Forked: true}); w.core.plan != nil {
+		t.Error("a plan was made before the first attempt to open a session had ended")
+	}
+	if w.up("a", "boot1", "inc1"); w.core.plan == nil {
+		t.Error("no plan follows the join")
+	}
+}
