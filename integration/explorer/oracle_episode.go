@@ -2,6 +2,7 @@ package explorer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -140,6 +141,11 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		interrupted := w.fenced && c.service == x.service && c.operation == resources.MigrateTo && (c.on.boots != c.boot || !c.on.powered)
 		k := l.leafOf(c.service) // a new instance restarts what is ordered after its clone, and so their dependents
 		arrived := c.operation == resources.Start && k != nil && k != x && !k.single() && slices.Contains(l.dependents(k), x)
+		// The containers of a bundle without a primitive are no leaves.
+		arrived = arrived || slices.ContainsFunc(l.orders, func(o ordering) bool {
+			return len(l.under[o.first]) == 0 && strings.HasPrefix(c.service.name, o.first+"-") &&
+				slices.ContainsFunc(l.constrained(o.then), func(k *leaf) bool { return k == x || slices.Contains(l.dependents(k), x) })
+		})
 		return interrupted || arrived || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
 	}) {
 		return
