@@ -19,6 +19,14 @@ func (r *rsc) withList() []*colocation {
 	return r.withAll
 }
 
+// withListOfGroup is withList with the colocations that the first member of r's group has for all members.
+func (r *rsc) withListOfGroup() []*colocation {
+	if g := r.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0] != r {
+		return slices.Concat(r.withList(), g.kids[0].withList())
+	}
+	return r.withList()
+}
+
 func (r *rsc) parentWith() []*colocation {
 	p := r.parent
 	if p == nil {
@@ -319,11 +327,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 // narrowToPlaced replaces the scores of a dependent of target by a copy that bans the nodes where its other primaries are not placed, or
 // cannot be. Otherwise the primaries could choose different nodes, and leave it none.
 func (w *world) narrowToPlaced(r, target *rsc) {
-	list := r.withList()
-	if g := r.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0] != r {
-		list = slices.Concat(list, g.kids[0].withList()) // those of the whole group
-	}
-	for _, c := range list {
+	for _, c := range r.withListOfGroup() {
 		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed && c.pri.hasInstances() || c.pri.uber() == target.uber() || c.pri.merging || r.next == roleStopped {
 			continue
 		}

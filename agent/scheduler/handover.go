@@ -32,7 +32,7 @@ func (w *world) completesMigration(r *rsc) bool {
 		r.next == roleStopped || r.target == roleStopped || !to.online || to.unclean || to.shutdown || to.pending {
 		return false
 	}
-	for _, c := range r.withList() {
+	for _, c := range r.withListOfGroup() {
 		// Resources that belong together migrate one by one, so they are apart for a while in any case.
 		if c.mandatory() && (c.score > 0) != places(c.pri, to, c.attr) && (c.score < 0 || !allMigrate(c.pri)) {
 			return false
