@@ -26,10 +26,9 @@ import (
 type coldStart struct {
 	// found is the state at the election, and marked has the IDs that this coordinator marked. Gossip may lag at an election, so the marks
 	// are removed if it later shows a member that was running all along.
-	found         *cib.CIB
-	marked        []string
-	unmarkRemotes []cib.Change // for when no member turns out to be missing
-	released      bool         // a member was allowed to shut down during the wait
+	found    *cib.CIB
+	marked   []string
+	released bool // a member was allowed to shut down during the wait
 }
 
 // beginColdStart marks the members whose recorded state may be stale. It is the first commit of a term.
@@ -44,8 +43,12 @@ func (c *Core) beginColdStart(e Elected) {
 	}
 	c.cold.found = state
 	var batch []cib.Change
+	doubt := ""
 	for _, st := range c.otherMembers() {
 		m, seen := c.view.ByID(st.ID)
+		if !seen && st.Incarnation != "" {
+			doubt = provisional
+		}
 		if e.Forked && m.Status != membership.Alive { // see fencer.LostAtFork
 			defer c.fencer.CancelPowerOn(st.Uname)
 		}
@@ -60,24 +63,28 @@ func (c *Core) beginColdStart(e Elected) {
 			batch = append(batch, facts.Awaited.Set(st.ID, st.Incarnation))
 		}
 	}
-	if e.Forked || c.missesMember() {
-		batch = append(batch, c.remoteMarks()...)
+	if e.Forked {
+		doubt = final
 	}
-	c.commitOnce("mark", batch...)
+	c.commitOnce("mark", append(batch, c.remoteMarks(doubt)...)...)
 }
+
+// The values of facts.Awaited on a remote node. A provisional mark is withdrawn if all members return.
+const (
+	provisional = "provisional"
+	final       = "final"
+)
 
 // remoteMarks marks the remote nodes, to which a missing member may have given work. They connect only in a plan, so the scheduler waits for them.
 // Without a fork, one without a fence device is taken to be as recorded, like a stopped member.
-func (c *Core) remoteMarks() (batch []cib.Change) {
+func (c *Core) remoteMarks(doubt string) (batch []cib.Change) {
 	state := c.snap.CIB
 	for _, r := range c.remoteNodes() {
-		if r.Guest != nil || state.Configuration.Resource(r.Name) == nil || !c.cluster.Forked && !fencer.ReachesStopped(state, r.Name) {
+		if doubt == "" || r.Guest != nil || state.Configuration.Resource(r.Name) == nil ||
+			doubt == provisional && (facts.Awaited.Has(state.NodeState(r.ID)) || !fencer.ReachesStopped(state, r.Name)) {
 			continue
 		}
-		if !c.cluster.Forked && !facts.Awaited.Has(state.NodeState(r.ID)) {
-			c.cold.unmarkRemotes = append(c.cold.unmarkRemotes, facts.Awaited.Clear(r.ID))
-		}
-		batch = append(append(batch, c.putRemote(r)...), cib.Change{NodeStatus: &cib.NodeStatus{ID: r.ID, Uname: r.Name}}, facts.Awaited.Set(r.ID, "true"))
+		batch = append(append(batch, c.putRemote(r)...), cib.Change{NodeStatus: &cib.NodeStatus{ID: r.ID, Uname: r.Name}}, facts.Awaited.Set(r.ID, doubt))
 		for _, host := range state.Status.Nodes { // only a new failure gets it fenced
 			if instance.On(host, r.Name).State != instance.Failed {
 				batch = append(batch, outcome.Expire(host, r.Name)...)
@@ -87,13 +94,23 @@ func (c *Core) remoteMarks() (batch []cib.Change) {
 	return batch
 }
 
-// missesMember reports whether gossip has yet to see a node that was a member at the election.
-func (c *Core) missesMember() bool {
-	return slices.ContainsFunc(c.cold.found.Configuration.Members(), func(n *cib.Node) bool {
-		_, seen := c.view.ByID(n.ID)
-		st := c.cold.found.NodeState(n.ID)
-		return !seen && st != nil && st.Incarnation != ""
+// settleRemoteMarks makes the provisional marks final once a member is given up, and withdraws them if the wait ends otherwise.
+func (c *Core) settleRemoteMarks(holds, mistaken bool) {
+	givenUp := slices.ContainsFunc(c.otherMembers(), func(st *cib.NodeState) bool {
+		_, seen := c.view.ByID(st.ID)
+		return !seen && st.Incarnation != "" && !settings.Online(st) && !facts.Awaited.Has(st)
 	})
+	var batch []cib.Change
+	for _, st := range c.snap.CIB.Status.Nodes {
+		switch {
+		case facts.Awaited.Of(st) != provisional:
+		case !holds && !givenUp, mistaken && !facts.Awaited.Has(c.cold.found.NodeState(st.ID)):
+			batch = append(batch, facts.Awaited.Clear(st.ID))
+		case givenUp:
+			batch = append(batch, facts.Awaited.Set(st.ID, final))
+		}
+	}
+	c.commitOnce("mark", batch...)
 }
 
 // allRebooted reports a cold start: no reachable member is in the boot on record. A machine that stayed on, even if its daemon did not,
@@ -137,10 +154,8 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 	}
 	if holds {
 		c.releaseIdle(now)
-	} else if c.cold.unmarkRemotes != nil && (mistaken || !c.missesMember()) {
-		c.commitOnce("mark", c.cold.unmarkRemotes...)
-		c.cold.unmarkRemotes = nil
 	}
+	c.settleRemoteMarks(holds, mistaken)
 	return holds || c.busy["mark"]
 }
 

@@ -69,7 +69,7 @@ func (w *whole) continueBesideRemote(idle string, forks, reachable bool) {
 	}
 }
 
-// A remote node is disabled and off. Nothing is in doubt if all members return, even if one is late.
+// A remote node is disabled and off. Nothing is in doubt if all members return, even if one is late and the coordinator restarts.
 func TestAColdStartOfAllMembersSparesARemoteNode(t *testing.T) {
 	tell(t, 2, 1, func(w *whole) {
 		far := w.remote("far")
@@ -80,9 +80,12 @@ func TestAColdStartOfAllMembersSparesARemoteNode(t *testing.T) {
 			w.powerDown(n, time.Minute)
 			time.Sleep(3 * time.Second)
 		}
+		w.nodes[0].on()
+		time.Sleep(5 * time.Second)
+		w.nodes[0].off(false, "its daemon crashes")
 		for _, n := range w.nodes {
+			time.Sleep(5 * time.Second)
 			n.on()
-			time.Sleep(10 * time.Second)
 		}
 		if time.Sleep(time.Minute); len(w.activeOn("web")) != 1 || w.fencings() > 0 {
 			w.violate("web is active on %v after %d fencings", w.activeOn("web"), w.fencings())
