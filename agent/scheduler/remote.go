@@ -209,8 +209,8 @@ func (w *world) connectionPlaced(r *rsc) {
 		return
 	}
 	needed := len(n.running) > 0 || w.sparesFencing(r)
-	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r)) {
-		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing
+	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r) || w.futile[r.id+"_start_0"] && n.stat != nil && n.stat.Since != 0) {
+		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing, or is blocked
 		return
 	}
 	if r.assigned != nil && r.next != roleStopped {

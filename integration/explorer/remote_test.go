@@ -21,3 +21,11 @@ func TestARemoteNodeIsVacatedBeforeItsAddressChanges(t *testing.T) {
 		t.Errorf("want a stop before the connection ends:\n%s", trace)
 	}
 }
+
+// RuleStaysDown does not see this: a new cluster waits for the first probe of the remote node.
+func TestABlockedConnectionKeepsNoServiceDown(t *testing.T) {
+	out := Run(t, readScenario(t, "testdata/blocked-connection-holds-nothing.txt"), Options{Detail: Trace})
+	if _, after, _ := strings.Cut(strings.Join(out.Trace, "\n"), "== restart b"); !strings.Contains(after, "start b on n") {
+		t.Errorf("b does not start on a member:%s", after)
+	}
+}
