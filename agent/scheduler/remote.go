@@ -126,10 +126,13 @@ func (w *world) keepOffRemotes() {
 	}
 }
 
-// keepOutOfGuests bans from each guest the primitives and groups that its container is ordered after, directly or not: neither could start first.
+// keepOutOfGuests bans from each guest or remote node the primitives and groups that its container or connection is ordered after, directly or not: neither could start first.
 func (w *world) keepOutOfGuests() {
 	for _, container := range w.all {
 		g, chain := guestIn(container), []*rsc{container}
+		if container.isRemote && container.container == nil {
+			g = w.byName[container.id]
+		}
 		for i := 0; g != nil && !g.bundle && i < len(chain); i++ {
 			for _, o := range w.orderings {
 				awaited := o.first != nil && o.flags&needsFirst != 0 && o.thenTask == taskStart && (inside(chain[i], o.then) || inside(o.then, chain[i]))
