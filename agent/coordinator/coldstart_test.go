@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/fencing"
 )
@@ -34,6 +35,19 @@ func TestColdStartWithPoisonPills(t *testing.T) {
 		if stopped := w.snap.CIB.NodeState("id-b").Expected == "down"; stopped == answers {
 			t.Errorf("b answers: %v, and counts as stopped: %v", answers, stopped)
 		}
+	}
+}
+
+func TestAnAwaitedMemberKeepsItsName(t *testing.T) {
+	w := newWorld(t, "a", "b")
+	c := *w.snap.CIB
+	c.Status.Nodes = []*cib.NodeState{{ID: "former", Uname: "b", InCCM: "false", Expected: "down", Incarnation: "old"}}
+	marked, err := cib.Apply(&c, facts.Awaited.Set("former", "old"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if stopped, awaited := KeptOut(&c, w.view, "id-b"), KeptOut(marked, w.view, "id-b"); stopped != "" || awaited == "" {
+		t.Errorf("beside a stopped member: %q; beside an awaited one: %q", stopped, awaited)
 	}
 }
 

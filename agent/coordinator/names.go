@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
@@ -31,7 +32,7 @@ func namesake(c *cib.CIB, v membership.View, m membership.Member) *cib.NodeState
 		if o, ok := v.ByID(st.ID); ok && o.Status == membership.Alive {
 			continue // it has been renamed too, and keeps its state
 		}
-		if isPresent(st) || st.Expected == "member" && settings.FencingEnabled(c) {
+		if isPresent(st) || facts.Awaited.Has(st) || st.Expected == "member" && settings.FencingEnabled(c) {
 			return st
 		}
 	}
