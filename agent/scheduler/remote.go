@@ -212,7 +212,7 @@ func (w *world) connectionPlaced(r *rsc) {
 		return
 	}
 	needed := len(n.running) > 0 || w.sparesFencing(r)
-	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r) || w.futile[r.id+"_start_0"] && n.stat != nil && n.stat.Since != 0) {
+	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r) || w.staysUnconnected(n)) {
 		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing, or is blocked
 		return
 	}
@@ -226,6 +226,13 @@ func (w *world) connectionPlaced(r *rsc) {
 	if lost && r.managed && r.target != roleStopped && n.kind == kindRemote && !n.fencedOnce && w.opts.fencing && !n.leaves() && !w.neverThere(r, n) {
 		w.mark(n, "no remaining node can connect to it")
 	}
+}
+
+// staysUnconnected reports whether a node is not waited for because the start of its connection is blocked. One that was never in use may run
+// adopted services, so an operator must have stopped a prerequisite.
+func (w *world) staysUnconnected(n *node) bool {
+	disabled := func(r *rsc) bool { return r.target == roleStopped }
+	return w.futile[n.conn.id+"_start_0"] && (n.stat != nil && n.stat.Since != 0 || slices.ContainsFunc(w.prerequisitesOf(n.conn.uber()), disabled))
 }
 
 // sparesFencing reports whether r is the connection to a remote node that is fenced unless it is connected again.
