@@ -30,7 +30,12 @@ func (w *world) checkRest() {
 	for _, m := range w.machines { // the cluster has no connection or definition with which it could find these: docs/reference/operations.md
 		m.instances = slices.DeleteFunc(m.instances, func(x *instance) bool {
 			disconnected := x.byHand && !m.member && len(settings.ActiveOn(c, m.name)) == 0 && !history.On(c.NodeState(m.name), x.resource).MayBeActive()
-			return disconnected || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
+			unsearched := x.byHand && slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+				ban := k.Location
+				return ban != nil && ban.Discovery == "never" && ban.Node == m.name && slices.Contains(l.constrained(ban.Resource), l.leafOf(x.service)) &&
+					!history.On(c.NodeState(m.name), baseID(x)).MayBeActive()
+			})
+			return disconnected || unsearched || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
 	if !w.restartCopied && len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
