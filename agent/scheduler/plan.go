@@ -184,7 +184,7 @@ func (w *world) applyConstraints() {
 	w.bindContainers()
 	w.bindBundles()
 	w.keepOffRemotes()
-	w.keepOutOfGuests()
+	w.banPrerequisites()
 	w.sortColocations()
 	w.applyLocations()
 	w.noteExclusions()

@@ -126,8 +126,8 @@ func (w *world) keepOffRemotes() {
 	}
 }
 
-// keepOutOfGuests bans from each guest or remote node the primitives and groups that its container or connection is ordered after, directly or not: neither could start first.
-func (w *world) keepOutOfGuests() {
+// banPrerequisites bans from each guest or remote node the primitives and groups that its container or connection is ordered after, directly or not: neither could start first.
+func (w *world) banPrerequisites() {
 	for _, container := range w.all {
 		g, chain := guestIn(container), []*rsc{container}
 		if container.isRemote && container.container == nil {
