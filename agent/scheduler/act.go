@@ -45,7 +45,7 @@ func (w *world) actPrimitive(r *rsc) {
 	restart := stay && w.mustRestart(r, n, multi)
 	expected := stay && !restart && multi && r.recovery == multiStopUnexpected
 	for _, cur := range r.running {
-		if stay && cur != n && cur.unclean && r.agent.Class == "stonith" || expected && cur == n {
+		if stay && cur != n && cur.unclean && r.isDevice() || expected && cur == n {
 			continue // the copy of a device there ends with its node; the expected copy is left alone until it is the only one
 		}
 		w.actLeave(r, cur, n, restart, multi)
@@ -108,7 +108,7 @@ func (w *world) mustRestart(r *rsc, n *node, multi bool) bool {
 // earlierMemberStops reports whether a member before r in its ordered group stops on n.
 func (r *rsc) earlierMemberStops(n *node) bool {
 	g := r.parent
-	return g != nil && g.kind == cib.KindGroup && g.ordered &&
+	return g.isGroup() && g.ordered &&
 		slices.ContainsFunc(g.kids[:slices.Index(g.kids, r)], func(k *rsc) bool { return needsAny(k, taskStop, n) })
 }
 
@@ -152,10 +152,9 @@ func (w *world) actLeave(r *rsc, cur, to *node, restart, multi bool) {
 
 // needOp requires an operation, unless the resource is not ours to touch.
 func (w *world) needOp(a *action, why string) {
-	if !a.rsc.managed {
-		return
+	if a.rsc.managed {
+		a.require(why)
 	}
-	a.require(why)
 }
 
 // actArrive makes the start (and promote) where the instance shall be.
@@ -208,11 +207,7 @@ func (w *world) orderPrimitive(r *rsc) {
 			w.order(stop, start, flags)
 		}
 		for _, demote := range demotes {
-			if demote.node == stop.node {
-				w.order(demote, stop, forcesFirst|ifPromoted)
-			} else {
-				w.order(demote, stop, 0) // all copies are demoted before any is stopped
-			}
+			w.order(demote, stop, flagIf(demote.node == stop.node, forcesFirst|ifPromoted)) // all copies are demoted before any is stopped
 		}
 	}
 	for _, promote := range promotes {
@@ -225,10 +220,7 @@ func (w *world) orderPrimitive(r *rsc) {
 // orderProbes lets starts wait for the probes of the same instance. What is active nowhere as far as is known may be active
 // where one cannot look yet; what is active already is not stopped, or kept from moving, for that.
 func (w *world) orderProbes(r *rsc, starts []*action) {
-	var flags edgeFlag
-	if !cmp.Or(r.inClone(), r).active(false) {
-		flags = needsFirst
-	}
+	flags := flagIf(!cmp.Or(r.inClone(), r).active(false), needsFirst)
 	for _, n := range w.nodes {
 		if r.probed.has(n) {
 			w.orderAfter(w.existing(r, taskMonitor, n), starts, flags)
@@ -286,11 +278,11 @@ func (w *world) actGroup(r *rsc) {
 	}
 	var prev, up *rsc // up: the last one before that is active
 	for i, k := range r.kids {
-		w.wrap(r, k, taskStart, taskRunning, needsFirst)
-		w.wrap(r, k, taskStop, taskStopped, 0)
+		w.wrap(r, k, taskStart, needsFirst)
+		w.wrap(r, k, taskStop, 0)
 		if promotable {
-			w.wrap(r, k, taskPromote, taskPromoted, needsFirst)
-			w.wrap(r, k, taskDemote, taskDemoted, 0)
+			w.wrap(r, k, taskPromote, needsFirst)
+			w.wrap(r, k, taskDemote, 0)
 		}
 		if len(k.acting(taskStart)) == 0 {
 			running.block(k.id + " cannot run")
@@ -323,14 +315,10 @@ func (w *world) probeBeforeLater(before []*rsc, k *rsc) {
 }
 
 // wrap puts the actions of a member between the two marks of its collection.
-func (w *world) wrap(r, k *rsc, task, done string, flags edgeFlag) {
-	begin, end := w.action(r, task, nil, 0), w.action(r, done, nil, 0)
-	kidTask, kidEnd := task, task
-	if collective(k) {
-		kidEnd = done
-	}
-	w.orderAfter(begin, k.acting(kidTask), forcesFirst|upward)
-	w.orderBefore(k.acting(kidEnd), end, forcesThen|upward|flags)
+func (w *world) wrap(r, k *rsc, task string, flags edgeFlag) {
+	begin, end := w.action(r, task, nil, 0), w.action(r, ending(task), nil, 0)
+	w.orderAfter(begin, k.acting(task), forcesFirst|upward)
+	w.orderBefore(endsOfInstance(k, task), end, forcesThen|upward|flags)
 	if task == taskStop && k.primitive() {
 		w.orderBefore(k.acting(taskMonitor), end, 0)
 	}

@@ -12,7 +12,7 @@ const awayFromTarget = 10_000
 // preferOtherNodes places a native BMC device where its monitor shows that the target can be fenced: on any node but that target.
 func (w *world) preferOtherNodes() {
 	for _, r := range w.all {
-		if !r.primitive() || r.agent.Class != "stonith" || r.conf == nil || r.inClone() != nil {
+		if !r.primitive() || !r.isDevice() || r.conf == nil || r.inClone() != nil {
 			continue
 		}
 		target := settings.Of(&w.cib.Configuration).BMCTarget(r.conf)

@@ -197,17 +197,17 @@ func (w *world) bindBundles() {
 			continue
 		}
 		for _, p := range r.bundle.replicas {
-			s := orderSpec{id: "#within-" + r.id, symmetric: true, firstTask: taskStart, thenTask: taskStart}
+			s := within(r)
 			if p.ip != nil {
 				w.orderPair(s, p.ip, p.container, "")
-				w.colocate(s.id, infinity, "", p.ip, p.container, roleUnknown, roleUnknown, true, true)
+				w.bind(s.id, infinity, p.ip, p.container, true)
 			}
 			if p.conn != nil {
 				w.followContainer(p.conn)
 				w.orderPair(s, p.container, p.conn, "")
 				// Where its connection could be is no reason for a container that runs well to leave its place.
 				moves := p.container.failed || len(p.container.running) == 0
-				w.colocate(s.id, nearContainer, "", p.conn, p.container, roleUnknown, roleUnknown, moves, true)
+				w.bind(s.id, nearContainer, p.conn, p.container, moves)
 			}
 		}
 	}
@@ -267,23 +267,15 @@ func (w *world) placeInner(r, inner *rsc) {
 			w.place(p.inst, p.node)
 		}
 	}
-	inner.placing, inner.placed = false, true
-	if inner.clone.promotable {
-		w.promoteInstances(inner, nil)
-	}
-	inner.next = roleStopped
-	for _, k := range inner.kids {
-		inner.next = max(inner.next, k.next)
-	}
+	inner.placing = false
+	w.assignRoles(inner, nil)
 	r.next = inner.next
 }
 
 // hostOf is the cluster node that a bundle node runs on, or the node itself.
 func hostOf(n *node) *node {
-	if n != nil && n.bundle && n.conn != nil && n.conn.container != nil {
-		if h := n.conn.container.assigned; h != nil {
-			return h
-		}
+	if n != nil && n.bundle && n.container() != nil {
+		return cmp.Or(n.container().assigned, n)
 	}
 	return n
 }
@@ -307,13 +299,13 @@ func (w *world) actBundle(r *rsc) {
 	if inner == nil {
 		return
 	}
-	w.wrap(r, inner, taskStart, taskRunning, needsFirst)
-	w.wrap(r, inner, taskStop, taskStopped, 0)
+	w.wrap(r, inner, taskStart, needsFirst)
+	w.wrap(r, inner, taskStop, 0)
 	if inner.clone.promotable {
 		w.pairs(r)
-		w.wrap(r, inner, taskPromote, taskPromoted, anyOf)
+		w.wrap(r, inner, taskPromote, anyOf)
 		w.action(r, taskPromoted, nil, 0).minimum = 1
-		w.wrap(r, inner, taskDemote, taskDemoted, 0)
+		w.wrap(r, inner, taskDemote, 0)
 		w.order(running, w.action(r, taskPromote, nil, 0), 0)
 		w.order(stopped, w.action(r, taskPromote, nil, 0), 0)
 		w.order(w.action(r, taskDemoted, nil, 0), stop, 0)

@@ -31,6 +31,11 @@ func (w *world) placeClone(r *rsc) {
 	}
 	w.noteScores(r)
 	w.placeInstances(r, r.clone.max, r.clone.nodeMax)
+	w.assignRoles(r, forPromotion)
+}
+
+// assignRoles completes the placement of a clone whose instances have their nodes.
+func (w *world) assignRoles(r *rsc, forPromotion []int) {
 	r.placed = true
 	if r.clone.promotable {
 		w.promoteInstances(r, forPromotion)
@@ -150,7 +155,7 @@ func (r *rsc) standIns() int {
 
 // placeInstance places one instance on a node that is not full, and that it does not dislike: no liking of others makes up for that.
 func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perNode int) *node {
-	held := k.kind == cib.KindGroup && k.exchangeable() && currentOf(k) != nil && currentOf(k).maintenance // its stopped members belong there too
+	held := k.isGroup() && k.exchangeable() && currentOf(k) != nil && currentOf(k).maintenance // its stopped members belong there too
 	for _, n := range w.nodes {
 		if count[n] >= perNode {
 			k.excludeFor(n, occupied)
@@ -171,7 +176,7 @@ func (w *world) saveInstance(k *rsc) savedInstance {
 	var visit func(x *rsc)
 	visit = func(x *rsc) {
 		c := *x
-		c.scores = copyScores(x.scores)
+		c.scores = slices.Clone(x.scores)
 		s.rscs = append(s.rscs, x)
 		s.vals = append(s.vals, c)
 		for _, y := range x.kids {
@@ -223,7 +228,7 @@ func standing(k *rsc) int {
 		return surplus
 	case n == nil:
 		return leaving
-	case k.anyLeaf(func(l *rsc) bool { return !l.managed }) || !n.online || n.pending || n.unclean || n.maintenance:
+	case k.anyLeaf(func(l *rsc) bool { return !l.managed }) || !n.operable() || n.maintenance:
 		return stuck
 	case firstLeaf(k).at(n) < 0:
 		return unwanted
@@ -341,7 +346,7 @@ func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 	// Its current node comes last, so that r does not leave it only because of the order of the instances.
 	sort.SliceStable(at, func(i, j int) bool { return at[i] != at[j] && at[j] == r.current() })
 	for _, n := range at {
-		count := copyScores(r.scores)
+		count := slices.Clone(r.scores)
 		for _, m := range w.nodes {
 			if count[m.idx] != absent && w.colocationValue(m, c) == w.colocationValue(n, c) {
 				count[m.idx] = add(count[m.idx], c.score)
@@ -377,17 +382,14 @@ func (w *world) keepOnly(r *rsc, at []*node, c *colocation) {
 func (w *world) actClone(r *rsc) {
 	start, running, stop, stopped := w.actMarks(r)
 	running.minimum = 1
-	var searched edgeFlag
-	if !r.active(false) { // as with a single resource: it may be active where one cannot look yet
-		searched = needsFirst
-	}
+	searched := flagIf(!r.active(false), needsFirst) // as with a single resource: it may be active where one cannot look yet
 	for _, probe := range leafActions(r, taskMonitor) {
 		w.order(probe, start, searched)
 		w.order(probe, stopped, 0)
 	}
 	for _, k := range r.kids {
-		w.wrap(r, k, taskStart, taskRunning, anyOf)
-		w.wrap(r, k, taskStop, taskStopped, 0)
+		w.wrap(r, k, taskStart, anyOf)
+		w.wrap(r, k, taskStop, 0)
 		w.orderStrayMembers(k)
 	}
 	if r.clone.promotable {
@@ -401,8 +403,8 @@ func (w *world) actClone(r *rsc) {
 		w.order(demoted, stop, 0)
 		w.order(demoted, start, 0)
 		for _, k := range r.kids {
-			w.wrap(r, k, taskPromote, taskPromoted, anyOf)
-			w.wrap(r, k, taskDemote, taskDemoted, 0)
+			w.wrap(r, k, taskPromote, anyOf)
+			w.wrap(r, k, taskDemote, 0)
 		}
 	}
 }
@@ -498,7 +500,7 @@ func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
 			why = "no instance of " + o.first.id + " will be promoted on " + n.name
 		}
 		b.alone = true
-		w.blockAction(b, why, func(*action) {})
+		w.blockAction(b, why)
 		t.leaves(func(l *rsc) {
 			for _, stop := range l.acting(taskStop) {
 				w.afterMemberProbes(o.first, stop) // they may yet find the instance that it lacks

@@ -3,7 +3,6 @@ package scheduler
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"paceline/agent/cib"
 )
@@ -11,17 +10,15 @@ import (
 // withList returns the colocations in which r is the dependent, those of what holds it included.
 func (r *rsc) withList() []*colocation {
 	if r.withAll == nil {
-		list := append([]*colocation{}, r.with...)
-		list = append(list, r.parentWith()...)
-		sort.SliceStable(list, func(i, j int) bool { return colocationBefore(list[i], list[j], list[i].pri, list[j].pri) })
-		r.withAll = list
+		r.withAll = append(append([]*colocation{}, r.with...), r.parentWith()...)
+		slices.SortStableFunc(r.withAll, byPrimary)
 	}
 	return r.withAll
 }
 
 // withListOfGroup is withList with the colocations that the first member of r's group has for all members.
 func (r *rsc) withListOfGroup() []*colocation {
-	if g := r.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0] != r {
+	if g := r.parent; g.isGroup() && g.colocated && g.kids[0] != r {
 		return slices.Concat(r.withList(), g.kids[0].withList())
 	}
 	return r.withList()
@@ -76,12 +73,8 @@ func afterUnmanaged(g, r *rsc) bool {
 // dependentList returns the colocations in which r is the primary, those of what holds it included.
 func (r *rsc) dependentList() []*colocation {
 	if r.dependentAll == nil {
-		list := append([]*colocation{}, r.dependents...)
-		list = append(list, r.parentDependents()...)
-		sort.SliceStable(list, func(i, j int) bool {
-			return colocationBefore(list[i], list[j], list[i].dep, list[j].dep)
-		})
-		r.dependentAll = list
+		r.dependentAll = append(append([]*colocation{}, r.dependents...), r.parentDependents()...)
+		slices.SortStableFunc(r.dependentAll, byDependent)
 	}
 	return r.dependentAll
 }
@@ -115,12 +108,11 @@ const groupMembers = "#group-members"
 // groupColocations ties each member of a group to the one before it.
 func (w *world) groupColocations() {
 	for _, g := range w.all {
-		if g.kind != cib.KindGroup || !g.colocated {
+		if !g.isGroup() || !g.colocated {
 			continue
 		}
 		for i := 1; i < len(g.kids); i++ {
-			w.colocate(groupMembers, infinity, "", g.kids[i], g.kids[i-1], roleUnknown, roleUnknown, g.kids[i].critical,
-				true)
+			w.bind(groupMembers, infinity, g.kids[i], g.kids[i-1], g.kids[i].critical)
 		}
 	}
 }
@@ -135,7 +127,7 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 		w.place(c.pri, nil)
 		var saved []int
 		if c.depRole == rolePromoted || !c.mandatory() {
-			saved = copyScores(r.scores)
+			saved = slices.Clone(r.scores)
 		}
 		w.applyColocation(r, c.pri, c)
 		if saved != nil && !w.leavesNode(r, r.scores) {
@@ -189,7 +181,7 @@ func (w *world) applyColocation(r, pri *rsc, c *colocation) {
 		if c.score < 0 {
 			return
 		}
-		work := copyScores(r.scores)
+		work := slices.Clone(r.scores)
 		for i, s := range work {
 			if s != absent {
 				work[i] = add(s, -c.score)
@@ -212,7 +204,7 @@ func (w *world) colocationCounts(r, pri *rsc, c *colocation) bool {
 
 // applyNodes adds the score of a colocation for the nodes that match where its primary is.
 func (w *world) applyNodes(r *rsc, at []*node, c *colocation) {
-	work := copyScores(r.scores)
+	work := slices.Clone(r.scores)
 	values := map[string]bool{}
 	for _, n := range at {
 		values[w.colocationValue(n, c)] = true
@@ -250,23 +242,16 @@ func (w *world) colocationValue(n *node, c *colocation) string {
 
 // applyGroupPrimary colocates with a group: with its last member, or with every one where they do not stay together.
 func (w *world) applyGroupPrimary(r, g *rsc, c *colocation) {
-	if len(g.kids) == 0 || !g.placed {
-		return
-	}
-	if g.colocated {
-		last := g.kids[len(g.kids)-1]
-		if c.score >= infinity {
-			w.applyColocation(r, last, c)
-			return
-		}
+	switch {
+	case len(g.kids) == 0 || !g.placed:
+	case g.colocated && c.score >= infinity:
+		w.applyColocation(r, g.kids[len(g.kids)-1], c)
+	case g.colocated:
 		w.applyColocation(r, g.kids[0], c)
-		return
-	}
-	if c.score >= infinity {
-		return
-	}
-	for _, k := range g.kids {
-		w.applyColocation(r, k, c)
+	case c.score < infinity:
+		for _, k := range g.kids {
+			w.applyColocation(r, k, c)
+		}
 	}
 }
 
@@ -293,7 +278,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	if src.merging || src.givenUp() || c.score < 0 && src.mustFollow(target) {
 		return scores
 	}
-	if src.kind == cib.KindGroup {
+	if src.isGroup() {
 		return w.mergeGroup(scores, src, target, c, factor, positive)
 	}
 	src.merging = true
@@ -399,7 +384,7 @@ func (w *world) mergeGroup(scores []int, g, target *rsc, c *colocation, factor f
 
 // mergeScores adds factor times the scores of src, node by node (or by the attribute of the colocation).
 func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float64, positive bool) []int {
-	work := copyScores(scores)
+	work := slices.Clone(scores)
 	for _, n := range w.nodes {
 		s := work[n.idx]
 		if s == absent {
@@ -445,7 +430,7 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		if src.guest != nil && src.guest.bundle && n.remote() && src.container.at(n) > 0 {
 			return 0 // the container would start elsewhere, and move to the remote node that it prefers once it runs
 		}
-		if g := src.parent; g != nil && g.kind == cib.KindGroup && g.colocated && g.kids[0].at(n) <= banned {
+		if g := src.parent; g.isGroup() && g.colocated && g.kids[0].at(n) <= banned {
 			return banned // members stay together: where the first cannot go, none can
 		}
 		if !n.usable() || c.score >= infinity && n.health < 0 && src.at(n) < 0 { // it cannot run there, whatever holds its primary
@@ -456,17 +441,11 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		}
 		return src.scores[n.idx]
 	}
-	best, any := 0, false
+	best := banned
 	for _, m := range w.nodes {
-		if src.scores[m.idx] == absent || !m.usable() && !src.isLeftOn(m) || m.attrs[c.attr] != n.attrs[c.attr] {
-			continue
+		if (m.usable() || src.isLeftOn(m)) && m.attrs[c.attr] == n.attrs[c.attr] {
+			best = max(best, src.scores[m.idx])
 		}
-		if !any || src.scores[m.idx] > best {
-			best, any = src.scores[m.idx], true
-		}
-	}
-	if !any {
-		return banned
 	}
 	return best
 }

@@ -42,7 +42,6 @@ func (w *world) unpackConstraints() {
 			w.unpackTicket(c.Ticket)
 		}
 	}
-	w.sortColocations()
 }
 
 // lifetime tells whether a constraint is in force now.
@@ -70,16 +69,8 @@ func (w *world) lookup(id, where string) []*rsc {
 
 // constrained returns the resource of an ID as constraints mean it: what is inside of a clone stands for the clone.
 func (w *world) constrained(id string) *rsc {
-	r := w.byRsc[id]
-	if r == nil {
-		base, _ := splitInstance(id)
-		for _, try := range []string{id + ":0", base + ":0", base} {
-			if k := w.byRsc[try]; k != nil {
-				r = k
-				break
-			}
-		}
-	}
+	base, _ := splitInstance(id)
+	r := cmp.Or(w.byRsc[id], w.byRsc[id+":0"], w.byRsc[base+":0"], w.byRsc[base])
 	if r == nil {
 		return nil
 	}
@@ -270,7 +261,7 @@ func (w *world) applyLocation(r *rsc, l *location) {
 	}
 	for i, k := range r.kids {
 		// Members of a group that stay together follow the first: it speaks for all.
-		if r.kind == cib.KindGroup && r.colocated && i > 0 {
+		if r.isGroup() && r.colocated && i > 0 {
 			w.discoverOnly(k, l)
 			continue
 		}

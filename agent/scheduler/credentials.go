@@ -28,7 +28,7 @@ func (w *world) noteExclusions() {
 
 // excludedFrom tells whether a primitive is banned from a node, or follows an earlier member of its group that is.
 func (r *rsc) excludedFrom(n *node) bool {
-	if g := r.parent; g != nil && g.kind == cib.KindGroup && g.colocated {
+	if g := r.parent; g.isGroup() && g.colocated {
 		for _, earlier := range g.kids {
 			if earlier == r {
 				break

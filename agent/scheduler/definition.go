@@ -89,7 +89,7 @@ func (w *world) findDependencies() {
 		if g.clone != nil && g.clone.ordered {
 			g.dependOn(g, transition.DependencyOnEarlierNodes)
 		}
-		for i := 1; g.kind == cib.KindGroup && g.ordered && i < len(g.kids); i++ {
+		for i := 1; g.isGroup() && g.ordered && i < len(g.kids); i++ {
 			flags := transition.DependencyMandatory | flagIf(g.inClone() != nil, transition.DependencyLocal)
 			g.kids[i].dependOn(g.kids[i-1], flags)
 			if g.promotable() {
@@ -98,7 +98,7 @@ func (w *world) findDependencies() {
 		}
 	}
 	for _, n := range w.nodes {
-		if n.kind == kindGuest && !n.bundle && n.conn != nil && n.conn.container != nil {
+		if n.kind == kindGuest && !n.bundle && n.container() != nil {
 			n.conn.dependOn(n.conn.container, 0)
 		}
 	}
@@ -149,7 +149,7 @@ func (o *ordering) ordersStops() bool {
 	return o.first != nil && o.then != nil && ends(o.firstTask) && ends(o.thenTask)
 }
 
-func flagIf(set bool, flag transition.DependencyFlags) transition.DependencyFlags {
+func flagIf[F edgeFlag | transition.DependencyFlags](set bool, flag F) F {
 	if set {
 		return flag
 	}
@@ -163,7 +163,7 @@ func (r *rsc) dependOn(on *rsc, flags transition.DependencyFlags) {
 	case on.primitive():
 		d := transition.Dependency{On: on.ref(), Flags: flags}
 		r.leaves(func(l *rsc) { l.dependencies = append(l.dependencies, d) })
-	case len(kids) > 0 && (on.clone != nil || on.kind == cib.KindGroup && on.ordered):
+	case len(kids) > 0 && (on.clone != nil || on.isGroup() && on.ordered):
 		kids = kids[len(kids)-1:] // instances share their name, and the last member depends on the others
 	}
 	for _, k := range kids {

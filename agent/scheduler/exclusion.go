@@ -37,7 +37,7 @@ func (w *world) will(r *rsc, task string, n *node) bool {
 // reports whether it blocked any.
 func (w *world) holdExcess() (held bool) {
 	for _, a := range w.actions {
-		if a.activates() && a.rsc.agent.Class != "stonith" {
+		if a.activates() && !a.rsc.isDevice() {
 			if why := cmp.Or(w.excess(a), w.unreportedRemote(a)); why != "" {
 				a.block(why)
 				held = true

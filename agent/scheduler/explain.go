@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -282,7 +283,7 @@ func (w *world) whyBanned(r *rsc, n *node) string {
 
 // explainBlocked reports what would have to be done and cannot be.
 func (w *world) explainBlocked(res *Result, a *action) {
-	if !a.need || a.runnable || a.dead || a.pseudo || a.rsc == nil || a.task == taskMonitor {
+	if !a.isBlocked() || a.dead || a.pseudo || a.rsc == nil || a.task == taskMonitor {
 		return
 	}
 	b := Blocked{Resource: a.rsc.id, Operation: a.task, Text: a.blocked}
@@ -340,7 +341,7 @@ func (w *world) reasonOf(a *action) string {
 }
 
 // noteScores keeps what every node was worth when an instance was placed.
-func (w *world) noteScores(r *rsc) { r.noted = copyScores(r.scores) }
+func (w *world) noteScores(r *rsc) { r.noted = slices.Clone(r.scores) }
 
 // scoreList lists them.
 func (w *world) scoreList() []Score {

@@ -181,7 +181,7 @@ func (w *world) settleFenced(n *node, fence *action) {
 			continue
 		}
 		w.startsAfter(r, n, fence)
-		if r.agent.Class != "stonith" && r.isRunningOn(n) {
+		if !r.isDevice() && r.isRunningOn(n) {
 			w.orderAfter(fence, r.acting(taskStop), 0) // a copy on a node that is well serves until the other one has ended
 		}
 	}
@@ -192,7 +192,7 @@ func (w *world) settleOn(a *action, n *node, fence *action) {
 	switch a.task {
 	case taskStop, taskDemote:
 		a.pseudo, a.runnable, a.blocked = true, true, ""
-		if a.rsc.agent.Class != "stonith" {
+		if !a.rsc.isDevice() {
 			w.order(fence, a, needsFirst)
 		}
 	case taskNotify:
@@ -247,7 +247,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 		}
 		hit, devices := false, false
 		r.leaves(func(l *rsc) {
-			devices = devices || l.agent.Class == "stonith"
+			devices = devices || l.isDevice()
 			// What runs in a guest is lost with it, whether or not it was to stop.
 			if s := w.existing(l, taskStop, n); s != nil && (s.need || n.kind == kindGuest && l.isRunningOn(n)) {
 				hit = true
@@ -256,7 +256,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 		if !hit || devices {
 			continue
 		}
-		if r.kind == cib.KindClone || r.kind == cib.KindGroup {
+		if r.kind == cib.KindClone || r.isGroup() {
 			for _, task := range []string{taskStop, taskDemote} {
 				w.order(fence, w.existing(r, task, nil), 0)
 			}

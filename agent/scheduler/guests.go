@@ -59,7 +59,7 @@ func (n *node) isDetached() bool {
 
 // isEnding reports whether the plan stops the container of a guest, other than by a migration.
 func (n *node) isEnding() bool {
-	if n.conn == nil || n.conn.container == nil {
+	if n.container() == nil {
 		return false
 	}
 	c := n.conn.container

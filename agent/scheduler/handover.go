@@ -14,7 +14,7 @@ func (r *rsc) handoverNode() *node {
 	case r.partialTo != nil && len(r.running) == 2:
 		return r.partialTo
 	case len(r.running) == 1 && len(r.dangling) == 1:
-		if from := r.dangling[0]; from.online && !from.unclean && !from.pending {
+		if r.dangling[0].operable() {
 			return r.running[0]
 		}
 	}
@@ -28,8 +28,8 @@ func (w *world) completesMigration(r *rsc) bool {
 	if to.usable() && r.guest == nil {
 		w.checkOn(r, to) // for others, that follows the placement
 	}
-	if to == nil || r.bans[to] == occupied || r.failed || r.restart ||
-		r.next == roleStopped || r.target == roleStopped || !to.online || to.unclean || to.shutdown || to.pending {
+	if !to.operable() || r.bans[to] == occupied || r.failed || r.restart ||
+		r.next == roleStopped || r.target == roleStopped || to.shutdown {
 		return false
 	}
 	for _, c := range r.withListOfGroup() {
@@ -69,7 +69,7 @@ func allMigrate(r *rsc) bool {
 // stopsServices reports whether a node is about to stop something that a migrated resource may need, such as its storage.
 func (n *node) stopsServices() bool {
 	return !n.usable() && slices.ContainsFunc(n.running, func(r *rsc) bool {
-		return !r.migratable && !r.isVM() && r.agent.Class != "stonith" && !isRemoteAgent(r.agent)
+		return !r.migratable && !r.isVM() && !r.isDevice() && !isRemoteAgent(r.agent)
 	})
 }
 

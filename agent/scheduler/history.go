@@ -330,7 +330,7 @@ func (w *world) addFiller(c *rsc) *rsc {
 		kid.filler = true
 		kid.leaves(func(l *rsc) {
 			first := cmp.Or(leafOf(c.kids[0], l.base), l)
-			l.filler, l.scores, l.bans = true, copyScores(first.scores), maps.Clone(first.bans)
+			l.filler, l.scores, l.bans = true, slices.Clone(first.scores), maps.Clone(first.bans)
 			if first.target == roleStopped { // as after on-fail=stop
 				l.next, l.target, l.stopWhy = roleStopped, roleStopped, first.stopWhy
 			}

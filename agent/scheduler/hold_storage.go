@@ -52,7 +52,7 @@ func (w *world) endArrivals(o *ordering) (ended bool) {
 		if stop := w.existing(r, taskStop, r.partialTo); r.migrating && stop != nil {
 			for _, under := range leafActions(o.then, taskStop) {
 				if under.done() && under.node == stop.node && !under.rsc.migrating && !under.isRemainder() && !under.rsc.exchangeable() {
-					w.requireAction(stop, "", under, func(*action) {})
+					w.requireAction(stop, "", under)
 					ended = true
 				}
 			}

@@ -121,7 +121,7 @@ func (w *world) learnFromForcers() {
 
 // cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.
 func (n *node) cannotBoot() bool {
-	return n.kind == kindGuest && !n.bundle && n.conn != nil && n.conn.container != nil && len(n.conn.container.running) == 0 &&
+	return n.kind == kindGuest && !n.bundle && n.container() != nil && len(n.conn.container.running) == 0 &&
 		slices.ContainsFunc(n.conn.container.acting(taskStart), (*action).isBlocked)
 }
 

@@ -53,7 +53,7 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 
 // bootedAfter reports whether n has booted after k, which has erased its history.
 func (w *world) bootedAfter(n *node, k *record) bool {
-	if n.conn == nil || n.conn.container == nil {
+	if n.container() == nil {
 		return n.online && n.stat != nil && n.stat.Since/1000 > k.changed() && !heardOf(k.rsc, n)
 	}
 	start, _ := w.latest(n.conn.container, n.conn.container.current(), taskStart)
@@ -199,7 +199,7 @@ func (w *world) planMigrations() {
 			continue
 		}
 		if r.partialTo != nil && r.partialTo == r.assigned {
-			r.migrating = r.partialFrom != nil && r.partialFrom.online && !r.partialFrom.unclean
+			r.migrating = r.partialFrom != nil && !r.partialFrom.lost()
 			continue
 		}
 		if len(r.running) != 1 || r.assigned == nil || r.running[0] == r.assigned || len(r.dangling) > 0 {
@@ -207,7 +207,7 @@ func (w *world) planMigrations() {
 		}
 		from, to := r.running[0], r.assigned
 		stop, start := w.existing(r, taskStop, from), w.existing(r, taskStart, to)
-		if stop == nil || start == nil || !stop.runnable || !start.runnable || stop.pseudo || !from.online || from.unclean {
+		if stop == nil || start == nil || !stop.runnable || !start.runnable || stop.pseudo || from.lost() {
 			continue
 		}
 		if g := guestIn(r); r.inClone() != nil && r.role == rolePromoted || g != nil && g.needsReset { // only a stop fences its guest
@@ -222,26 +222,26 @@ func (w *world) planMigrations() {
 }
 
 // migrationStops is called when an ordering makes a live migration impossible.
-func (w *world) migrationStops(r *rsc, why string, push func(*action)) {
+func (w *world) migrationStops(r *rsc, why string) {
 	if !r.migrating {
 		return
 	}
 	r.migrating = false
 	r.stayWhy = why
 	for _, a := range r.acts {
-		push(a)
+		w.revisit(a)
 		for _, e := range a.out {
-			push(e.then)
+			w.revisit(e.then)
 		}
 		for _, e := range a.in {
-			push(e.first)
+			w.revisit(e.first)
 		}
 	}
 }
 
 // checkMigration ends the migration of a resource that has to stop before (or to start after) another that does not
 // migrate with it.
-func (w *world) checkMigration(e *edge, push func(*action)) {
+func (w *world) checkMigration(e *edge) {
 	f, t := e.first, e.then
 	if e.flags&hidden != 0 {
 		return
@@ -251,13 +251,13 @@ func (w *world) checkMigration(e *edge, push func(*action)) {
 		e.flags&upward == 0 {
 		if !f.runnable || f.need && beginning(f.task) == taskStart && !movesAlong(f) && !t.node.hangsOn(f.rsc) && f.forces(t) &&
 			(!startsOnTargetOf(f.rsc, t.rsc) || needsAny(f.rsc, taskStop, nil)) {
-			w.migrationStops(t.rsc, f.describe(), push)
+			w.migrationStops(t.rsc, f.describe())
 		}
 	}
 	// first stops before then does: then must not stop for good.
 	if f.rsc != nil && f.rsc.migrating && f.task == taskStop && t.rsc != f.rsc && e.flags&forcesFirst != 0 && e.flags&upward == 0 {
 		if t.need && beginning(t.task) == taskStop && !movesAlong(t) && (t.forces(f) || startsOnTargetOf(t.rsc, f.rsc)) {
-			w.migrationStops(f.rsc, t.describe(), push)
+			w.migrationStops(f.rsc, t.describe())
 		}
 	}
 }
@@ -392,7 +392,7 @@ func (w *world) pendingFollow(f *rsc, first *action) {
 // the target is then unknown.
 func (r *rsc) endPartial() {
 	from, to := r.partialFrom, r.partialTo
-	if to == nil || from.online && !from.unclean && r.isRunningOn(from) && !r.failedOn[to] && len(r.otherAgent) == 0 {
+	if to == nil || !from.lost() && r.isRunningOn(from) && !r.failedOn[to] && len(r.otherAgent) == 0 {
 		return
 	}
 	r.partialTo, r.partialFrom = nil, nil
@@ -410,7 +410,7 @@ func (w *world) settleHistory() {
 		if len(r.running) > 1 && r.partialTo == nil && r.recovery == multiBlock {
 			r.blocked, r.managed = true, false
 			r.blockedWhy = "it is active on " + strconv.Itoa(len(r.running)) + " nodes, and multiple-active is block"
-			if p := r.parent; p != nil && p.kind == cib.KindGroup && p.recovery == multiBlock {
+			if p := r.parent; p.isGroup() && p.recovery == multiBlock {
 				for _, k := range p.kids {
 					k.managed = false
 				}

@@ -2,8 +2,6 @@ package scheduler
 
 import (
 	"slices"
-
-	"paceline/agent/cib"
 )
 
 // A live migration needs its target before it releases its source, whereas a clone stops instances before it starts any. A resource that is ordered
@@ -33,7 +31,7 @@ func (e *edge) protectsSource(stop *action) bool {
 // isOfMigratingGroup reports whether an action belongs to a group that moves only by live migration. Such a group is running, and has stopped, only
 // after the stops on its source, so other migrations must wait for those of its members instead.
 func (a *action) isOfMigratingGroup() bool {
-	return a.rsc != nil && a.rsc.kind == cib.KindGroup && movesAlong(a)
+	return a.rsc.isGroup() && movesAlong(a)
 }
 
 // giveUpMigrations records the migrations that are part of a loop, so that they are planned again as a stop and a start. One that has

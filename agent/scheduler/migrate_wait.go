@@ -3,8 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-
-	"paceline/agent/cib"
 )
 
 // A healthy resource that can migrate is not stopped for an obstacle that will pass: a target has rejected it, or a clone has yet to
@@ -107,15 +105,15 @@ func (w *world) startsInstance(clone string, n *node) bool {
 // one of them must not stay. After a rejection, a primary on another node is included, because its demotion would stop r.
 func (w *world) neededToStay(r *rsc) []*rsc {
 	n, list := r.current(), []*rsc{r}
-	if n == nil || !n.online || n.unclean || n.shutdown || n.pending || w.opts.stopAll {
+	if !n.operable() || n.shutdown || w.opts.stopAll {
 		return nil
 	}
 	add := func(needed *rsc) (here bool) {
 		if needed.anyLeaf(func(l *rsc) bool {
 			if l.isRunningOn(n) {
-				return l.parent != nil && l.parent.kind == cib.KindGroup && l.role < instanceRole(l.parent)
+				return l.parent.isGroup() && l.role < instanceRole(l.parent)
 			}
-			return l.assigned != nil && needed.kind == cib.KindGroup
+			return l.assigned != nil && needed.isGroup()
 		}) {
 			return false // a group has begun to move, or to be demoted
 		}

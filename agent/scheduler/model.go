@@ -42,6 +42,8 @@ type world struct {
 	byKey   map[actionKey]*action
 	fences  map[*node]*action
 
+	unsettled []*action // the queue of propagate
+
 	quorum    bool
 	unfencing bool // some device provides unfencing
 	// fenceAgents says how fence agents fence, as far as the cluster knows.
@@ -139,15 +141,26 @@ const (
 
 func (n *node) remote() bool { return n.kind == kindRemote || n.kind == kindGuest }
 
+// container returns the resource that a guest node runs in, or nil.
+func (n *node) container() *rsc {
+	if n.conn == nil {
+		return nil
+	}
+	return n.conn.container
+}
+
 // lost tells whether nothing that was done from a node goes on.
 func (n *node) lost() bool { return !n.online || n.unclean }
 
 // reached tells whether a node takes orders now, a remote one by the connection that it has.
 func (n *node) reached() bool { return n.online && (!n.remote() || n.wasOnline) }
 
+// operable reports whether operations can run on a node: it has joined, and need not be fenced.
+func (n *node) operable() bool { return n != nil && n.online && !n.pending && !n.unclean }
+
 // usable tells whether anything may be placed on the node at all.
 func (n *node) usable() bool {
-	return n != nil && n.online && !n.pending && !n.shutdown && !n.unclean && !n.standby && !n.maintenance
+	return n.operable() && !n.shutdown && !n.standby && !n.maintenance
 }
 
 // role is what an instance is or shall be.
@@ -268,23 +281,29 @@ type rsc struct {
 	prospects              []int  // instance of a promotable clone: see notePromotionProspects
 	noPromotion            string // clone: why nothing in it may be promoted
 	bannedFor              nodeSet
-	otherAgent             []*node                  // nodes with history of another agent
-	formerAgent            cib.Agent                // the agent that left it
-	reschedule             map[*node]map[int64]bool // recurring operations whose parameters have changed
-	reloadOn               nodeSet                  // its parameters have changed, but only such as can be reloaded
-	changedOn              nodeSet                  // where its history has another definition than the configured one
-	histName               string                   // instance of an anonymous clone: its name in a history that still numbers instances
-	unanswered             *node                    // has left with the state unknown
-	knownAs                map[*node]string         // where it is active under another name than it would get today
-	keptForHandover        bool                     // it is assigned where it runs until a migration is complete
-	dangling               []*node                  // nodes with the remainder of a migration
-	stayWhy                string                   // why it does not migrate
-	refused                *record                  // its last live migration failed and left it where it was
-	kept                   string                   // why it stays on a node that it should leave
+	otherAgent             []*node             // nodes with history of another agent
+	formerAgent            cib.Agent           // the agent that left it
+	reschedule             map[recurrence]bool // recurring operations whose parameters have changed
+	reloadOn               nodeSet             // its parameters have changed, but only such as can be reloaded
+	changedOn              nodeSet             // where its history has another definition than the configured one
+	histName               string              // instance of an anonymous clone: its name in a history that still numbers instances
+	unanswered             *node               // has left with the state unknown
+	knownAs                map[*node]string    // where it is active under another name than it would get today
+	keptForHandover        bool                // it is assigned where it runs until a migration is complete
+	dangling               []*node             // nodes with the remainder of a migration
+	stayWhy                string              // why it does not migrate
+	refused                *record             // its last live migration failed and left it where it was
+	kept                   string              // why it stays on a node that it should leave
 }
 
 // primitive tells whether operations run on it.
 func (r *rsc) primitive() bool { return r.kind == cib.KindPrimitive }
+
+// isDevice reports whether r is a fence device.
+func (r *rsc) isDevice() bool { return r.agent.Class == "stonith" }
+
+// isGroup reports whether r is a group. r may be nil.
+func (r *rsc) isGroup() bool { return r != nil && r.kind == cib.KindGroup }
 
 // uber returns the outermost collection, bundles included.
 func (r *rsc) uber() *rsc {

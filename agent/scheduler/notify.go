@@ -139,7 +139,7 @@ func (w *world) tellAfter(l *rsc, p *phase, lists map[string]any, pre bool) {
 }
 
 func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]any) {
-	if !n.online || n.pending || n.unclean || !l.managed {
+	if !n.operable() || !l.managed {
 		return
 	}
 	if f := w.fences[n]; f != nil && (n.kind != kindGuest || !f.done() || p.task != taskStart && p.task != taskPromote) {

@@ -72,7 +72,7 @@ func (w *world) opMeta(r *rsc, task string, interval int64) map[string]string {
 		}
 	}
 	w.valuesInto(out, w.cib.Configuration.OpDefaults, scope{agent: &r.agent, op: &opScope{task, interval}})
-	if r.agent.Class == "stonith" && (task == taskStart || task == taskMonitor) {
+	if r.isDevice() && (task == taskStart || task == taskMonitor) {
 		// A device is started by its monitor, and has a time-out of its own for that.
 		if own := w.paramsOn(r, nil)["pcmk_monitor_timeout"]; own != "" {
 			out["timeout"] = own

@@ -2,8 +2,6 @@ package scheduler
 
 import (
 	"slices"
-
-	"paceline/agent/cib"
 )
 
 // orderAll turns the orderings between resources into edges between their actions.
@@ -68,7 +66,7 @@ func (w *world) expandOrdering(o *ordering) {
 		if o.firstTask == taskStop && o.first.primitive() {
 			w.orderStop(o.first, b, o.flags)
 		}
-		if o.firstTask == taskStop && o.thenTask == taskStop && o.first.kind == cib.KindGroup {
+		if o.firstTask == taskStop && o.thenTask == taskStop && o.first.isGroup() {
 			w.orderBefore(leafActions(o.first, taskMonitor), b, 0) // the group's own stop orders nothing if no member is known to be active
 		}
 	}

@@ -63,7 +63,7 @@ func (p *Parameters) resolve(conf *cib.Resource, nodeName func() string) map[str
 	for ; conf != nil; conf = w.index.Parents[conf.ID] {
 		r.params = append(r.params, w.ownParams(conf)...)
 	}
-	if !slices.ContainsFunc(r.params, func(s cib.NVSet) bool { return s.Rule != nil || s.IDRef != "" }) {
+	if !mayHaveRules(r.params) {
 		return w.paramsOn(r, nil)
 	}
 	name := nodeName()

@@ -74,18 +74,21 @@ func sinceStop(r *rsc, n *node) []*record {
 	return out
 }
 
+// recurrence identifies a recurring operation of an instance.
+type recurrence struct {
+	node     *node
+	interval int64
+}
+
 func (w *world) checkRecurring(r *rsc, n *node, k *record) {
 	if !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) {
 		r.changedOn.add(n)
 		if r.reschedule == nil {
-			r.reschedule = map[*node]map[int64]bool{}
+			r.reschedule = map[recurrence]bool{}
 		}
-		if r.reschedule[n] == nil {
-			r.reschedule[n] = map[int64]bool{}
-		}
-		r.reschedule[n][k.interval] = true
+		r.reschedule[recurrence{n, k.interval}] = true
 	} else if k.task == taskMonitor { // the latest result decides: a failure does not replace the last success
-		delete(r.reschedule[n], k.interval)
+		delete(r.reschedule, recurrence{n, k.interval})
 	}
 }
 
@@ -150,7 +153,7 @@ func sameButSecrets(params map[string]string, op *cib.OpRecord) bool {
 // actForget cleans up after an instance: history of what is no longer configured, fail counts that have expired.
 func (w *world) actForget(r *rsc) {
 	for _, n := range w.nodes {
-		if n.lost() || n.pending || n.shutdown && n.conn != nil && n.conn.meta["container"] != "" {
+		if !n.operable() || n.shutdown && n.conn != nil && n.conn.meta["container"] != "" {
 			continue // the fail counts of a guest, configured or removed, end with it
 		}
 		w.clearFailures(r, n)
@@ -174,11 +177,7 @@ func (w *world) forget(r *rsc, n *node, why string) {
 	a := w.action(r, taskDelete, n, 0)
 	a.require(why)
 	for _, stop := range r.acting(taskStop) {
-		if stop.node == n {
-			w.order(stop, a, needsFirst)
-		} else {
-			w.order(stop, a, 0)
-		}
+		w.order(stop, a, flagIf(stop.node == n, needsFirst))
 	}
 	w.orderAfter(a, r.acting(taskStart), 0)
 	if c := r.inClone(); c != nil && r.filler {

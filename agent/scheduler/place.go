@@ -104,7 +104,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 func (r *rsc) activeTwice() bool {
 	count := 0
 	for _, n := range r.running {
-		if r.agent.Class != "stonith" || !n.unclean {
+		if !r.isDevice() || !n.unclean {
 			count++
 		}
 	}
@@ -247,7 +247,7 @@ func (w *world) leavesNode(r *rsc, scores []int) bool {
 	if w.opts.placement == "default" || len(r.util) == 0 {
 		return w.anyAvailable(scores)
 	}
-	open := copyScores(scores)
+	open := slices.Clone(scores)
 	for _, n := range w.nodes {
 		if !w.hasRoom(n, r) {
 			open[n.idx] = absent

@@ -169,7 +169,7 @@ func (w *world) endLock(r *rsc, why string) {
 // lock finds the node that r is locked to, and since when: its own, or that of what runs inside of it. Instances, devices and connections are never
 // locked.
 func (w *world) lock(r *rsc) {
-	if r.lockNode != nil || r.agent.Class == "stonith" || r.isRemote || r.guest != nil || r.removed || r.inClone() != nil || inBundle(r) {
+	if r.lockNode != nil || r.isDevice() || r.isRemote || r.guest != nil || r.removed || r.inClone() != nil || inBundle(r) {
 		return
 	}
 	r.lockNode, r.lockSince = w.leftWith(r)

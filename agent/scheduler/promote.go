@@ -285,7 +285,7 @@ func (w *world) nodesInRole(r *rsc, ro role) []*node {
 // rateTogether adds to the promotion scores what the clone as a whole prefers, and what resources that want to be with a promoted
 // instance do. An instance that is not fit to be promoted does not become so by that.
 func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
-	table, best := copyScores(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
+	table, best := slices.Clone(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
 	for _, k := range r.kids {
 		if n := k.assigned; n != nil {
 			if table[n.idx] == absent {

@@ -2,46 +2,44 @@ package scheduler
 
 import (
 	"slices"
-
-	"paceline/agent/cib"
 )
 
 // propagate lets orderings force and block actions until nothing changes any more.
 func (w *world) propagate() {
-	queue := append([]*action(nil), w.actions...)
-	for _, a := range queue {
+	w.unsettled = slices.Clone(w.actions)
+	for _, a := range w.unsettled {
 		a.marked = true
 	}
 	limit := roundsMax * (len(w.actions) + 1)
-	push := func(a *action) {
-		if !a.marked {
-			a.marked = true
-			queue = append(queue, a)
-		}
-	}
-	for steps := 0; len(queue) > 0; steps++ {
-		a := queue[0]
-		queue = queue[1:]
-		a.marked = false
+	for steps := 0; len(w.unsettled) > 0; steps++ {
+		a := w.unsettled[0]
+		w.unsettled, a.marked = w.unsettled[1:], false
 		if steps > limit {
 			w.problem("the order constraints keep requiring and blocking each other's actions; the plan may be incomplete")
 			return
 		}
-		w.settleMinimum(a, push)
+		w.settleMinimum(a)
 		if r := a.rsc; r != nil && a.isBlocked() && (a.task == taskStart || a.task == taskStop) {
-			w.migrationStops(r, a.blocked, push) // what is left is an ordinary stop, which its dependents must precede
+			w.migrationStops(r, a.blocked) // what is left is an ordinary stop, which its dependents must precede
 		}
 		for _, e := range a.out {
-			w.update(e, push)
+			w.update(e)
 		}
 		for _, e := range a.in {
-			w.update(e, push)
+			w.update(e)
 		}
 	}
 }
 
+// revisit makes propagate apply the orderings of an action again.
+func (w *world) revisit(a *action) {
+	if !a.marked {
+		a.marked, w.unsettled = true, append(w.unsettled, a)
+	}
+}
+
 // settleMinimum decides whether enough of the inputs of a mark can be done.
-func (w *world) settleMinimum(a *action, push func(*action)) {
+func (w *world) settleMinimum(a *action) {
 	if a.minimum == 0 || !a.runnable {
 		return
 	}
@@ -57,24 +55,24 @@ func (w *world) settleMinimum(a *action, push func(*action)) {
 	}
 	if can < a.minimum {
 		a.block("too few instances can run")
-		push(a)
+		w.revisit(a)
 		for _, e := range a.out {
-			push(e.then)
+			w.revisit(e.then)
 		}
 	}
 	if need && a.require("") {
-		push(a)
+		w.revisit(a)
 	}
 }
 
 // update lets one ordering take effect.
-func (w *world) update(e *edge, push func(*action)) {
+func (w *world) update(e *edge) {
 	f, t := e.first, e.then
 	if e.apart() {
 		return
 	}
 	if e.flags&anyOf != 0 {
-		w.settleMinimum(t, push)
+		w.settleMinimum(t)
 		if e.flags&upward == 0 {
 			return
 		}
@@ -82,40 +80,40 @@ func (w *world) update(e *edge, push func(*action)) {
 	if e.flags&oneWay != 0 && satisfiedAlready(t) {
 		return
 	}
-	w.checkMigration(e, push)
+	w.checkMigration(e)
 	if e.flags&restarts != 0 {
-		w.updateRestart(f, t, push)
+		w.updateRestart(f, t)
 	}
 	if e.flags&needsFirst != 0 && !f.runnable && t.runnable {
-		w.blockAction(t, f.blockedText(), push)
+		w.blockAction(t, f.blockedText())
 	}
 	if e.flags&forcesFirst != 0 && t.need && (e.flags&upward != 0 || t.forces(f)) &&
 		(e.flags&ifPromoted == 0 || t.rsc != nil && t.rsc.role == rolePromoted) {
 		if e.flags&upward != 0 {
 			if f.follow(t) {
-				push(f)
+				w.revisit(f)
 			}
 		} else if !f.need {
-			w.requireAction(f, "", t, push)
+			w.requireAction(f, "", t)
 		}
 		if e.flags&upward == 0 && (f.stuck() || f.need && !f.runnable) {
-			w.blockAction(t, f.blockedText(), push)
-			w.keepMembers(t, f.rsc, push)
+			w.blockAction(t, f.blockedText())
+			w.keepMembers(t, f.rsc)
 		}
 	}
 	if e.flags&forcesThen != 0 && f.need && !f.dead && (e.flags&upward != 0 || f.forces(t)) {
 		if e.flags&upward != 0 {
 			if t.follow(f) {
-				push(t)
+				w.revisit(t)
 			}
 			if !f.runnable && (t.task == taskStopped || t.task == taskDemoted) && t.runnable {
-				w.blockAction(t, f.blockedText(), push)
+				w.blockAction(t, f.blockedText())
 			}
 		} else if (!t.need || t.again || t.rsc != nil && collective(t.rsc) && !t.imposed) && e.flags&restarts == 0 {
 			if b := f.arrivalFor(t); b != nil && b.runnable {
 				b.restartsOthers = true
 			}
-			w.requireAction(t, "", f, push)
+			w.requireAction(t, "", f)
 		}
 	}
 }
@@ -181,7 +179,7 @@ func (a *action) arrivalFor(other *action) *action {
 
 // place is the node that an action is about: its own, the host of its bundle's container, or that of the group that it marks.
 func (a *action) place() *node {
-	if a.node == nil && a.rsc != nil && a.rsc.kind == cib.KindGroup {
+	if a.node == nil && a.rsc.isGroup() {
 		return a.rsc.assigned
 	}
 	return hostFor(a.node, a.task)
@@ -234,29 +232,29 @@ func (a *action) blockedText() string {
 }
 
 // updateRestart ties a stop to the start of the same resource.
-func (w *world) updateRestart(stop, start *action, push func(*action)) {
+func (w *world) updateRestart(stop, start *action) {
 	if start.need && !stop.need && start.rsc.managed && !start.again {
 		if stop.rsc.partialTo == nil || stop.node != start.node {
-			w.requireAction(stop, start.why, start, push)
+			w.requireAction(stop, start.why, start)
 		}
 	}
 	if !start.runnable && !stop.need && start.rsc.managed && !start.dead {
-		w.requireAction(stop, start.blocked, nil, push)
+		w.requireAction(stop, start.blocked, nil)
 	}
 	if stop.need && start.again {
 		start.again = false
-		push(start)
+		w.revisit(start)
 	}
 	if stop.need && !start.need && start.rsc.managed && !start.dead {
-		w.requireAction(start, stop.why, stop, push)
+		w.requireAction(start, stop.why, stop)
 	}
 	if stop.need && !stop.runnable && start.runnable {
-		w.blockAction(start, stop.blockedText(), push)
+		w.blockAction(start, stop.blockedText())
 	}
 }
 
 // requireAction makes an action needed because of another; in a collection that holds for all members.
-func (w *world) requireAction(a *action, why string, because *action, push func(*action)) {
+func (w *world) requireAction(a *action, why string, because *action) {
 	if why == "" && because != nil {
 		why = because.describe()
 	}
@@ -264,7 +262,7 @@ func (w *world) requireAction(a *action, why string, because *action, push func(
 		return
 	}
 	if a.task == taskStop && a.node != nil && a.node == a.rsc.partialTo {
-		w.migrationStops(a.rsc, why, push)
+		w.migrationStops(a.rsc, why)
 	}
 	changed := a.require(why)
 	if a.again {
@@ -274,49 +272,49 @@ func (w *world) requireAction(a *action, why string, because *action, push func(
 	if a.rsc != nil && collective(a.rsc) && !a.imposed {
 		a.imposed = true
 		changed = true
-		w.impose(a, a.rsc, beginning(a.task), why, push)
+		w.impose(a, a.rsc, beginning(a.task), why)
 	}
 	if changed {
-		push(a)
+		w.revisit(a)
 	}
 }
 
 // impose requires an action of every member of a collection.
-func (w *world) impose(a *action, r *rsc, task, why string, push func(*action)) {
+func (w *world) impose(a *action, r *rsc, task, why string) {
 	for _, k := range r.kids {
 		for _, b := range k.acting(task) {
-			w.requireAction(b, why, nil, push)
+			w.requireAction(b, why, nil)
 			if b.stuck() || b.isBlocked() && (task == taskStop || task == taskDemote && collective(k)) {
-				w.blockAction(a, b.blockedText(), push)
+				w.blockAction(a, b.blockedText())
 			}
 		}
 	}
 }
 
 // blockAction makes an action impossible; the start of a collection blocks those of its members.
-func (w *world) blockAction(a *action, why string, push func(*action)) {
+func (w *world) blockAction(a *action, why string) {
 	if !a.runnable {
 		return
 	}
 	a.block(why)
-	push(a)
+	w.revisit(a)
 	if a.rsc == nil || !collective(a.rsc) || a.task != taskStart && a.task != taskPromote {
 		return
 	}
 	for _, k := range a.rsc.kids {
 		for _, b := range k.acting(a.task) {
-			w.blockAction(b, why, push)
+			w.blockAction(b, why)
 		}
 	}
 }
 
 // keepMembers keeps a healthy group running, like a primitive, if a dependent blocks its stop. Of a group that is active twice, it keeps the healthy
 // copy. Another site may be waiting for one without its ticket, and the other instances of a dependent clone would stop for nothing.
-func (w *world) keepMembers(stop *action, dependent *rsc, push func(*action)) {
-	if g := stop.rsc; g != nil && g.kind == cib.KindGroup && stop.task == taskStop && !g.uber().lacksTicket() && dependent != nil && !dependent.hasInstances() {
+func (w *world) keepMembers(stop *action, dependent *rsc) {
+	if g := stop.rsc; g.isGroup() && stop.task == taskStop && !g.uber().lacksTicket() && dependent != nil && !dependent.hasInstances() {
 		for _, b := range leafActions(g, taskStop) {
 			if healthy := !anyFailed(g) || b.rsc.activeTwice() && !b.rsc.failedOn[b.node]; healthy && !b.pseudo && !b.rsc.lacksTicket() {
-				w.blockAction(b, stop.blocked, push)
+				w.blockAction(b, stop.blocked)
 			}
 		}
 	}
@@ -335,13 +333,8 @@ func (a *action) describe() string {
 		}
 		return a.key
 	}
-	switch a.task {
-	case taskRunning:
-		return a.rsc.id + " starts"
-	case taskStopped:
-		return a.rsc.id + " stops"
-	case taskPromoted, taskDemoted:
+	if a.task == taskPromoted || a.task == taskDemoted {
 		return a.rsc.id + " is " + a.task
 	}
-	return a.rsc.id + " " + a.task + "s"
+	return a.rsc.id + " " + beginning(a.task) + "s"
 }

@@ -17,7 +17,7 @@ func (w *world) withoutReaders(r *rsc) []int {
 	if !r.clone.promotable || !slices.ContainsFunc(r.dependentList(), reader) {
 		return nil
 	}
-	scores := copyScores(r.scores)
+	scores := slices.Clone(r.scores)
 	for _, c := range r.dependentList() {
 		if !reader(c) && c.influences() {
 			scores = w.merge(scores, c.dep, r, c, float64(c.score)/infinity, true)

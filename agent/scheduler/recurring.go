@@ -186,7 +186,7 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 		a.require("")
 	case r.activeTwice() && r.recovery == multiStopUnexpected && r.isRunningOn(n) && r.managed:
 		a.require("it keeps running here")
-	case r.reschedule[n][ms] && op.Name == taskMonitor:
+	case r.reschedule[recurrence{n, ms}] && op.Name == taskMonitor:
 		a.require("its parameters changed")
 	}
 	if !r.managed && (!r.isRunningOn(n) || r.partialTo == n || !everActive(r.hist.on(n)) || r.activeTwice() && r.role == rolePromoted) {
@@ -198,10 +198,7 @@ func (w *world) actMonitor(r *rsc, op *cib.Op, ms int64, n *node) {
 		w.order(w.existing(r, taskDemote, n), a, needsFirst)
 	}
 	for _, stop := range r.acting(taskStop) {
-		w.order(stop, a, 0)
-		if old != nil && r.recovery == multiStopUnexpected { // it is renewed once, not in every plan while the stop is blocked
-			w.order(stop, a, needsFirst)
-		}
+		w.order(stop, a, flagIf(old != nil && r.recovery == multiStopUnexpected, needsFirst)) // it is renewed once, not in every plan while the stop is blocked
 	}
 	w.order(w.existing(r, taskReload, n), a, forcesThen)
 }
@@ -226,7 +223,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 			}
 			continue
 		}
-		if !n.online || n.pending || n.unclean || n.shutdown || !r.managed && r.isRunningOn(n) {
+		if !n.operable() || n.shutdown || !r.managed && r.isRunningOn(n) {
 			continue
 		}
 		if r.withheldFrom.has(n) && !w.discoverable(r, n) { // like a probe, it would have masks instead of credentials
@@ -241,11 +238,7 @@ func (w *world) actStoppedMonitor(r *rsc, op *cib.Op, ms int64) {
 			a.require("it is not monitored there yet")
 		}
 		w.order(w.existing(r, taskMonitor, n), a, needsFirst|forcesThen)
-		for _, stop := range r.acting(taskStop) {
-			if stop.node == n {
-				w.order(stop, a, needsFirst|forcesThen)
-			}
-		}
+		w.order(w.existing(r, taskStop, n), a, needsFirst|forcesThen)
 	}
 }
 
@@ -284,7 +277,7 @@ func (w *world) cancelGone(r *rsc) {
 				continue
 			}
 			op := r.anyOp(k.task, k.interval)
-			if op != nil && opEnabled(op) && r.reschedule[n][k.interval] && r.next != rolePromoted {
+			if op != nil && opEnabled(op) && r.reschedule[recurrence{n, k.interval}] && r.next != rolePromoted {
 				continue // with the definition that it has now it was never asked for
 			}
 			if op != nil && opEnabled(op) && parseRole(op.Role) == rolePromoted && r.role == rolePromoted &&
@@ -330,8 +323,8 @@ func (w *world) cancel(r *rsc, n *node, task string, ms int64, why string, order
 	a.require(why)
 	a.beforeStop = w.existing(r, taskStop, n)
 	for _, t := range []string{taskStart, taskPromote, taskDemote} {
-		if next := w.existing(r, t, n); next != nil && order {
-			w.order(a, next, 0)
+		if order {
+			w.order(a, w.existing(r, t, n), 0)
 		}
 	}
 	return a

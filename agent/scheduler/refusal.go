@@ -69,7 +69,7 @@ func (w *world) awaitedRetry(r *rsc) string {
 		for _, x := range r.refused.op.Refusals() {
 			if to := w.byName[x.Node]; to.usable() && w.now.Before(w.refusalEnds(r, x)) {
 				return r.bannedWhy(to)
-			} else if to != nil && r.isVM() && (!to.online || to.unclean || to.pending) && !to.standby {
+			} else if to != nil && r.isVM() && !to.operable() && !to.standby {
 				return r.id + " migrates when " + to.name + " is back"
 			}
 		}

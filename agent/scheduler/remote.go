@@ -115,7 +115,7 @@ func (w *world) loseConnection(r *rsc, from *node) {
 // keepOffRemotes bans what cannot run on remote nodes: connections, what holds guests, and fencing devices.
 func (w *world) keepOffRemotes() {
 	for _, r := range w.all {
-		if !r.primitive() || !r.isRemote && r.guest == nil && r.agent.Class != "stonith" && !r.definesGuest() {
+		if !r.primitive() || !r.isRemote && r.guest == nil && !r.isDevice() && !r.definesGuest() {
 			continue
 		}
 		for _, n := range w.nodes {
@@ -173,6 +173,11 @@ func (w *world) followContainer(conn *rsc) {
 	}
 }
 
+// within returns the implicit order between the parts of a bundle, or between a container and its content.
+func within(r *rsc) orderSpec {
+	return orderSpec{id: "#within-" + r.id, symmetric: true, firstTask: taskStart, thenTask: taskStart}
+}
+
 // bindContainers keeps what runs inside of a container with it: on its node, started after it and stopped before it.
 // Where the container is a guest node, what is inside runs there, and is ordered as everything on guest nodes is.
 func (w *world) bindContainers() {
@@ -182,8 +187,7 @@ func (w *world) bindContainers() {
 			c, r.containerRemoved = gone, true // its history came first
 		}
 		if c != nil && (c.removed || r.removed && r.isRemote) {
-			s := orderSpec{id: "#within-" + c.id, symmetric: true, firstTask: taskStart, thenTask: taskStart}
-			w.orderPair(s, c, r, "") // what is inside stops first
+			w.orderPair(within(c), c, r, "") // what is inside stops first
 		}
 		if c == nil || r.containerRemoved || c.parent != nil && c.parent.kind == cib.KindBundle {
 			continue
@@ -199,9 +203,8 @@ func (w *world) bindContainers() {
 			}
 			continue
 		}
-		w.colocate("#within-"+c.id, infinity, "", r, c, roleUnknown, roleUnknown, true, true)
-		s := orderSpec{id: "#within-" + c.id, symmetric: true, firstTask: taskStart, thenTask: taskStart}
-		w.orderPair(s, c, r, "")
+		w.bind(within(c).id, infinity, r, c, true)
+		w.orderPair(within(c), c, r, "")
 	}
 }
 
@@ -299,14 +302,8 @@ func neverGuest(conn *rsc, k *record) bool {
 
 // guestReady tells whether what a remote node hangs on lets anything run there.
 func (w *world) guestReady(n *node) bool {
-	if n.kind != kindGuest || n.conn == nil {
-		return true
-	}
-	c := n.conn.container
-	if c == nil || !c.placed {
-		return true
-	}
-	return c.assigned != nil && n.conn.next != roleStopped
+	c := n.container()
+	return n.kind != kindGuest || c == nil || !c.placed || c.assigned != nil && n.conn.next != roleStopped
 }
 
 // orderGuestProbes lets the probes of a connection into a guest wait until the guest runs. One that migrates does all the time.
@@ -405,7 +402,7 @@ func (w *world) stateOf(n *node) connectionState {
 	switch {
 	case n.needsReset || n.unclean:
 		return connectionFailed
-	case c.failed || len(c.running) == 0 || c.current() != nil && (!c.current().online || c.current().unclean):
+	case c.failed || len(c.running) == 0 || c.current().lost():
 		if c.assigned != nil && c.next != roleStopped {
 			return connectionRecovered
 		}
@@ -508,7 +505,7 @@ func (w *world) isEarly(a *action) bool {
 // actGuestFences stands the loss of containers for the fencing of the guests in them.
 func (w *world) actGuestFences() {
 	for _, n := range w.nodes {
-		if n.kind != kindGuest || !n.needsReset || n.conn == nil || n.conn.container == nil {
+		if n.kind != kindGuest || !n.needsReset || n.container() == nil {
 			continue
 		}
 		a := w.fence(n, "reboot", n.uncleanWhy)

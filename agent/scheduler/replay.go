@@ -49,7 +49,7 @@ func (w *world) silent(n *node) bool {
 	case w.opts.fencing || n.online:
 		return false
 	case n.kind == kindGuest:
-		return n.conn != nil && n.conn.container != nil && len(n.conn.container.running) == 0
+		return n.container() != nil && len(n.conn.container.running) == 0
 	case n.maintenance: // one that was lost before its maintenance has stopped its resources
 		return n.hasJoined() && n.expectedUp && n.attrs[cib.LeftAloneAttribute] != settings.Everything
 	case n.kind == kindRemote && settings.InMembership(n.stat) && n.stat.Boot != "":
@@ -375,7 +375,7 @@ func (s *replayed) finish() {
 	left := w.leftAlone(r, n)
 	if !n.online && !n.unclean && !n.maintenance && !n.remote() && !left {
 		// What was left running stays active. So does a removed resource, because its new name may be managed.
-		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.agent.Class == "stonith" || r.isRemote {
+		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
 		if s.role >= roleStarted && r.managed {
@@ -432,7 +432,7 @@ func (r *rsc) promotable() bool {
 // leftAlone tells whether a node that is gone was told to leave r running: nobody knows that it has ended. Where nodes are fenced that
 // settles it.
 func (w *world) leftAlone(r *rsc, n *node) bool {
-	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && r.agent.Class != "stonith" && n.leftRunning(r)
+	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && !r.isDevice() && n.leftRunning(r)
 }
 
 // leftRunning reports whether the node's daemon was told not to stop r when it leaves, or was released while r was active: the maintenance

@@ -99,7 +99,7 @@ func (w *world) build(c *cib.Resource, parent *rsc, suffix string) *rsc {
 	w.all = append(w.all, r)
 	w.byRsc[id] = r
 	r.agent = w.agentOf(c)
-	r.takes = r.agent.Class == "stonith" && w.takesAccess(r.agent)
+	r.takes = r.isDevice() && w.takesAccess(r.agent)
 	w.unpackMeta(r)
 	w.unpackSettings(r)
 	r.scores = w.blankScores()
@@ -264,7 +264,7 @@ func (w *world) unpackPrimitive(r *rsc) {
 func (w *world) unpackRequires(r *rsc) {
 	def := requireQuorum
 	switch {
-	case r.agent.Class == "stonith":
+	case r.isDevice():
 	case w.opts.fencing:
 		def = requireFencing
 	case w.opts.noQuorum == quorumIgnore:
@@ -281,15 +281,15 @@ func (w *world) unpackRequires(r *rsc) {
 		switch {
 		case !w.opts.fencing:
 			r.requires = requireQuorum
-		case v == "unfencing" && r.agent.Class != "stonith":
+		case v == "unfencing" && !r.isDevice():
 			r.requires = requireUnfencing
-		case r.agent.Class != "stonith":
+		case !r.isDevice():
 			r.requires = requireFencing
 		}
 	default:
 		w.problemf("resource %s: invalid requires=%q; using the default", r.id, v)
 	}
-	if r.meta["requires"] == "" && w.opts.fencing && w.unfencing && r.agent.Class != "stonith" {
+	if r.meta["requires"] == "" && w.opts.fencing && w.unfencing && !r.isDevice() {
 		r.requires = requireUnfencing
 	}
 }
@@ -301,15 +301,11 @@ func (w *world) operations(r *rsc) []*cib.Op {
 	seen := map[key]bool{}
 	take := func(list *cib.Operations) {
 		if list.IDRef != "" {
-			if to := w.index.Operations[list.IDRef]; to != nil {
-				list = to
-			}
+			list = cmp.Or(w.index.Operations[list.IDRef], list)
 		}
 		for _, op := range list.Ops {
 			if op.IDRef != "" {
-				if to := w.index.Ops[op.IDRef]; to != nil {
-					op = to
-				}
+				op = cmp.Or(w.index.Ops[op.IDRef], op)
 			}
 			k := key{op.Name, op.Role}
 			if !seen[k] {

@@ -50,5 +50,3 @@ func (r *rsc) excludeFor(n *node, why string) {
 	r.exclude(n)
 	r.leaves(func(l *rsc) { l.banWhy(n, why) })
 }
-
-func copyScores(s []int) []int { return append([]int(nil), s...) }

@@ -2,7 +2,8 @@ package scheduler
 
 import (
 	"cmp"
-	"sort"
+	"slices"
+	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
@@ -25,7 +26,6 @@ func (w *world) unpackColocation(c *cib.Colocation) {
 		return
 	}
 	deps, pris := w.lookup(c.Resource, c.ID), w.lookup(c.With, c.ID)
-	infl, explicit := w.influence(c)
 	if len(deps) > 1 && len(pris) > 1 {
 		w.problem("constraint " + c.ID + ": only one side of a colocation may be a tag or template; it is ignored")
 		return
@@ -33,30 +33,23 @@ func (w *world) unpackColocation(c *cib.Colocation) {
 	// A tag stands for each of its resources.
 	for _, d := range deps {
 		for _, p := range pris {
-			w.colocate(c.ID, score, c.NodeAttribute, d, p, parseRole(c.Role), parseRole(c.WithRole), infl, explicit)
+			w.colocate(c, score, d, p, parseRole(c.Role), parseRole(c.WithRole))
 		}
 	}
 }
 
-func (w *world) influence(c *cib.Colocation) (value, explicit bool) {
-	value, err := cib.ParseBool(c.Influence)
-	return value, err == nil
+// bind adds an implicit colocation.
+func (w *world) bind(id string, score int, dep, pri *rsc, influence bool) {
+	w.colocate(&cib.Colocation{ID: id, Influence: strconv.FormatBool(influence)}, score, dep, pri, roleUnknown, roleUnknown)
 }
 
-// colocate adds one pair.
-func (w *world) colocate(id string, score int, attr string, dep, pri *rsc, depRole, priRole role, infl, explicit bool) {
+// colocate adds one pair of a constraint.
+func (w *world) colocate(c *cib.Colocation, score int, dep, pri *rsc, depRole, priRole role) {
 	if dep == pri || score == 0 || depRole == rolePromoted && !dep.hasInstances() && dep.inClone() == nil { // it is never promoted
 		return
 	}
-	depRole, priRole = dep.roleMeant(depRole), pri.roleMeant(priRole)
-	if attr == "" {
-		attr = "#uname"
-	}
-	if !explicit {
-		infl = dep.critical
-	}
-	k := &colocation{id: id, dep: dep, pri: pri, depRole: depRole, priRole: priRole,
-		score: score, attr: attr, influence: infl}
+	k := &colocation{id: c.ID, dep: dep, pri: pri, depRole: dep.roleMeant(depRole), priRole: pri.roleMeant(priRole), score: score,
+		attr: cmp.Or(c.NodeAttribute, "#uname"), influence: settings.True(c.Influence, dep.critical)}
 	w.colocations = append(w.colocations, k)
 	dep.with = append(dep.with, k)
 	pri.dependents = append(pri.dependents, k)
@@ -74,20 +67,18 @@ func (r *rsc) roleMeant(ro role) role {
 // sortColocations puts the constraints of each resource into the order in which they are honoured: important ones first.
 func (w *world) sortColocations() {
 	for _, r := range w.all {
-		sort.SliceStable(r.with, func(i, j int) bool { return colocationBefore(r.with[i], r.with[j], r.with[i].pri, r.with[j].pri) })
-		sort.SliceStable(r.dependents, func(i, j int) bool {
-			return colocationBefore(r.dependents[i], r.dependents[j], r.dependents[i].dep, r.dependents[j].dep)
-		})
+		slices.SortStableFunc(r.with, byPrimary)
+		slices.SortStableFunc(r.dependents, byDependent)
 	}
 }
 
-// colocationBefore orders by the other resource: higher priority first; then clones before others, promotable ones
+func byPrimary(a, b *colocation) int   { return compareColocations(a, b, a.pri, b.pri) }
+func byDependent(a, b *colocation) int { return compareColocations(a, b, a.dep, b.dep) }
+
+// compareColocations orders by the other resource: higher priority first; then clones before others, promotable ones
 // first of all; then by ID. Of two with the same resource, what draws comes before what repels.
-func colocationBefore(a, b *colocation, x, y *rsc) bool {
-	if x == y {
-		return a.score > b.score
-	}
-	return cmp.Or(y.priority-x.priority, cloneRank(y)-cloneRank(x), cmp.Compare(x.id, y.id)) < 0
+func compareColocations(a, b *colocation, x, y *rsc) int {
+	return cmp.Or(y.priority-x.priority, cloneRank(y)-cloneRank(x), cmp.Compare(x.id, y.id), b.score-a.score)
 }
 
 func cloneRank(r *rsc) int {
@@ -124,18 +115,17 @@ func (w *world) members(sets []cib.ResourceSet, where string) []setMembers {
 }
 
 func (w *world) colocateSets(c *cib.Colocation, score int) {
-	infl, explicit := w.influence(c)
 	sets := w.members(c.Sets, c.ID)
 	for i := range sets {
-		w.colocateWithin(c, &sets[i], score, infl, explicit)
+		w.colocateWithin(c, &sets[i], score)
 	}
 	for i := 0; i+1 < len(sets); i++ {
 		// Each set is placed with the one after it.
-		w.colocateBetween(c, &sets[i], &sets[i+1], score, infl, explicit)
+		w.colocateBetween(c, &sets[i], &sets[i+1], score)
 	}
 }
 
-func (w *world) colocateWithin(c *cib.Colocation, s *setMembers, score int, infl, explicit bool) {
+func (w *world) colocateWithin(c *cib.Colocation, s *setMembers, score int) {
 	local := score
 	if s.conf.Score != "" {
 		if n, err := cib.ParseScore(s.conf.Score); err == nil {
@@ -145,28 +135,21 @@ func (w *world) colocateWithin(c *cib.Colocation, s *setMembers, score int, infl
 	if local == 0 || !s.sequential {
 		return
 	}
-	group := s.conf.Ordering != "" && s.conf.Ordering != "group"
-	if group {
-		for i := 1; i < len(s.rscs); i++ {
-			w.colocate(c.ID, local, c.NodeAttribute, s.rscs[i-1], s.rscs[i], s.role, s.role, infl, explicit)
-		}
-		return
-	}
-	if local < 0 {
-		// Apart from each other: every pair counts.
-		for i := range s.rscs {
-			for j := 0; j < i; j++ {
-				w.colocate(c.ID, local, c.NodeAttribute, s.rscs[i], s.rscs[j], s.role, s.role, infl, explicit)
+	for i := 1; i < len(s.rscs); i++ {
+		switch r, earlier := s.rscs[i], s.rscs[:i]; {
+		case s.conf.Ordering != "" && s.conf.Ordering != "group":
+			w.colocate(c, local, earlier[i-1], r, s.role, s.role)
+		case local > 0:
+			w.colocate(c, local, r, earlier[i-1], s.role, s.role)
+		default: // apart from each other: every pair counts
+			for _, other := range earlier {
+				w.colocate(c, local, r, other, s.role, s.role)
 			}
 		}
-		return
-	}
-	for i := 1; i < len(s.rscs); i++ {
-		w.colocate(c.ID, local, c.NodeAttribute, s.rscs[i], s.rscs[i-1], s.role, s.role, infl, explicit)
 	}
 }
 
-func (w *world) colocateBetween(c *cib.Colocation, dep, pri *setMembers, score int, infl, explicit bool) {
+func (w *world) colocateBetween(c *cib.Colocation, dep, pri *setMembers, score int) {
 	if len(dep.rscs) == 0 || len(pri.rscs) == 0 {
 		return
 	}
@@ -179,7 +162,7 @@ func (w *world) colocateBetween(c *cib.Colocation, dep, pri *setMembers, score i
 	}
 	for _, d := range deps {
 		for _, p := range pris {
-			w.colocate(c.ID, score, c.NodeAttribute, d, p, dep.role, pri.role, infl, explicit)
+			w.colocate(c, score, d, p, dep.role, pri.role)
 		}
 	}
 }

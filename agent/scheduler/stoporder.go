@@ -52,7 +52,7 @@ func (b *stopSteps) addResource(r *rsc) {
 			}
 		}
 	}
-	if r.kind != cib.KindGroup || !r.ordered {
+	if !r.isGroup() || !r.ordered {
 		return
 	}
 	for i := 1; i < len(r.kids); i++ {

@@ -95,7 +95,7 @@ func (w *world) actUnfencing() {
 		return
 	}
 	for _, n := range w.nodes {
-		if n.kind != kindMember || !n.online || n.unclean || n.pending {
+		if n.kind != kindMember || !n.operable() {
 			continue
 		}
 		changed := w.changedDevice(n)
@@ -118,7 +118,7 @@ func (w *world) changedDevice(n *node) *rsc {
 
 // unfences tells whether it is a device that gives nodes access.
 func (r *rsc) unfences() bool {
-	return r.primitive() && r.agent.Class == "stonith" && (r.meta["provides"] == "unfencing" || r.takes)
+	return r.primitive() && r.isDevice() && (r.meta["provides"] == "unfencing" || r.takes)
 }
 
 // unfenceNode gives a node access before what needs it; again, if a device has changed: then what runs there is restarted.
@@ -158,10 +158,8 @@ func (w *world) unfenceNode(n *node, changed *rsc) {
 			continue
 		}
 		w.order(on, a, needsFirst|forcesThen)
-		for _, stop := range r.acting(taskStop) {
-			if stop.node == n && !r.unfences() {
-				w.order(stop, on, 0)
-			}
+		if !r.unfences() {
+			w.order(w.existing(r, taskStop, n), on, 0)
 		}
 	}
 }

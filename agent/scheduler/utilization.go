@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sort"
-
-	"paceline/agent/cib"
 )
 
 // consume takes what r needs from the capacity of its node.
@@ -77,7 +75,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 			continue
 		}
 		own = append(own, n)
-		crowds := r.parent != nil && r.parent.kind == cib.KindGroup && !r.isRunningOn(n) &&
+		crowds := r.parent.isGroup() && !r.isRunningOn(n) &&
 			r.parent.anyLeaf(func(l *rsc) bool { return w.crowding[[2]string{l.base, n.name}] }) && !fitsBeside(n, all, n.running)
 		if (fitsOn(n, all) && !crowds || w.pinned[r.id] != "" && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
@@ -145,7 +143,7 @@ func (w *world) sortForPlacement(list []*rsc) {
 				if w.pinned[l.id] != "" {
 					hold = infinity + 1 // ahead of what only an unmanaged dependent holds
 				}
-				if r.kind == cib.KindGroup && scores[n.idx] <= banned && n.usable() {
+				if r.isGroup() && scores[n.idx] <= banned && n.usable() {
 					hold = max(hold, r.kids[0].at(n)) // a later member is banned there
 				}
 			}
@@ -180,9 +178,9 @@ func (w *world) placePrerequisites(r *rsc) {
 
 // combinedScores are the scores of r with those of all that is placed in relation to it.
 func (w *world) combinedScores(r *rsc) []int {
-	s := copyScores(r.scores)
+	s := slices.Clone(r.scores)
 	if len(r.kids) > 0 && r.clone == nil && r.bundle == nil { // a group: its members belong together
-		s = copyScores(r.kids[0].scores)
+		s = slices.Clone(r.kids[0].scores)
 		for _, kid := range r.kids[1:] {
 			for i, score := range kid.scores {
 				switch {
@@ -208,7 +206,7 @@ func (w *world) mergePrimaries(scores []int, r, target *rsc, factor float64) []i
 		}
 		f := factor * float64(c.score) / infinity
 		src := c.pri
-		if src.kind == cib.KindGroup && src.placed {
+		if src.isGroup() && src.placed {
 			src = firstLeaf(src) // it has gathered what the members prefer
 		}
 		work := w.mergeScores(scores, src, c, f, false)

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"paceline/agent/cib"
 )
 
@@ -22,9 +23,7 @@ func (w *world) valuesInto(out map[string]string, sets []cib.NVSet, at scope) {
 	for i := range sets {
 		s := &sets[i]
 		if s.IDRef != "" {
-			if to := w.index.Sets[s.IDRef]; to != nil {
-				s = to
-			}
+			s = cmp.Or(w.index.Sets[s.IDRef], s)
 		}
 		if s.Rule != nil && !w.satisfied(s.Rule, at) {
 			continue

@@ -38,7 +38,7 @@ func (w *world) facts() verify.State {
 	s := verify.State{Instances: make([]verify.Instance, 0, len(w.all)), Nodes: map[string]verify.Node{}}
 	for _, n := range w.nodes {
 		f := verify.Node{Maintenance: n.maintenance, Lost: w.needsFencing(n)}
-		if n.conn != nil && n.conn.container != nil {
+		if n.container() != nil {
 			f.Container = n.conn.container.id
 		}
 		if n.conn != nil && !n.online && !f.Lost {
@@ -51,7 +51,7 @@ func (w *world) facts() verify.State {
 		if !r.primitive() {
 			continue
 		}
-		in := verify.Instance{Name: r.id, Promoted: r.mayBePromoted(), Unmanaged: !r.managed, Harmless: r.agent.Class == "stonith"}
+		in := verify.Instance{Name: r.id, Promoted: r.mayBePromoted(), Unmanaged: !r.managed, Harmless: r.isDevice()}
 		if c := r.inClone(); c != nil {
 			in.Clone, in.PromotedMax = r.base, c.clone.promotedMax
 			if !c.clone.unique {

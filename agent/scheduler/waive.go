@@ -118,7 +118,7 @@ func booting(n *node) bool {
 	if n.kind == kindRemote && n.conn != nil && n.stat != nil {
 		return n.stat.Fenced != "" && n.stat.InCCM != "true" && len(n.stat.Resources) == 0
 	}
-	if n.kind != kindGuest || n.conn == nil || n.conn.container == nil || len(n.conn.container.running) != 1 {
+	if n.kind != kindGuest || n.container() == nil || len(n.conn.container.running) != 1 {
 		return false
 	}
 	if s := n.stat; s != nil && (s.InCCM == "true" || len(s.Resources) > 0) {

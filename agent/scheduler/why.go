@@ -194,7 +194,7 @@ func (w *world) whyOrder(r *rsc) []Why {
 
 // whyGroup is which member before it in its group is not going to be active.
 func (w *world) whyGroup(r *rsc) []Why {
-	if g := r.parent; g != nil && g.kind == cib.KindGroup {
+	if g := r.parent; g.isGroup() {
 		for _, k := range g.kids {
 			if k == r {
 				break
