@@ -153,6 +153,7 @@ func (w *world) orderNames(first, then *rsc, n *node) {
 		}
 	}
 	w.order(stop, last, asStarted|forcesFirst)
+	w.order(last, stop, needsFirst|hidden) // both names stop, or neither does
 }
 
 func (e *edge) isAsStarted() bool { return e.flags&asStarted != 0 }
