@@ -137,7 +137,7 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 	}
 	for i := 0; i < len(list); i++ {
 		x := list[i]
-		if len(x.running) != 1 || x.failed || x.removed || x.target == roleStopped {
+		if x.failed || (x.managed || x == r) && (len(x.running) != 1 || x.removed || x.target == roleStopped) { // what is unmanaged stays anyway
 			return nil
 		}
 		for p := x; p != nil; p = p.parent {
