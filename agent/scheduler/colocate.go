@@ -257,12 +257,20 @@ func (w *world) applyGroupPrimary(r, g *rsc, c *colocation) {
 
 // heedDependents lets what will be placed with r have its say about where r goes.
 func (w *world) heedDependents(r *rsc, must bool) {
+	own := r.scores
 	for _, c := range r.dependentList() {
 		if c.mandatory() != must || !c.influences() || w.pinned[r.id] != "" {
 			continue
 		}
 		// An instance is not driven away by a dependent that cannot go along: the dependent alone stays behind.
 		r.scores = w.merge(r.scores, c.dep, r, c, float64(c.score)/infinity, must && r.uber().hasInstances())
+	}
+	if c := r.inClone(); c != nil && c.clone.nodeMax > 1 && r.current() != nil && len(c.dependents) > 0 {
+		for _, l := range r.likes() { // one instance on a node is enough for them, so they attract no second one
+			if n := l.assigned; n != nil && n != r.current() {
+				r.scores[n.idx] = min(r.scores[n.idx], own[n.idx])
+			}
+		}
 	}
 }
 
