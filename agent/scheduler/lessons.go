@@ -86,7 +86,8 @@ func (w *world) learnFromBlocks() {
 }
 
 // movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone. If it fits on its node, it is enough
-// that the target is fuller, the move restarts others, or it only balances pinned resources, which the next plan may pin differently.
+// that the target is fuller, the move restarts others or leaves a dependent without a node, or it only
+// balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
 	n := r.current()
 	if !w.voluntary(r) || r.assigned == n || r.at(r.assigned) > r.at(n) {
@@ -96,7 +97,11 @@ func (w *world) movesInVain(r *rsc) bool {
 	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && a.rsc.promotable() }) {
 		return true // their promotion scores end with them, and the next plan would distribute the load differently
 	}
-	return w.opts.placement != "default" && fitsOn(n, r.util) && (!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
+	strands := func(c *colocation) bool {
+		return c.score >= infinity && c.dep.uber().anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) && l.assigned == nil && l.target != roleStopped })
+	}
+	return w.opts.placement != "default" && fitsOn(n, r.util) && (slices.ContainsFunc(r.dependentList(), strands) ||
+		!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
 		len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(stops) > 0))
 }
 
