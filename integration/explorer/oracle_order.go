@@ -80,7 +80,14 @@ func (c *check) checkStopOrder(o ordering) {
 	leftRunning := func(m *machine) bool { // the cluster cannot know that an operator has stopped it since
 		return c.service.byHand && c.leaf.clone != nil && m.executor == nil && history.On(c.then.NodeState(m.name), c.leaf.ID).MayBeActive()
 	}
-	if slices.ContainsFunc(c.w.running(c.service), remains) || slices.ContainsFunc(c.w.members, leftRunning) || slices.ContainsFunc(c.w.ghosts, unnoticed) || slices.ContainsFunc(c.old.under[o.then], c.exempt) {
+	justCrashed := func(m *machine) bool { // no monitor has found that yet
+		return slices.ContainsFunc(m.instances, func(y *instance) bool {
+			f := history.On(c.then.NodeState(m.name), y.resource)
+			return y.service == c.service && y.crashed && remains(y) && f.MayBeActive() && f.State != history.Failed
+		})
+	}
+	if slices.ContainsFunc(c.w.running(c.service), remains) || slices.ContainsFunc(c.w.machines, justCrashed) ||
+		slices.ContainsFunc(c.w.members, leftRunning) || slices.ContainsFunc(c.w.ghosts, unnoticed) || slices.ContainsFunc(c.old.under[o.then], c.exempt) {
 		return
 	}
 	for _, k := range c.old.under[o.then] {
