@@ -117,6 +117,12 @@ func (w *world) groupColocations() {
 	}
 }
 
+func (w *world) placePrimaries(r *rsc) {
+	for _, c := range r.withList() {
+		w.place(c.pri, nil)
+	}
+}
+
 // followPrimaries places what r is to be placed with, and applies where that is to the scores of r: what must be, or
 // what should be.
 func (w *world) followPrimaries(r *rsc, must bool) {

@@ -167,6 +167,7 @@ func (w *world) keepAway(r, other *rsc) {
 func (w *world) avoidUnready(r *rsc) {
 	for key, why := range w.unready {
 		if n := w.byName[key[1]]; key[0] == r.base && !r.isRunningOn(n) {
+			w.placePrimaries(r) // the ban ends when it starts, so they must not follow it
 			r.excludeFor(n, why)
 		}
 	}

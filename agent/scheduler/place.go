@@ -62,9 +62,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 	for _, must := range []bool{true, false} {
 		w.followPrimaries(r, must)
 		if must && w.opts.placement != "default" && len(r.util) > 0 {
-			for _, c := range r.withList() { // what capacity they leave decides whether a dependent may ban a node
-				w.place(c.pri, nil)
-			}
+			w.placePrimaries(r) // what capacity they leave decides whether a dependent may ban a node
 		}
 		r.mayStay = r.mayStay || must && r.current() != nil && r.at(r.current()) >= 0
 		w.heedDependents(r, must)
