@@ -305,7 +305,7 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	for _, k := range src.dependentList() {
-		if !k.influences() || k.dep == target {
+		if !k.influences() || !k.influence && target.active(false) || k.dep == target {
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are
