@@ -378,7 +378,7 @@ func (s *replayed) finish() {
 		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
-		if s.role >= roleStarted && r.managed {
+		if s.role >= roleStarted && r.managed && (!n.hasJoined() || !w.isHeldByMaintenance(r)) {
 			w.mark(n, r.id+" may still be active there")
 		}
 	}
@@ -412,6 +412,14 @@ func (s *replayed) finish() {
 	if s.fail != failNothing && s.fail != failIgnore {
 		w.applyFailure(r, n, s.fail, s.failure)
 	}
+}
+
+// isHeldByMaintenance reports whether a node in maintenance makes r unmanaged, even if its history has yet to be replayed.
+func (w *world) isHeldByMaintenance(r *rsc) bool {
+	return !r.exchangeable() && slices.ContainsFunc(w.nodes, func(n *node) bool {
+		f := instance.On(n.stat, r.id)
+		return n.maintenance && !n.unclean && (f.MayBeActive() && !f.MigratedAway() || instance.Held(f.Last) != instance.Unknown)
+	})
 }
 
 func (s *replayed) stoppedHere() {

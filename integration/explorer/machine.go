@@ -30,6 +30,7 @@ type machine struct {
 	fenceAsked bool        // an operator has asked for its fencing
 	upgraded   bool        // a package was upgraded while it was in standby
 	fenceable  bool        // it has given the cluster a reason to fence it in this boot
+	leftHeld   bool        // it had a holder when it was last released
 
 	executor   *executor.Executor // nil while no daemon runs
 	daemons    int                // how many have started

@@ -18,11 +18,8 @@ import (
 func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 	layout, actions := w.layout(c), plan.Graph.Actions
 	for _, a := range actions {
-		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && !m.member && (w.isCutOff(m) || m.boots > 1 && time.Since(m.bootedAt) < remoteBootGrace) {
-			m.fenceable = true // a fencing is not withdrawn when a member returns, or because its device is slow
-		}
-		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && layout.ticketFences && w.ticketLost {
-			m.fenceable = true // nor when the resources of the ticket are deleted
+		if m := w.findMachine(a.Node); a.Kind == transition.KindFence && m != nil && w.justifiesFencing(c, m) {
+			m.fenceable = true // a fencing is not withdrawn when its reason ends
 		}
 		w.checkMonitorOrder(c, plan.Graph, a)
 		l := layout.leaves[cib.BaseID(a.Resource)]
@@ -46,6 +43,16 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 			w.violate(RuleLoop, c, "%s", problem)
 		}
 	}
+}
+
+// justifiesFencing reports whether a plan for a state may fence a healthy machine.
+func (w *world) justifiesFencing(c *cib.CIB, m *machine) bool {
+	if m.leftHeld && coordinator.StoppedGracefully(c.NodeState(m.name)) {
+		if k := m.holder(c); k == nil || k.fenceable || !k.powered {
+			return true // the maintenance has ended before it returned: docs/how-to/maintenance.md
+		}
+	}
+	return w.layout(c).ticketFences && w.ticketLost || !m.member && (w.isCutOff(m) || m.boots > 1 && time.Since(m.bootedAt) < remoteBootGrace)
 }
 
 // hasOrderCycle reports whether a primitive has to start after itself, which a plan is right to report. A new member of a group can cause that.

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/membership"
-	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server"
 )
 
@@ -123,17 +124,17 @@ func (w *world) commitNow(change cib.Change, why string) (err error) {
 	return err
 }
 
-// hasHeldRemovedCopy reports whether the records have a deleted clone active both on m and on a node in maintenance. The cluster
-// does not stop it on either, so it cannot know that the service has ended under a new name: docs/reference/operations.md.
-func (m *machine) hasHeldRemovedCopy() bool {
-	c := m.w.state()
-	copies := scheduler.Plan(c, time.Now()).Unstopped()
-	return slices.ContainsFunc(copies, func(here scheduler.RemovedCopy) bool {
-		return here.Node == m.name && slices.ContainsFunc(copies, func(there scheduler.RemovedCopy) bool {
-			other := m.w.findMachine(there.Node)
-			return there.Resource == here.Resource && other != nil && m.w.inMaintenance(c, other)
-		})
-	})
+// holder returns a node whose maintenance keeps the cluster from stopping what the records have on m, or nil.
+func (m *machine) holder(c *cib.CIB) *machine {
+	for _, name := range outcome.StillActive(c.NodeState(m.name)) {
+		for _, k := range m.w.machines {
+			f := history.On(c.NodeState(k.name), name)
+			if k != m && m.w.isMaintained(c, k) && (f.MayBeActive() || history.Held(f.Last) != history.Unknown) {
+				return k
+			}
+		}
+	}
+	return nil
 }
 
 // leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot.
@@ -156,7 +157,8 @@ func (m *machine) leave(s Step) error {
 		default:
 			w.logf("%s was released", m.name)
 			w.noteCause()
-			m.fenceable = m.fenceable || len(m.instances) > 0 || m.hasHeldRemovedCopy() // once they are managed again: docs/how-to/maintenance.md
+			m.fenceable = m.fenceable || len(m.instances) > 0 // once they are managed again: docs/how-to/maintenance.md
+			m.leftHeld = m.holder(w.state()) != nil
 			for _, x := range present {
 				x.leftBehind = true
 			}
