@@ -119,7 +119,8 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		}
 		needed.leaves(func(l *rsc) {
 			primary := l.role == rolePromoted && r.refused != nil && l.current().usable() && !l.failed && needed.isPromotedAway(n)
-			if primary || l.isRunningOn(n) && (len(l.running) == 1 || !l.migratable) { // not one in the middle of a migration
+			dispensable := l.failed && needed.isPromotedAway(n)                                        // if an order does need this replica, the wait proves to be in vain
+			if primary || l.isRunningOn(n) && !dispensable && (len(l.running) == 1 || !l.migratable) { // not one in the middle of a migration
 				if here = true; !slices.Contains(list, l) {
 					list = append(list, l)
 				}
