@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -28,6 +29,7 @@ var (
 	shrinks = flag.Int("shrink", 1, "how many scenarios to shrink for each violated rule")
 	having  = flag.String("having", "", "skip the seeds whose scenario has too few of these texts, which are separated by commas")
 	least   = flag.Int("least", 1, "how many of the texts of -having a scenario needs")
+	dense   = flag.Bool("dense", false, "draw the rare features more often")
 	vary    = flag.String("vary", "", "play neighbors of the scenario files that match this pattern, instead of new scenarios")
 	saveTo  = flag.String("save", "", "directory for the scenario, trace and plan input of each reported violation")
 	play    = flag.String("play", "", "a scenario file or a seed for TestPlay")
@@ -39,7 +41,19 @@ func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1) // a run has one active goroutine at a time, and handing it to another thread is slow
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(200 << 20)
+	if flag.Parse(); *dense {
+		raiseShares()
+	}
 	os.Exit(m.Run())
+}
+
+// raiseShares makes rare features meet more often: a share of 10 % becomes 28 %. Those that mostly cost time keep theirs.
+func raiseShares() {
+	for f, share := range features {
+		if !slices.Contains([]feature{"neutral", "pace", "bundle", "explain", "notify"}, f) {
+			features[f] = math.Pow(share, .55)
+		}
+	}
 }
 
 func options(detail Detail) Options {
