@@ -159,6 +159,9 @@ func (w *world) actForget(r *rsc) {
 		w.clearFailures(r, n)
 	}
 	for _, n := range r.otherAgent {
+		if source := r.migrationSource(n); source != nil && !r.isRunningOn(n) && !needsAny(r, taskStop, source) {
+			continue // until the source stops, the next probe would use the former agent again
+		}
 		if (r.next == roleStopped || !r.managed) && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil {
 			continue // it stops first, or stays known as running or held while it is unmanaged
 		}
@@ -169,6 +172,16 @@ func (w *world) actForget(r *rsc) {
 	}
 }
 
+// migrationSource returns the node whose last operation on r is a migration to a target; nil if there is none.
+func (r *rsc) migrationSource(target *node) *node {
+	for _, n := range r.hist.nodes {
+		if op := r.defining(n); op != nil && op.Operation == taskMigrateTo && op.MigrateTarget == target.name && len(op.Refusals()) == 0 {
+			return n
+		}
+	}
+	return nil
+}
+
 // knownOn tells whether there is history of this very instance on a node.
 func (r *rsc) knownOn(n *node) bool { return len(r.hist.on(n)) > 0 }
 
@@ -177,7 +190,7 @@ func (w *world) forget(r *rsc, n *node, why string) {
 	a := w.action(r, taskDelete, n, 0)
 	a.require(why)
 	for _, stop := range r.acting(taskStop) {
-		w.order(stop, a, flagIf(stop.node == n, needsFirst))
+		w.order(stop, a, flagIf(stop.node == n || !r.removed && stop.node == r.migrationSource(n), needsFirst))
 	}
 	w.orderAfter(a, r.acting(taskStart), 0)
 	if c := r.inClone(); c != nil && r.filler {
