@@ -77,6 +77,9 @@ func (n member) Fence(ctx context.Context, req api.FenceRequest) (api.FenceReply
 // coordinatorPoll lets the survivor of two repeat a request before it powers its peer on.
 const coordinatorPoll = 20 * time.Millisecond
 
+// resultPoll lets a former coordinator find the result that its successor has committed.
+const resultPoll = 200 * time.Millisecond
+
 // loginMax bounds the test of a login. Usable BMCs respond within a few seconds.
 const loginMax = 8 * time.Second
 
@@ -130,8 +133,9 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 		}
 		select {
 		case <-kick:
+		case <-time.After(resultPoll):
 		case <-ctx.Done():
-			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or was dropped by a restart of the daemon", action, limit).
+			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or was dropped by a restart of the daemon or a change of coordinator", action, limit).
 				WithHint("check `paceline status`: a cluster that has lost quorum cannot record the result, even if the device has acted")
 		}
 	}

@@ -164,6 +164,24 @@ func TestTheTakeoverAdoptsTheCoordinatorsFencing(t *testing.T) {
 	})
 }
 
+// The request waits on a node that is no longer the coordinator, and learns the result from the log alone.
+func TestAFenceRequestOutlivesItsCoordinator(t *testing.T) {
+	tell(t, 4, 1, func(w *whole) {
+		time.Sleep(5 * time.Second)
+		w.expectFencing()
+		w.staysOff()
+		w.setDeviceTime(4 * time.Second)
+		leader := w.leaderAndOthers()[0]
+		victim := w.nodes[slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return !n.daemon().current().Voter() })]
+		w.kill(victim)
+		time.AfterFunc(time.Second, func() { leader.daemon().current().handOver(w.t.Context()) })
+		began := time.Now()
+		if w.fenceFrom(leader, victim); time.Since(began) > 20*time.Second {
+			w.violate("the result took %v", time.Since(began))
+		}
+	})
+}
+
 func cancelledAfter(w *whole, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	w.t.Cleanup(cancel)
