@@ -27,8 +27,10 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 	if v, ok := m["remote-allow-migrate"]; ok {
 		meta = append(meta, "allow-migrate", v)
 	}
-	if v, ok := m["is-managed"]; ok {
-		meta = append(meta, "is-managed", v)
+	for _, name := range []string{"is-managed", "allow-unhealthy-nodes"} {
+		if v, ok := m[name]; ok {
+			meta = append(meta, name, v)
+		}
 	}
 	conf.Meta = setOf(n.name+"-meta", meta...)
 	conf.Operations.Ops = []*cib.Op{
