@@ -104,6 +104,6 @@ func (f *Finder) probePorts(ctx context.Context, addrs []string) {
 	f.silent = text
 	f.mu.Unlock()
 	if changed && text != "" {
-		f.log.Warn("no other node is reachable", "cause", text)
+		f.log.Warn("cannot reach a known node", "cause", text)
 	}
 }
