@@ -232,7 +232,7 @@ func (n member) Apply(ctx context.Context, cmd server.Command) (server.Applied, 
 	case errors.As(err, &conflict):
 		return server.Applied{}, api.Errorf(api.CodeConflict, "", "%v", conflict).WithHint("review the changes with `paceline configure commit-history`, then try again")
 	case errors.Is(err, store.ErrNotLeader):
-		return server.Applied{}, api.Errorf(api.CodeNoCoordinator, "commit", "%v", err)
+		return server.Applied{}, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
 	case err != nil:
 		return server.Applied{}, err
 	}

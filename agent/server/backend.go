@@ -55,7 +55,8 @@ type Cluster struct {
 	Sites       Sites
 	SiteAudit   SiteAudit
 
-	local State // this node's own copy; set by the server, which replaces State with currentState
+	local     State // this node's own copy; set by the server, which replaces State with currentState
+	committed bool  // the request may have committed a change
 }
 
 // State is the replicated state.

@@ -17,12 +17,13 @@ import (
 )
 
 // atCoordinator answers a request here if this node is the coordinator, and forwards it otherwise. A coordinator that
-// changes in between is looked for again, until RouteWait has passed.
+// changes in between is looked for again, until RouteWait has passed, unless the request has committed something.
 func (s *handler) atCoordinator(ctx context.Context, e endpoint, q *request) error {
 	search, cancel := context.WithTimeout(ctx, api.RouteWait)
 	defer cancel()
 	var last error
 	for {
+		var again bool
 		route, err := s.route(search, q.who)
 		switch {
 		case err != nil && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded):
@@ -34,12 +35,17 @@ func (s *handler) atCoordinator(ctx context.Context, e endpoint, q *request) err
 			}
 			return e
 		case route.Local:
-			return s.reply(ctx, e, q)
+			err = s.reply(ctx, e, q)
+			if err != nil && s.committed {
+				q.w.Header().Set(headerCommitted, "true")
+			}
+			again = lacksCoordinator(err) && !s.committed && q.who.forwarded == "" && q.Method != http.MethodGet && search.Err() == nil
 		case q.who.forwarded != "":
 			// Never forward twice: the sender looks again.
 			return api.Errorf(api.CodeNoCoordinator, "", "%s is not the current coordinator; it reports the coordinator as %s", s.node(ctx), route.Coordinator)
+		default:
+			again, err = s.forward(ctx, search, route, q)
 		}
-		again, err := s.forward(ctx, search, route, q)
 		if !again {
 			return err
 		}
@@ -76,6 +82,10 @@ func (s *handler) route(ctx context.Context, who identity) (Route, error) {
 	return s.Peers.Route(ctx)
 }
 
+func lacksCoordinator(err error) bool {
+	return err != nil && api.AsError(err, "", "").Code == api.CodeNoCoordinator
+}
+
 func noCoordinator(last error) error {
 	e := api.Errorf(api.CodeNoCoordinator, "", "no coordinator was found within %v", api.RouteWait)
 	if last != nil {
@@ -105,7 +115,7 @@ func (s *handler) forward(ctx, search context.Context, route Route, q *request) 
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusServiceUnavailable {
 		e := api.ReadError(resp.StatusCode, resp.Body)
-		return e.Code == api.CodeNoCoordinator && search.Err() == nil, e
+		return lacksCoordinator(e) && resp.Header.Get(headerCommitted) == "" && search.Err() == nil, e
 	}
 	q.relay(route.Coordinator, resp)
 	return false, nil

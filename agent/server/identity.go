@@ -47,6 +47,7 @@ const (
 	headerUser      = "Paceline-User"
 	headerForwarded = "Paceline-Forwarded"
 	headerCaller    = "Paceline-Caller"
+	headerCommitted = "Paceline-Committed" // in a response: the request must not be repeated
 )
 
 // ListenUnix makes the socket of a daemon: mode 0660, of the group that may use it, replacing one that a dead daemon left.

@@ -70,7 +70,7 @@ func (s *handler) restart(ctx context.Context, q *request) (any, error) {
 			e.message += ": " + step.name
 			e.wait, e.step, e.awaited = wait, true, status.Primitives(t.Top())
 			reply, err := s.commit(ctx, q, e)
-			if err != nil && len(again) == 0 && api.AsError(err, "", "").Code != api.CodeNoCoordinator {
+			if err != nil && len(again) == 0 && !lacksCoordinator(err) {
 				return nil, err // nothing was changed
 			}
 			again = append(again, step.undo...) // also after an error, which may have come after the commit

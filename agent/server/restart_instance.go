@@ -83,7 +83,7 @@ func (s *handler) restartInstance(ctx context.Context, q *request, r api.Resourc
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*wait+api.RequestMax)
 	defer cancel()
 	down, stopErr := commit(ctx, "stop on", status.Primitives(clone), step.apply)
-	if stopErr != nil && api.AsError(stopErr, "", "").Code != api.CodeNoCoordinator {
+	if stopErr != nil && !lacksCoordinator(stopErr) {
 		return nil, stopErr // nothing was changed
 	}
 	up, err := commit(ctx, "start on", nil, step.undo[0])

@@ -224,7 +224,7 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 		return s.reply(ctx, e, q)
 	}
 	err = s.atCoordinator(ctx, e, q)
-	if err != nil && e.elseHere != nil && api.AsError(err, "", "").Code == api.CodeNoCoordinator && e.elseHere(s, q) {
+	if lacksCoordinator(err) && e.elseHere != nil && e.elseHere(s, q) {
 		return s.reply(ctx, e, q)
 	}
 	return err

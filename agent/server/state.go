@@ -26,6 +26,12 @@ func (c currentState) Snapshot(ctx context.Context) (status.Snapshot, error) {
 	return c.h.snapshot(ctx, false)
 }
 
+func (c currentState) Apply(ctx context.Context, cmd Command) (Applied, error) {
+	applied, err := c.State.Apply(ctx, cmd)
+	c.h.committed = c.h.committed || !lacksCoordinator(err)
+	return applied, err
+}
+
 // snapshot returns the newest state that this node can get. With patient, it waits for an election.
 func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, error) {
 	snap, err := s.local.Snapshot(ctx)
