@@ -75,6 +75,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	if err := e.restoreHidden(q, snap.CIB); err != nil {
 		return nil, err
 	}
+	e.dropPastRestarts(snap.CIB)
 	e.change = snap.CIB.Configuration.OutsideAgentSets(e.change)
 	var live status.Live
 	if !e.statusOnly {

@@ -168,5 +168,14 @@ func (s *handler) startAgain(ctx context.Context, q *request, up edit, deadline 
 	return s.settle(ctx, emptyReply(snap, "a later command has changed its target role, and takes precedence"), up)
 }
 
+// dropPastRestarts keeps a configuration that was saved during a restart from stopping the resource again.
+func (e *edit) dropPastRestarts(c *cib.CIB) {
+	if whole := e.change.Configure; whole != nil {
+		if _, err := cib.Apply(c, e.change); err == nil { // outcomeOf reports a malformed one
+			e.change = configureChange(settings.WithoutPastRestarts(&whole.Configuration, &c.Configuration))
+		}
+	}
+}
+
 // unfinishedHint follows the error of a restart's last step.
 const unfinishedHint = "a new coordinator finishes the restart; if it stays stopped, run `paceline resource %s %s`"

@@ -254,7 +254,7 @@ func revert(current, earlier *cib.Configuration) (*cib.Configuration, []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	next, notes := draft.Load(current, settings.WithoutRestarts(earlier), true)
+	next, notes := draft.Load(current, settings.WithoutPastRestarts(earlier, current), true)
 	return next, notes, nil
 }
 

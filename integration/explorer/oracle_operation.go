@@ -21,7 +21,6 @@ type observed struct {
 	wasImpaired       bool // the last settle ended with work left to do
 	ticketLost        bool // the ticket has been revoked
 	migrated          bool // a migration has begun
-	restartCopied     bool // a configuration from the middle of a restart was written back
 	transitions       int
 	stopFailedInGuest bool
 	lastInput         *cib.CIB // of the newest transition

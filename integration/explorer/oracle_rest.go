@@ -38,7 +38,7 @@ func (w *world) checkRest() {
 			return disconnected || unsearched || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
-	if !w.restartCopied && len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
+	if len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
 		w.violate(RuleStaysDown, c, "a restart was not finished")
 	}
 	w.checkStatus(c, l)

@@ -129,13 +129,12 @@ func (w *world) undo(Step) error {
 		return errors.New("nothing to undo")
 	}
 	base := w.state().Configuration
-	next, _ := draft.Load(&base, settings.WithoutRestarts(&w.configurations[len(w.configurations)-1]), true)
+	next, _ := draft.Load(&base, settings.WithoutPastRestarts(&w.configurations[len(w.configurations)-1], &base), true)
 	return w.configure(next)
 }
 
 func (w *world) configure(next *cib.Configuration) error {
 	before := w.state()
-	w.restartCopied = w.restartCopied || len(settings.FinishRestarts(next, time.Now())) > 0
 	if before.Configuration.Resource(remoteNode) != nil && next.Resource(remoteNode) == nil {
 		w.noteCommand(Step{Verb: "stop", Args: []string{remoteNode}})
 	}

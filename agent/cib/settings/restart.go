@@ -2,6 +2,7 @@ package settings
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,20 +41,30 @@ func EndRestarts(c *cib.Configuration, selected func(deadline time.Time) bool) (
 // restartBan matches the IDs of the constraints that a restart adds. One of its groups is the constraint's resource.
 var restartBan = regexp.MustCompile(`^cli-ban-(?:.+-replicas-before-(.+)|(.+)-(?:restart|replicas)(?:-pin)?)$`)
 
-// FinishRestarts returns the changes that finish all restarts. One whose deadline has passed, as in a restored backup, leaves its resource stopped.
+// FinishRestarts returns the changes that finish all restarts. One whose deadline has passed leaves its resource stopped.
 func FinishRestarts(c *cib.Configuration, now time.Time) []cib.Change {
-	changes, marks := EndRestarts(c, now.Before)
+	roles, marks := EndRestarts(c, now.Before)
+	return slices.Concat(roles, dropRestartBans(c, nil), marks)
+}
+
+// dropRestartBans returns the changes that remove the constraints of restarts, except those to keep.
+func dropRestartBans(c *cib.Configuration, keep []*cib.Constraint) (changes []cib.Change) {
 	for _, k := range c.Constraints {
-		if m := restartBan.FindStringSubmatch(k.ID()); m != nil && k.Location != nil && k.Location.Resource == m[1]+m[2] {
+		if m := restartBan.FindStringSubmatch(k.ID()); m != nil && k.Location != nil && k.Location.Resource == m[1]+m[2] &&
+			!slices.ContainsFunc(keep, func(kept *cib.Constraint) bool { return kept.ID() == k.ID() }) {
 			changes = append(changes, cib.Change{DropConstraint: &cib.DropConstraint{ID: k.ID()}})
 		}
 	}
-	return append(changes, marks...)
+	return changes
 }
 
-// WithoutRestarts returns an earlier configuration as its restarts left it. If they were restored with it, nothing would finish them.
-func WithoutRestarts(c *cib.Configuration) *cib.Configuration {
-	if next, err := cib.Apply(&cib.CIB{Configuration: *c}, cib.Change{Batch: FinishRestarts(c, time.Time{})}); err == nil {
+// WithoutPastRestarts returns a configuration without the restarts that are no longer in progress in the current one. If they were restored
+// with it, nothing would finish them.
+func WithoutPastRestarts(c, current *cib.Configuration) *cib.Configuration {
+	var running []time.Time
+	EndRestarts(current, func(deadline time.Time) bool { running = append(running, deadline); return false })
+	roles, marks := EndRestarts(c, func(deadline time.Time) bool { return !slices.ContainsFunc(running, deadline.Equal) })
+	if next, err := cib.Apply(&cib.CIB{Configuration: *c}, cib.Change{Batch: slices.Concat(roles, dropRestartBans(c, current.Constraints), marks)}); err == nil {
 		return &next.Configuration
 	}
 	return c
