@@ -22,8 +22,12 @@ func (w *world) orderAll() {
 // orderAcross continues a chain of stops through a resource that is inactive or unmanaged. gaps has the stop orderings of all such resources.
 func (w *world) orderAcross(o *ordering, gap *rsc, gaps map[*rsc][]*ordering, seen map[*rsc]bool) {
 	seen[gap] = true
+	firsts := w.endsOf(o.first, o.firstTask)
+	if o.first.isGroup() { // if the order yields to the migration of one member, it still holds for the others
+		firsts = append(firsts, leafActions(o.first, o.firstTask)...)
+	}
 	for _, next := range gaps[gap] {
-		w.orderEach(w.endsOf(o.first, o.firstTask), w.beginsOf(next.then, next.thenTask), yields)
+		w.orderEach(firsts, w.beginsOf(next.then, next.thenTask), yields)
 		if !seen[next.then] {
 			w.orderAcross(o, next.then, gaps, seen)
 		}
