@@ -103,8 +103,8 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
 			policy, _ := c.old.Meta(k.Resource, k.ancestors, "multiple-active")
-			excused = excused || c.recoversGroup() && policy == "block" && k.service.byHand                                                // a second copy blocks it
-			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt) // another site waits for the group
+			excused = excused || c.recoversGroup() && policy == "block" && (k.service.byHand || k.single() && len(c.w.running(k.service)) > 1) // a second copy blocks it
+			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt)     // another site waits for the group
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}
