@@ -102,9 +102,8 @@ func (c *check) checkStopOrder(o ordering) {
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
-			policy, _ := c.old.Meta(k.Resource, k.ancestors, "multiple-active")
-			excused = excused || c.recoversGroup() && policy == "block" && (k.service.byHand || k.single() && len(c.w.running(k.service)) > 1) // a second copy blocks it
-			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt)     // another site waits for the group
+			excused = excused || c.recoversGroup() && slices.ContainsFunc(append(c.old.dependents(k), k), c.isBlockedByCopy)
+			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt) // another site waits for the group
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}
@@ -131,6 +130,12 @@ func (m *machine) isDetached(c *cib.CIB) bool {
 // containerFailed reports whether a guest's container has failed. Its stop may have to follow the operation that is checked.
 func (m *machine) containerFailed() bool {
 	return slices.ContainsFunc(m.host.instances, func(x *instance) bool { return x.guest == m.name && !x.healthy() })
+}
+
+// isBlockedByCopy reports whether a second copy, from an operator or a former clone, may keep a resource from stopping.
+func (c *check) isBlockedByCopy(x *leaf) bool {
+	policy, _ := c.old.Meta(x.Resource, x.ancestors, "multiple-active")
+	return policy == "block" && (x.service.byHand || x.single() && len(c.w.running(x.service)) > 1)
 }
 
 // recoversGroup reports whether a member of the operation's group has failed. Its recovery does not wait for a dependent that cannot stop.
