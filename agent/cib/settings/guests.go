@@ -159,6 +159,6 @@ func Inactive(h *cib.ResourceHistory) bool {
 		return (op.Operation != "monitor" || op.RC != "7") && !instance.IsStaleMark(op)
 	}
 	return len(h.Ops) > 0 && !slices.ContainsFunc(h.Ops, other) || slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool {
-		return op.ID == h.ID+"_last_0" && (op.Operation == "stop" && op.RC == "0" || op.Operation == "monitor" && (op.RC == "7" || op.RC == "5"))
+		return op.ID == h.ID+"_last_0" && (op.Operation == "stop" && op.RC == "0" || op.Operation == "monitor" && instance.StateAfter(op) == instance.Stopped)
 	})
 }
