@@ -144,7 +144,7 @@ func connected(h *cib.ResourceHistory) (active, lost bool) {
 		case op.Operation == "stop":
 			active = op.RC != "0"
 		case op.Operation == "monitor":
-			made, active = call, op.RC != "7" && op.RC != "5"
+			made, active = call, instance.StateAfter(op) != instance.Stopped
 		case op.Operation == "migrate_to":
 			made, active = call, true // until the stop that follows
 		default:
