@@ -12,8 +12,10 @@ import (
 var (
 	clusterState  = []string{"maintenance-mode", "network-maintenance", "stop-all-resources"}
 	nodeState     = []string{"standby", "maintenance", patchRecord}
-	resourceState = []string{"target-role", "is-managed", "maintenance", "paceline-restart"}
+	resourceState = []string{"target-role", "is-managed", "maintenance", restartMark}
 )
+
+const restartMark = "paceline-restart"
 
 const patchRecord = "paceline-patch" // api.PatchAttribute, which this package may not import
 
@@ -130,10 +132,12 @@ func KeepOperatorState(current, next *cib.Configuration, declared func(string) b
 	out, list := holders(next)
 	for _, h := range list {
 		old := before[h.label]
+		mark, _ := h.get(restartMark)
 		for _, name := range old.names {
 			now, set := old.get(name)
 			wanted, _ := h.get(name)
-			if now.Value == wanted.Value || declared(h.describe(wanted)) && wanted.Name != "" && name != patchRecord {
+			ofRestart := name == restartMark || mark.Name != "" && wanted.Value == "STOPPED" // settings.RestartRole
+			if now.Value == wanted.Value || declared(h.describe(wanted)) && wanted.Name != "" && name != patchRecord && !ofRestart {
 				continue
 			}
 			if h.drop(name); now.Name != "" {
@@ -142,7 +146,7 @@ func KeepOperatorState(current, next *cib.Configuration, declared func(string) b
 			}
 			if restricts(now) {
 				notes = append(notes, h.describe(now)+kept)
-			} else if restricts(wanted) {
+			} else if restricts(wanted) && !ofRestart {
 				notes = append(notes, h.describe(wanted)+omitted)
 			}
 		}

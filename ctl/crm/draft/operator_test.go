@@ -81,3 +81,12 @@ location drbd-fence-by-handler-r0 db -inf: a`)), true)
 		t.Errorf("notes %q for\n%s", notes, text)
 	}
 }
+
+func TestAFileFromARestartDoesNotEndAStop(t *testing.T) {
+	now := replaced(t, &cib.Configuration{}, "primitive db systemd:db meta target-role=Stopped")
+	file := replaced(t, now, `primitive db systemd:db meta target-role=STOPPED paceline-restart="2027-01-01T00:00:00Z,Started"`)
+	got, notes := KeepOperatorState(now, file, func(string) bool { return true })
+	if d := cibxml.Diff(now, got); len(d) > 0 || len(notes) != 1 {
+		t.Errorf("changes %v, notes %q", d, notes)
+	}
+}
