@@ -178,4 +178,4 @@ func (e *edit) dropPastRestarts(c *cib.CIB) {
 }
 
 // unfinishedHint follows the error of a restart's last step.
-const unfinishedHint = "a new coordinator finishes the restart; if it stays stopped, run `paceline resource %s %s`"
+const unfinishedHint = "a new coordinator starts what has stopped, but restarts nothing more; if it stays stopped, run `paceline resource %s %s`"

@@ -155,7 +155,7 @@ func TestTheNextCoordinatorUndoesOnlyWhatARestartHasChanged(t *testing.T) {
 			}
 		})
 		_, err := client.Resource(t.Context(), "dbs", "restart", api.ResourceRequest{Instance: instance})
-		refused(t, err, api.CodeNoCoordinator, "a new coordinator finishes the restart")
+		refused(t, err, api.CodeNoCoordinator, "a new coordinator starts what has stopped")
 		left := c.Snap.CIB
 		if len(status.Differences(&before.Configuration, &left.Configuration)) == 0 {
 			t.Fatal("the restart has changed nothing")
