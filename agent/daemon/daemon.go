@@ -73,13 +73,16 @@ func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error
 		return err
 	}
 	failed := make(chan error, 1)
+	starting, started := context.WithTimeout(ctx, api.RouteWait)
 	d.wg.Go(func() {
+		<-starting.Done() // until then, a member would answer that it is in no cluster
 		if err := d.server.ServeUnix(ctx, sock); err != nil {
 			failed <- fmt.Errorf("serve the control socket: %w", err)
 		}
 	})
 	d.log.Info("paceline starting", "version", opt.Version, "id", id.ID, "boot", id.Boot, "incarnation", id.Incarnation)
 	err = d.startConfigured()
+	started()
 	if err == nil {
 		opt.Ready()
 		leave, restart := d.reloadGate().watch(ctx, leave, restart)
@@ -119,6 +122,11 @@ func (d *Daemon) startConfigured() error {
 	if err != nil {
 		return err
 	}
+	release, err := d.reserve("the start of the daemon", false)
+	if err != nil {
+		return err
+	}
+	defer release()
 	_, err = startNode(d, f, ring, nil, true)
 	return err
 }
