@@ -80,6 +80,9 @@ const coordinatorPoll = 20 * time.Millisecond
 // resultPoll lets a former coordinator find the result that its successor has committed.
 const resultPoll = 200 * time.Millisecond
 
+// droppedAfter is how long a former coordinator waits for its order to take effect. Its successor fences only a node that it has lost.
+const droppedAfter = 10 * time.Second
+
 // loginMax bounds the test of a login. Usable BMCs respond within a few seconds.
 const loginMax = 8 * time.Second
 
@@ -117,6 +120,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	kick := n.d.notify.Subscribe(ctx)
+	term, expected := n.leadership.Term(), time.Now() // when a result was last to be expected
 	for {
 		c := n.State()
 		var ended []*cib.FenceEvent
@@ -130,6 +134,12 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 				continue
 			}
 			return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
+		}
+		if name, _ := n.leadership.Coordinator(); name == "" || n.leadership.Term() == term || !settings.Online(c.NodeState(target)) {
+			expected = time.Now()
+		} else if time.Since(expected) > droppedAfter {
+			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "the coordinator has changed, and %s is still online", target).
+				WithHint("a device that has received the order may still act: check `paceline status`, then repeat the command")
 		}
 		select {
 		case <-kick:

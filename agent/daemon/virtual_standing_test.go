@@ -182,6 +182,20 @@ func TestAFenceRequestOutlivesItsCoordinator(t *testing.T) {
 	})
 }
 
+// The next coordinator has no reason to fence a healthy node, so no result will come.
+func TestADroppedFenceRequestEndsEarly(t *testing.T) {
+	tell(t, 4, 1, func(w *whole) {
+		time.Sleep(5 * time.Second)
+		nodes := w.leaderAndOthers()
+		leader, began := nodes[0].daemon().current(), time.Now()
+		time.AfterFunc(time.Second, func() { leader.handOver(w.t.Context()) })
+		_, err := leader.waitFence(w.t.Context(), api.FenceRequest{Node: nodes[1].name}, "off", began)
+		if err == nil || !strings.Contains(err.Error(), "the coordinator has changed") || time.Since(began) > 15*time.Second {
+			w.violate("got %v after %v", err, time.Since(began))
+		}
+	})
+}
+
 func cancelledAfter(w *whole, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	w.t.Cleanup(cancel)
