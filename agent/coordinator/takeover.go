@@ -57,6 +57,8 @@ type replica struct {
 	fault   quorum.Fault
 	contact uint64
 	snap    *cib.CIB
+
+	undecided bool
 }
 
 // pairFence is the fencing of the peer.
@@ -97,6 +99,7 @@ type LeaderIs struct {
 	Committed bool
 	Fault     quorum.Fault // of this node's store
 	Ordered   *Ordered     // nil if there is none
+	Undecided bool         // its log has entries that the leader may have committed, and CIB lacks
 }
 
 // TakenOver answers a TakeOver.
@@ -196,7 +199,7 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 			t.together = false // with whom it was together is not with whom it votes now
 		}
 		t.noteRace(now, e)
-		t.replica = replica{e.ID, e.Term, e.Voters, e.Committed, e.Growing, e.Fault, e.Contact, e.CIB}
+		t.replica = replica{e.ID, e.Term, e.Voters, e.Committed, e.Growing, e.Fault, e.Contact, e.CIB, e.Undecided}
 		if len(e.Voters) > 0 {
 			t.partner = partnerOf(t.selfID, e)
 		}
@@ -393,7 +396,7 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 				t.fence = nil
 				return
 			}
-			if (t.stopping || facts.ShuttingDown(t.snap.NodeState(t.selfID))) && !t.peer.IsOff() {
+			if t.leavesPeerAlone() {
 				f.machine = nil
 				t.ended(now, f, fencing.Done{Started: now, Detail: "this node is shutting down, so no service would remain if it fenced its peer"})
 				return
@@ -409,6 +412,14 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 		t.wakeAt(t.tasks.Poll(now, f.held, &f.poll, t.snap, &t.peer, t.alone))
 	}
 	t.wakeAt(f.machine.Deadline())
+}
+
+// leavesPeerAlone reports whether this node's shutdown rules out a takeover. A peer that has released it removes its vote without telling it,
+// and commits alone from then on, so not even the peer's loss of power makes this log current.
+func (t *Takeover) leavesPeerAlone() bool {
+	st := t.snap.NodeState(t.selfID)
+	released := StoppedGracefully(st) && st.Incarnation == t.incarnation
+	return (released || t.stopping || facts.ShuttingDown(st)) && (!t.peer.IsOff() || (released || t.undecided) && !t.ledLast())
 }
 
 func (t *Takeover) ended(now time.Time, f *pairFence, d fencing.Done) {

@@ -145,3 +145,32 @@ func TestDevicesWithoutPowerStateEndNoWait(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatStopsFencesADeadPeerUnlessItMayHaveBeenReleased(t *testing.T) {
+	for _, x := range []struct {
+		leader, expected  string
+		undecided, fences bool
+	}{
+		{"id-b", "member", false, true},
+		{"id-b", "member", true, false},
+		{"id-b", "down", false, false},
+		{"id-a", "down", true, true},
+	} {
+		p := newPair(t, device(&cib.CIB{})).trusts()
+		p.cib.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "node-timeout", Value: "10s"}}}}
+		p.step(Viewed{View: p.view})
+		p.leader(x.leader)
+		p.step(Stopping{})
+		p.cib.NodeState("id-a").Expected = x.expected
+		p.loses()
+		p.m.undecided = x.undecided
+		p.answer(saysOff)
+		for range 100 {
+			p.now = p.now.Add(100 * time.Millisecond)
+			p.step(Tick{})
+		}
+		if len(p.fences) > 0 != x.fences {
+			t.Errorf("%+v: orders %+v", x, p.fences)
+		}
+	}
+}

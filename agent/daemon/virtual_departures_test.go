@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -268,4 +269,25 @@ func TestAMajorityStartsAfterAPairStopsWithItsWitness(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that leaves may never learn that its vote was removed. If its peer then loses power, a takeover would discard what that committed alone.
+func TestALeavingNodeDoesNotTakeOverFromTheOnlyVoter(t *testing.T) {
+	eitherOfTwo(t, func(w *whole, leaver, peer *wholeNode) {
+		w.expectFencing()
+		w.staysOff()
+		w.setNodeTimeout(10 * time.Second)
+		time.Sleep(5 * time.Second)
+		stays := peer.daemon().current()
+		w.wg.Go(leaver.leave)
+		for limit := time.Now().Add(time.Minute); len(stays.leadership.Voters()) > 1 && time.Now().Before(limit); {
+			time.Sleep(50 * time.Microsecond)
+		}
+		w.partition([]*wholeNode{leaver}, []*wholeNode{peer}, true)
+		time.Sleep(100 * time.Millisecond)
+		w.kill(peer)
+		if time.Sleep(30 * time.Second); strings.Contains(w.said(), "this node is now the only voter") {
+			w.violate("%s has taken over", leaver.name)
+		}
+	})
 }

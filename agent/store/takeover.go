@@ -302,6 +302,17 @@ func (s *Store) removeGhost(r *run, peer raft.ServerID) bool {
 	return false
 }
 
+// Undecided reports whether the log may have entries that this node does not know to be committed.
+func (s *Store) Undecided() bool {
+	r, err := s.enter()
+	if err != nil {
+		return true
+	}
+	defer r.leave()
+	node := r.raft.Load()
+	return node.LastIndex() > node.AppliedIndex()
+}
+
 // Term returns the newest term that this node knows of; 0 while the store is not available.
 func (s *Store) Term() uint64 {
 	r, err := s.enter()
