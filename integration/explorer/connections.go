@@ -34,6 +34,7 @@ func (c connections) Connect(_ context.Context, node, _ string) (err error) {
 	c.call(node, func() {
 		if far := c.m.w.machine(node); !far.reachable() || !c.alive() || c.m.isolated {
 			err = remote.ErrUnresponsive
+			c.m.w.faulted = c.m.w.faulted || c.m.isolated // even a partition within node-timeout may outlast the start
 		} else {
 			c.m.connections[node] = far.boots
 			c.m.w.logf("%s connects to %s", c.m.name, node)
