@@ -158,16 +158,17 @@ func TestANodeThatStopsFencesADeadPeerUnlessItMayHaveBeenReleased(t *testing.T) 
 	} {
 		p := newPair(t, device(&cib.CIB{})).trusts()
 		p.cib.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "node-timeout", Value: "10s"}}}}
+		p.view.Members[1].Since = p.now
 		p.step(Viewed{View: p.view})
 		p.leader(x.leader)
 		p.step(Stopping{})
 		p.cib.NodeState("id-a").Expected = x.expected
 		p.loses()
 		p.m.undecided = x.undecided
-		p.answer(saysOff)
 		for range 100 {
-			p.now = p.now.Add(100 * time.Millisecond)
-			p.step(Tick{})
+			if p.pass(100 * time.Millisecond); len(p.asked) > 0 {
+				p.answer(saysOff)
+			}
 		}
 		if len(p.fences) > 0 != x.fences {
 			t.Errorf("%+v: orders %+v", x, p.fences)
