@@ -61,10 +61,10 @@ func (r *rsc) startsAtOnce() bool {
 
 func (r *rsc) isDisplaced() bool { return r.assigned != nil && r.at(r.assigned) < r.at(r.current()) }
 
-// losesAppeal reports whether an optional move restarts what draws r to its target, so that r goes elsewhere in an outlook.
+// losesAppeal reports whether an optional move restarts what draws r to its target, so that r goes elsewhere in an outlook, or has no reason left to go there.
 func (r *rsc) losesAppeal(then *rsc) bool {
 	to := r.assigned
-	return to != r.current() && r.at(r.current()) >= 0 && then.assigned.name != to.name && then.at(to) < r.at(to) && len(forcedStops(r)) > 0
+	return to != r.current() && r.at(r.current()) >= 0 && (then.assigned.name != to.name || then.at(to) <= 0) && then.at(to) < r.at(to) && len(forcedStops(r)) > 0
 }
 
 // settledIn returns the world of an outlook, placed so that nothing is evicted for capacity that a plan would keep.
