@@ -165,7 +165,7 @@ func runWhole(t *testing.T, seed uint64) (sum *whole) {
 		}
 		w.trouble()
 		w.heal()
-		if w.settle(4*time.Minute+w.takes.long, false, "come to rest after all is healed") {
+		if w.settle(7*time.Minute+w.takes.long, false, "come to rest after all is healed") { // a cold start may wait five minutes for a machine with power
 			w.keptAfterForce()
 		}
 		w.audit()
