@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -53,6 +54,18 @@ func isClosed(err error) bool {
 		err = wrapped.Cause()
 	}
 	return errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// identified makes a call fail if another node than the addressee responds. raft does not check that, and would count a machine that has taken
+// a voter's address as that voter.
+func identified[Q any, R raft.WithRPCHeader](send func(raft.ServerID, raft.ServerAddress, Q, R) error) func(raft.ServerID, raft.ServerAddress, Q, R) error {
+	return func(id raft.ServerID, at raft.ServerAddress, req Q, resp R) error {
+		err := send(id, at, req, resp)
+		if from := raft.ServerID(resp.GetRPCHeader().ID); err == nil && from != id {
+			return fmt.Errorf("%s is now the address of node %s", at, from)
+		}
+		return err
+	}
 }
 
 // answer is what came of a call over one link.
@@ -148,7 +161,7 @@ func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 
 // appendOver makes one attempt over one link.
 func (t *transport) appendOver(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := t.NetworkTransport.AppendEntries(id, at, req, resp)
+	err := identified(t.NetworkTransport.AppendEntries)(id, at, req, resp)
 	if err != nil {
 		t.forgetCommitted(id)
 	}

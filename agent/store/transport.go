@@ -208,7 +208,7 @@ func (t *transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *
 	if err := t.rules.mayStand(); err != nil {
 		return err
 	}
-	return call(t, id, t.ways(id, addr), t.NetworkTransport.RequestVote, req, resp,
+	return call(t, id, t.ways(id, addr), identified(t.NetworkTransport.RequestVote), req, resp,
 		&raft.RequestVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true})
 }
 
@@ -220,7 +220,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 		*resp = raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term}
 		return nil
 	}
-	return call(t, id, t.ways(id, addr), t.NetworkTransport.RequestPreVote, req, resp,
+	return call(t, id, t.ways(id, addr), identified(t.NetworkTransport.RequestPreVote), req, resp,
 		&raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term, Granted: true})
 }
 

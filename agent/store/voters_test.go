@@ -337,3 +337,34 @@ func TestPromotionCommitsAfterAnEarlyAcknowledgement(t *testing.T) {
 		mustNot(t, a.AddVoter(ctx, "c", c.addr))
 	})
 }
+
+// A machine that has taken a voter's address lacks what that voter has acknowledged, and may have a vote of its own.
+func TestAnotherNodeAtAVotersAddressDoesNotCount(t *testing.T) {
+	bubble(t, func(t *testing.T, l *lab) {
+		a := l.form("a", "b", "c")
+		l.nodes["c"].kill()
+		other := l.node("other")
+		other.addr = l.nodes["c"].addr
+		other.start(false)
+		time.Sleep(time.Minute)
+		l.nodes["b"].kill()
+		if _, err := a.try(Command{Change: option("batch-limit", "1")}); err == nil {
+			t.Error("one voter of three has committed")
+		}
+	})
+}
+
+func TestAVoterAtAnothersAddressVotesOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, l *lab) {
+		l.form("a", "b", "c")
+		for _, n := range l.nodes {
+			n.kill()
+		}
+		b := l.nodes["b"]
+		b.addr = l.nodes["c"].addr
+		term := b.start(false).Term()
+		if time.Sleep(time.Minute); b.Term() != term {
+			t.Errorf("one voter of three has won a pre-vote: term %d, was %d", b.Term(), term)
+		}
+	})
+}
