@@ -289,7 +289,7 @@ func (c *colocation) influences() bool {
 // merge adds the preferences of src, which is placed in relation to target, to scores, and returns the sum. What
 // depends on src is asked in turn. Where nothing would be left to choose, scores are returned as they were.
 func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor float64, positive bool) []int {
-	if src.merging || src.givenUp() || c.score < 0 && src.mustFollow(target) {
+	if src.merging || src.givenUp() || c.score < 0 && src.mustFollow(target) || c.isOverruled() {
 		return scores
 	}
 	if src.isGroup() {
@@ -485,6 +485,13 @@ func scale(score int, factor float64) int {
 		return 1
 	}
 	return -1
+}
+
+// isOverruled reports whether c only prefers what another colocation of the same resources forbids.
+func (c *colocation) isOverruled() bool {
+	return c.score > 0 && !c.mandatory() && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
+		return k.score <= banned && k.pri == c.pri && k.attr == c.attr && k.depRole == c.depRole && k.priRole == c.priRole
+	})
 }
 
 // mustFollow reports whether r goes wherever another resource does, so that where it is now says nothing about that.
