@@ -45,6 +45,7 @@ type takeover struct {
 // quorum with the peer (safety rule 5), and with ErrMetAgain if the two have exchanged anything since: the peer may have
 // been cut, have started again, and lead or run services by now. A peer that started again without such contact can do
 // neither. Repeating it is harmless. If ctx ends first, the takeover goes on.
+// The caller also rules out that the peer has released this node, and removed its vote without its knowledge.
 func (s *Store) Takeover(ctx context.Context, peerID string, contact uint64) (err error) {
 	defer wrap(&err, "take over from "+peerID)
 	r, err := s.enter()
