@@ -188,16 +188,14 @@ func (g *guard) NotifyMerge(members []*serf.Member) error {
 	return fmt.Errorf("%s", text)
 }
 
-// judge compares a newcomer with those that are alive, and names the one that it collides with.
+// judge compares a newcomer with those that are alive, and names the one that it collides with. The same name at the same endpoint is a
+// restart even with a new ID: that daemon answers its predecessor's probes, which would therefore never fail.
 func (g *guard) judge(m Member) (kind, text string, holder Member) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if m.Name == g.self.Name {
-		if m.ID == g.self.ID {
-			// An earlier incarnation of ourselves, or a copy of this machine with its node ID.
-			if endpoint(m) == endpoint(g.self) || m.Incarnation == g.self.Incarnation {
-				return "", "", holder
-			}
+		if endpoint(m) == endpoint(g.self) || m.Incarnation == g.self.Incarnation {
+			return "", "", holder
 		}
 		g.taken = collision(m, g.self)
 		return NameCollision, g.taken, g.self
@@ -211,7 +209,7 @@ func (g *guard) judge(m Member) (kind, text string, holder Member) {
 	}
 	known := g.known(m)
 	for _, k := range known {
-		if k.Name == m.Name && (k.ID != m.ID || endpoint(k) != endpoint(m)) {
+		if k.Name == m.Name && endpoint(k) != endpoint(m) {
 			return NameCollision, collision(m, k), k
 		}
 		at := shared(m, k)

@@ -421,6 +421,30 @@ func TestReinstalledNodeTakesItsNameBack(t *testing.T) {
 	})
 }
 
+// The successor answers the probes for the name, so its predecessor never fails.
+func TestNodeReinstalledInPlaceReplacesItsPredecessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		ms := w.cluster(3, LAN)
+		w.kill(ms[2])
+		c := w.config(3, LAN)
+		c.ID = "id3-reinstalled"
+		ms[2] = w.start(c)
+		if _, err := ms[2].Join(t.Context(), []string{ipOf(1) + ":7946"}); err != nil {
+			t.Error(err)
+		}
+		for _, m := range ms {
+			await(t, m, 10*time.Second, "n3 has its new ID", func(v View) bool {
+				n3, _ := v.Member("n3")
+				return n3.Status == Alive && n3.ID == c.ID
+			})
+			if p := m.Problems(); len(p) > 0 {
+				t.Errorf("%s reports %+v", m.config.Name, p)
+			}
+		}
+	})
+}
+
 func TestForeignGossipIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
