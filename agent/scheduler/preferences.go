@@ -174,8 +174,8 @@ func (w *world) lock(r *rsc) {
 	}
 	r.lockNode, r.lockSince = w.leftWith(r)
 	for _, in := range r.fills {
-		if r.lockNode == nil && len(r.running) == 0 {
-			r.lockNode, r.lockSince = w.leftWith(in)
+		if w.lock(in); r.lockNode == nil && len(r.running) == 0 && in.managed {
+			r.lockNode, r.lockSince = in.lockNode, in.lockSince
 		}
 	}
 }
