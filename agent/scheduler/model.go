@@ -205,6 +205,7 @@ type rsc struct {
 	managed     bool
 	formerWhy   string // why it waits for a removed resource that the cluster does not stop
 	leftOn      *node  // is gone, was told to leave it running, and may still run it: but for that it would be managed
+	heldFor     *node  // see holdFor
 	arrived     bool   // leftOn was not told, but has received it by a migration
 	maintenance bool
 	blocked     bool // a failure with on-fail=block

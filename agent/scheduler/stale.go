@@ -178,7 +178,7 @@ func (w *world) holdFor(r *rsc, n *node, held instance.State) {
 		r.inClone().clone.reserved.add(n)
 	}
 	if held != instance.Unknown && !r.withhold(n) {
-		r.managed = false
+		r.managed, r.heldFor = false, n
 	}
 }
 

@@ -95,6 +95,8 @@ func (w *world) whyAnywhere(r *rsc) []Why {
 		say(WhyNode, r.leftOn.name, "%s", r.leftWhy())
 	case !r.managed && r.current() != nil && r.current().maintenance:
 		say(WhyNode, r.current().name, "%s, where it is active, is in maintenance, so its resources are left as they are", r.current().name)
+	case r.heldFor != nil:
+		say(WhyNode, r.heldFor.name, "it is held for %s, where it ran, until the maintenance of that node ends", r.heldFor.name)
 	case !r.managed:
 		say(WhyUnmanaged, "", "it is not managed (is-managed=false): the cluster does not start or stop it")
 	}

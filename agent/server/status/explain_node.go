@@ -88,7 +88,7 @@ var stateMeaning = map[api.NodeState]string{
 		"failed: it is fenced, and its resources fail over.",
 	api.NodePending: "It is joining, or it is unreachable and still waited for: no resources start on it until it is ready.",
 	api.NodeLeaving: "It is shutting down: its resources move to other nodes, and then it leaves.",
-	api.NodeLeft:    "It left gracefully and runs no resources.",
+	api.NodeLeft:    "It left gracefully and stopped its managed resources.",
 	api.NodeOffline: "It is confirmed to be down: its resources can run on other nodes.",
 	api.NodeUnclean: "It may still be running resources: they fail over only after it is fenced.",
 }

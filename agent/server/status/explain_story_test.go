@@ -205,6 +205,8 @@ var explanations = []explained{
 	{name: "utilization", options: noFencing + `<nvpair id="ps" name="placement-strategy" value="utilization"/>`,
 		resources: `<primitive id="web" class="ocf" provider="test" type="Dummy"><utilization id="u"><nvpair id="um" name="memory" value="100"/></utilization></primitive>`},
 	{name: "maintenance of the node", options: noFencing, nodes: `<nvpair id="s" name="maintenance" value="true"/>`, n1: ran("web", "start", 0, 1799999000)},
+	{name: "stopped in the maintenance of the node", options: noFencing, nodes: `<nvpair id="s" name="maintenance" value="true"/>`,
+		n1: strings.Replace(ran("web", "monitor", 7, 1799999000), "call-id", `paceline-held="started" call-id`, 1)},
 	{name: "maintenance mode", options: noFencing + `<nvpair id="mm" name="maintenance-mode" value="true"/>`},
 	{name: "maintenance of the resource", options: noFencing, resources: dummy("web", `<nvpair id="m" name="maintenance" value="true"/>`), n1: ran("web", "start", 0, 1799999000)},
 	{name: "unmanaged", options: noFencing, resources: dummy("web", `<nvpair id="m" name="is-managed" value="false"/>`)},
