@@ -133,8 +133,10 @@ func fillContainerStates(c *cib.CIB, nodes []RemoteNode) {
 	}
 	for i, n := range nodes {
 		if g := n.Guest; g != nil {
-			// It may be running where it has no history, unless it was removed: then its history is deleted after its stop.
-			g.Ended = g.Ended && (told[g] == members || isNeverProbed(c, g.Container) || n.Former && c.Configuration.Resource(g.Container) == nil)
+			// It may be running where it has no history, unless it has ended before, or was removed: then its history is deleted after its stop.
+			st := c.NodeState(n.ID)
+			ended := st != nil && st.InCCM == "false" && len(st.Resources) == 0
+			g.Ended = g.Ended && (ended || told[g] == members || isNeverProbed(c, g.Container) || n.Former && c.Configuration.Resource(g.Container) == nil)
 			if n.Address == "" && g.Host != "" {
 				nodes[i].Address = hostPort(g.Host, g.Port)
 			}
