@@ -133,17 +133,17 @@ func (w *world) probes(r *rsc, n *node) bool {
 // awaitUnprobed makes an action wait for what stands in for the probe of r on a remote or guest node: the end of its container, and the probes that
 // show whether the node is in use.
 func (w *world) awaitUnprobed(r *rsc, n *node, then *action) {
-	flags, firsts := yields, []*action(nil)
+	flags := yields
 	if w.mayBeOn(r, n) {
 		flags = guards
 	}
 	if c := n.conn.container; c != nil {
-		firsts = w.beforeAll(c)
+		w.orderBefore(w.beforeAll(c), then, flags)
+		flags = yields // the connection is probed after the container's start
 	}
 	if !n.online {
-		firsts = append(firsts, n.conn.acting(taskMonitor)...)
+		w.orderBefore(n.conn.acting(taskMonitor), then, flags)
 	}
-	w.orderBefore(firsts, then, flags)
 }
 
 // protects reports whether safety rule 1 or 2 needs an ordering, or an action could not reach its node without it. Of the fencings, only that of a

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -104,7 +105,7 @@ func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int, prese
 			continue // remote nodes hold no connections
 		}
 		for _, h := range st.Resources {
-			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) {
+			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) && !stoppedOnTarget(c, h) {
 				far := c.NodeState(out[i].ID) // once fenced, it does not join through a lost member, or it would be fenced again
 				if active, lost := connected(h); active && (present || out[i].Via == nil && (far == nil || far.Fenced == "")) {
 					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost && !instance.Of(h).Recovered
@@ -117,6 +118,16 @@ func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int, prese
 // isObsolete reports whether a history is that of a lost member which counts as stopped. Without fencing, it is kept until the member returns.
 func isObsolete(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) bool {
 	return !InMembership(st) && !FencingEnabled(c) && !IsLeftAlone(facts.LeftAlone.Of(st), h.ID)
+}
+
+// stoppedOnTarget reports whether a connection has migrated away, and was then stopped. A source in maintenance keeps its record.
+func stoppedOnTarget(c *cib.CIB, h *cib.ResourceHistory) bool {
+	f := instance.Of(h)
+	if !f.MigratedAway() {
+		return false
+	}
+	last := instance.On(c.NodeState(f.Last.MigrateTarget), h.ID).Last
+	return last != nil && last.Operation == "stop" && slices.Compare(instance.Transition(last), instance.Transition(f.Last)) > 0
 }
 
 // hostPort is net.JoinHostPort, without importing net.
