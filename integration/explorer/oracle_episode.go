@@ -98,10 +98,13 @@ func (w *world) checkEpisode(step Step) {
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
 			return (k.service.disturbed || slices.Contains(restarted, k)) && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
 		})
-		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may the failed start of a dependent, or a failed stop that holds a prerequisite
+		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may a failed start that keeps a dependent down, or a failed stop that holds a prerequisite
 			moved := map[string][]*leaf{resources.Start: l.constrained(x.ID), resources.Stop: l.needs[x.service]}
 			return *c.failure != "" && slices.ContainsFunc(moved[c.operation], func(k *leaf) bool {
-				return slices.Contains(l.dependents(k), l.leafOf(c.service))
+				failed := l.leafOf(c.service)
+				return slices.ContainsFunc(l.dependents(k), func(d *leaf) bool {
+					return d == failed || c.operation == resources.Start && slices.Contains(l.needs[d.service], failed)
+				})
 			})
 		})
 		fences := w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) || l.ticketFences && w.ticketLost
