@@ -311,6 +311,7 @@ func (w *world) actMigration(r *rsc) {
 		for _, n := range r.running { // a refresh waits, because its answer would replace the record that calls for migrate_from
 			if probe := w.existing(r, taskMonitor, n); probe != nil && !instance.On(n.stat, r.nameOn(n)).Resumed {
 				probe.need = false
+				r.markKnown(n) // it counts as active there
 			}
 		}
 	}

@@ -78,7 +78,7 @@ func (s *replayed) step(k *record) {
 		return
 	}
 	if !k.expired && (!k.failed || !k.probe() || k.fail != failIgnore || k.expectsActive()) && k.tells() {
-		s.known()
+		s.r.markKnown(s.n)
 	}
 	switch {
 	case k.status == cib.OpPending:
@@ -88,7 +88,7 @@ func (s *replayed) step(k *record) {
 	case k.expired && s.w.maskedProbe(k):
 		s.unknown()
 	case k.expired && k.refused(): // the instance stayed, and this record has replaced that of its start
-		s.known()
+		s.r.markKnown(s.n)
 		s.role = max(s.role, roleStarted)
 	case k.expired:
 	default:
@@ -105,10 +105,10 @@ func (s *replayed) unknown() {
 	}
 }
 
-// known notes that the node need not be probed any more.
-func (s *replayed) known() {
-	for _, l := range s.r.equivalents() {
-		l.known.add(s.n)
+// markKnown notes that the node need not be probed any more.
+func (r *rsc) markKnown(n *node) {
+	for _, l := range r.equivalents() {
+		l.known.add(n)
 	}
 }
 
