@@ -360,7 +360,7 @@ func (w *world) orderInGuest(a *action) {
 		if c.failedUnder(conn) {
 			return
 		}
-		if a.node.isDetached() {
+		if a.node.isDetached() || c.leftOn != nil && len(conn.running) == 0 {
 			w.order(w.existing(conn, taskStart, conn.assigned), a, needsFirst)
 		}
 		for _, s := range conn.acting(taskStop) {
