@@ -172,6 +172,11 @@ func (n *Node) Step(now time.Time, e Evidence) {
 	if n.State == Fencing {
 		n.keptOut = now
 	}
+	if e.Gossip.Status == "" && n.Gossip.Status != "" && !n.Pair { // another machine has taken its name, so gossip will not report its failure
+		if e.Gossip = n.Gossip; n.alive() || n.Connected {
+			e.Gossip.Status, e.Gossip.Since = membership.Failed, now
+		}
+	}
 	n.Evidence, n.Verdict = e, Verdict{}
 	n.Note(now, e.Record)
 	if n.Connected || !settings.InMembership(n.Record) {

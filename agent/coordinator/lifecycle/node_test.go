@@ -56,6 +56,9 @@ func (w *walk) event(rng *rand.Rand) {
 		}
 	case x == 10 && !w.node.Poll.IsZero():
 		w.node.PoweredOff(w.now, w.e.Gossip.Incarnation)
+	case x == 11 && w.e.Gossip.Status != "" && state != Barred && rng.IntN(4) == 0: // another machine takes its name
+		w.e.Gossip.Status = ""
+		w.disconnect()
 	default:
 		w.now = w.now.Add(time.Duration(1+rng.IntN(4000)) * time.Millisecond)
 	}
@@ -88,6 +91,8 @@ func (w *walk) check(t *testing.T) {
 		t.Fatalf("lost before node-timeout: %+v", n)
 	case n.State == Lost && n.silent() && !n.CanFence && w.now.Sub(n.Gossip.Since) < 2*n.NodeLease:
 		t.Fatalf("lost before it can have stopped its resources: %+v", n)
+	case n.State == Lost && w.e.Gossip.Status == "" && IsMember(n.Record) && !n.CanFence && w.now.Sub(w.e.Gossip.Since) < 2*n.NodeLease:
+		t.Fatalf("lost early, because it has lost its name: %+v", n)
 	case n.State != Unreachable:
 		return
 	case n.Reason == "" || !n.Recheck.After(w.now) || n.Recheck.After(n.Deadline):
