@@ -201,11 +201,8 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	if err := n.refuseUnmanaged(what, ""); err != nil {
 		return api.LeaveReply{}, err
 	}
-	for _, other := range n.State().Configuration.Nodes {
-		if st := n.State().NodeState(other.ID); other.ID != n.id.ID && other.Type != cib.NodeRemote && st != nil && st.Incarnation != "" && n.isLast() {
-			return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "%s is offline, so this node has the only current copy of the configuration", st.Uname).
-				WithHint("start pacelined there and repeat this command; to dissolve the cluster, first run `paceline node delete %s`", st.Uname)
-		}
+	if err := n.refuseOnlyCopy(what, ""); err != nil {
+		return api.LeaveReply{}, err
 	}
 	if err := n.drain(ctx); err != nil {
 		return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err).
@@ -223,11 +220,25 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 			return api.LeaveReply{}, api.Errorf(api.CodeFailed, what, "%v", err)
 		}
 	}
+	if err := n.refuseOnlyCopy(what, "restart pacelined here to run resources again; to leave, "); err != nil { // the peer has failed meanwhile
+		return api.LeaveReply{}, err
+	}
 	n.guard.Release()
 	n.stopExecutor() // the next coordinator would take a session for that of a new node
 	n.goodbye(ctx)
 	d.abandon()
 	return api.LeaveReply{Node: req.Node}, nil
+}
+
+// refuseOnlyCopy refuses to discard the log while an offline member depends on it.
+func (n *node) refuseOnlyCopy(what, first string) error {
+	for _, other := range n.State().Configuration.Nodes {
+		if st := n.State().NodeState(other.ID); other.ID != n.id.ID && other.Type != cib.NodeRemote && st != nil && st.Incarnation != "" && n.isLast() {
+			return api.Errorf(api.CodeRefused, what, "%s is offline, so this node has the only current copy of the configuration", st.Uname).
+				WithHint("%sstart pacelined on %s and repeat this command; to dissolve the cluster, first run `paceline node delete %[2]s`", first, st.Uname)
+		}
+	}
+	return nil
 }
 
 // isLast reports whether this node is the only voter, and no configured node is left that could take over, or has yet to leave.

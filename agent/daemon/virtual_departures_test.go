@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"paceline/agent/api"
 	"paceline/integration/lab/virtualtime"
 )
 
@@ -269,6 +270,19 @@ func TestAMajorityStartsAfterAPairStopsWithItsWitness(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The node fences its peer to complete its drain, and then has the only current log.
+func TestClusterLeaveKeepsTheLogIfThePeerFailsDuringTheDrain(t *testing.T) {
+	eitherOfTwo(t, func(w *whole, leaver, peer *wholeNode) {
+		w.expectFencing()
+		w.staysOff()
+		w.kill(peer)
+		d := leaver.daemon()
+		if _, err := d.leave(d.ctx, api.LeaveRequest{}); err == nil || !strings.Contains(err.Error(), "only current copy") {
+			w.violate("cluster leave is not refused: %v", err)
+		}
+	})
 }
 
 // A node that leaves may never learn that its vote was removed. If its peer then loses power, a takeover would discard what that committed alone.
