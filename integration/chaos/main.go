@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"paceline/integration/lab"
+	"paceline/integration/lab/cluster"
 )
 
 func main() {
@@ -37,7 +38,7 @@ func main() {
 	flag.StringVar(&o.name, "name", "chaos", "of the lab")
 	flag.BoolVar(&o.keep, "keep", true, "leave the last run's logs and journals behind")
 	out := flag.String("out", "bin/chaos-report", "directory for the report")
-	revision := flag.String("previous", "", "revision of the source for rolling upgrades; by default the last tag, or "+previousDefault)
+	revision := flag.String("previous", cluster.Previous(), "revision of the source for rolling upgrades")
 	show := flag.Bool("plan", false, "print the plan of the seed and do nothing")
 	flag.Parse()
 	o.most = time.Duration(*minutes * float64(time.Minute))
@@ -70,7 +71,7 @@ func chaos(ctx context.Context, o options, revision, out string) error {
 		return err
 	}
 	defer log.Close()
-	o.previous, err = buildPrevious(ctx, revision, filepath.Join(o.bin, "previous"))
+	o.previous, err = cluster.BuildRevision(ctx, revision, filepath.Join(o.bin, "previous"))
 	if err != nil {
 		o.noPrevious = "no older build: " + err.Error()
 	}
