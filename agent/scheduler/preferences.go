@@ -183,21 +183,19 @@ func (w *world) lock(r *rsc) {
 // leftWith finds the node that shuts down while r is active there, or was shut down with it. Nothing has to be recorded for that: a node that left
 // keeps the mark that it asked to, and its history, until it joins again.
 func (w *world) leftWith(r *rsc) (at *node, since int64) {
-	if n := r.current(); n != nil {
-		if n.shutdown && !n.lost() && !n.remote() && len(r.running) == 1 {
-			return n, w.now.Unix()
-		}
-		return nil, 0
+	host := r.current()
+	if host != nil && host.shutdown && !host.lost() && !host.remote() && len(r.running) == 1 {
+		return host, w.now.Unix()
 	}
 	for _, n := range r.hist.nodes {
 		asked, _ := strconv.ParseInt(n.attrs["shutdown"], 10, 64)
-		if n.online && !n.shutdown || n.unclean || n.remote() || n.expectedUp {
+		if n.online && (!n.shutdown || host != nil) || n.unclean || n.remote() || n.expectedUp {
 			continue
 		}
 		list := r.hist.on(n)
 		last := list[len(list)-1]
 		stopped := last.task == taskStop && !last.failed && asked > 0 && last.changed() >= asked
-		left := !w.opts.fencing && everActive(list) // nobody saw it stop before its node went, and nobody makes sure that it ended
+		left := host == nil && !w.opts.fencing && everActive(list) // nobody saw it stop before its node went, and nobody makes sure that it ended
 		if (stopped || left) && last.changed() > since {
 			at, since = n, last.changed()
 		}

@@ -141,3 +141,19 @@ do_shutdown  on a: a is shutting down
 # no resources are placed on a: it is shutting down
 # disk is not running: no node can run it (a: it is shutting down; b: it is locked to a, which is shutting down)
 # disk cannot run on b: it is locked to a, which is shutting down
+
+# What has moved before locks were enabled is not locked to its former node by a later stop.
+anew
+node a b
+option fencing-enabled false
+primitive disk
+locate disk a 100
+run
+leave a
+run
+option shutdown-lock true
+plan
+----
+lrm_delete disk on a: the shutdown lock of disk to a has ended: it was started elsewhere
+# no resources are placed on a: it is offline
+# disk stays on b: it is the only eligible node
