@@ -487,10 +487,12 @@ func scale(score int, factor float64) int {
 	return -1
 }
 
-// isOverruled reports whether c only prefers what another colocation of the same resources forbids.
+// isOverruled reports whether c, or a colocation that its dependent cannot run without, asks for what another one forbids.
 func (c *colocation) isOverruled() bool {
-	return c.score > 0 && !c.mandatory() && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
-		return k.score <= banned && k.pri == c.pri && k.attr == c.attr && k.depRole == c.depRole && k.priRole == c.priRole
+	return slices.ContainsFunc(c.dep.with, func(p *colocation) bool {
+		return (p == c && p.score > 0 || p.score >= infinity && p.depRole == c.depRole) && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
+			return k.score <= banned && k.pri == p.pri && k.attr == p.attr && k.depRole == p.depRole && k.priRole == p.priRole
+		})
 	})
 }
 
