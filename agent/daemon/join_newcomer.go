@@ -26,7 +26,7 @@ func (b backend) Init(ctx context.Context, req api.InitRequest) (api.InitReply, 
 	defer release()
 	f, err := config.New(req.Cluster, req.Node, req.Address, req.Links, req.GossipPort, req.PeerPort, req.Profile)
 	if err == nil {
-		err = selffencing.Configure(ctx, &f, req.Watchdog, req.WatchdogTimeout, req.SBD)
+		err = selffencing.Configure(ctx, &f, d.opt.RunDir, req.Watchdog, req.WatchdogTimeout, req.SBD)
 	}
 	if err != nil {
 		return api.InitReply{}, api.Errorf(api.CodeUsage, "cluster init", "%v", err)
@@ -86,7 +86,7 @@ func (b backend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, 
 	}
 	f, err := config.New("", req.Node, req.Address, req.Links, req.GossipPort, req.PeerPort, "")
 	if err == nil {
-		err = selffencing.Configure(ctx, &f, req.Watchdog, req.WatchdogTimeout, req.SBD)
+		err = selffencing.Configure(ctx, &f, d.opt.RunDir, req.Watchdog, req.WatchdogTimeout, req.SBD)
 	}
 	if err != nil {
 		return api.JoinReply{}, api.Errorf(api.CodeUsage, "cluster join", "%v", err)

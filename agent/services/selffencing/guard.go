@@ -5,6 +5,7 @@
 package selffencing
 
 import (
+	"cmp"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -18,12 +19,12 @@ import (
 )
 
 // configureWatchdog sets a new member's watchdog, if device is not empty, and checks that it can be opened.
-func configureWatchdog(f *config.File, device string, timeout int) error {
+func configureWatchdog(f *config.File, runDir, device string, timeout int) error {
 	if device == "" {
 		return nil
 	}
 	f.Watchdog = &config.Watchdog{Device: device, Timeout: timeout}
-	if err := f.Validate(); err != nil {
+	if err := cmp.Or(f.Validate(), refuseArmed(runDir)); err != nil {
 		return err
 	}
 	t, err := watchdog.OpenWithFeeder(device, time.Duration(f.Watchdog.Timeout)*time.Second, 0)
@@ -57,6 +58,8 @@ type Executor interface {
 type Guard struct {
 	// DataDir is where a poison pill "off" is recorded. It is set before Start.
 	DataDir string
+	// RunDir is where the armed watchdog is recorded, unless it is empty.
+	RunDir string
 	// Open replaces the configured watchdog device, for simulation. It is set before Protect.
 	Open func() (watchdog.Timer, error)
 
@@ -103,7 +106,7 @@ func (g *Guard) Protect(c executor.Config) (executor.Config, error) {
 			if g.Open != nil {
 				return g.Open()
 			}
-			return watchdog.OpenWithFeeder(w.Device, times.Timeout, time.Duration(w.Pretimeout)*time.Second)
+			return g.markArmed(watchdog.OpenWithFeeder(w.Device, times.Timeout, time.Duration(w.Pretimeout)*time.Second))
 		},
 		Times: times, Logger: g.log, Now: sinceBoot,
 		Proofs: proofs,

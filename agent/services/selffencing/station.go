@@ -20,8 +20,8 @@ func media(devices []string) []sbd.Medium {
 
 // Configure sets a new member's watchdog and SBD disks, if any, and checks them. A joining node does not know the cluster's profile yet,
 // so they are checked again when it starts.
-func Configure(ctx context.Context, f *config.File, watchdog string, timeout int, devices []string) error {
-	if err := configureWatchdog(f, watchdog, timeout); err != nil || len(devices) == 0 {
+func Configure(ctx context.Context, f *config.File, runDir, watchdog string, timeout int, devices []string) error {
+	if err := configureWatchdog(f, runDir, watchdog, timeout); err != nil || len(devices) == 0 {
 		return err
 	}
 	f.SBD = &config.SBD{Devices: devices}
