@@ -447,7 +447,7 @@ func (w *world) leftAlone(r *rsc, n *node) bool {
 // of another node may have held it.
 func (n *node) leftRunning(r *rsc) bool {
 	return settings.IsLeftAlone(n.attrs[cib.LeftAloneAttribute], cib.BaseID(r.id)) ||
-		n.hasJoined() && !n.expectedUp && !isRemoteAgent(r.agent) && instance.On(n.stat, r.nameOn(n)).MayBeActive()
+		n.hasJoined() && !n.expectedUp && n.stat.Expected != "member" && !isRemoteAgent(r.agent) && instance.On(n.stat, r.nameOn(n)).MayBeActive()
 }
 
 // hasJoined reports whether n is a member whose state a coordinator has recorded, as opposed to an imported one.
