@@ -49,6 +49,7 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		c.releaseName(now, m, old)
 	}
 	batch, told, base := c.namingChanges(m, st)
+	batch = append(batch, c.retirePredecessor(m, s.Machine)...)
 	cause := "joined"
 	if st != nil && st.Boot != "" && st.Boot != s.Boot {
 		batch = append(batch, outcome.Cleared(c.snap.CIB, st)...)

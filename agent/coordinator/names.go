@@ -89,6 +89,19 @@ func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []ci
 	return batch, message, c.snap.ConfigRevision
 }
 
+// retirePredecessor marks the node as removed whose name a new member takes, so that it cannot take the name back. If both are known to be the
+// same machine, the earlier state directory may only be unmounted.
+func (c *Core) retirePredecessor(m membership.Member, machine string) []cib.Change {
+	old := c.stateByName(m.Name)
+	if old == nil || old.ID == m.ID || old.Boot == "" || c.snap.CIB.NodeByID(m.ID) != nil || machine != "" && facts.Machine.Of(old) == machine {
+		return nil
+	}
+	if _, renamed := c.view.ByID(old.ID); renamed {
+		return nil
+	}
+	return c.snap.CIB.MarkRemoved(old.ID)
+}
+
 // renameInMigrations renames a node in the migration records, which the scheduler uses to locate a migrated resource.
 func renameInMigrations(c *cib.CIB, old, name string) []cib.Change {
 	var out []cib.Change

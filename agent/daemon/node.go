@@ -104,8 +104,9 @@ type node struct {
 
 	stopExecutor func() // may be called again
 
-	viewed  watch.Signal // the view or unreached changed
-	relayed watch.Signal // a connection to a member needed a relay
+	viewed   watch.Signal                      // the view or unreached changed
+	collided atomic.Pointer[membership.Member] // see noteCollision
+	relayed  watch.Signal                      // a connection to a member needed a relay
 
 	served time.Time // since when the peer port is served
 
@@ -227,7 +228,8 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.members, err = membership.Start(membership.Config{
 		Name: f.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot, Address: f.Address, Port: f.GossipPort,
 		PeerPort: f.PeerPort, Role: role, Version: d.opt.Version, Keys: n.keys.Gossip(), Cluster: f.Cluster, Profile: n.profile.gossip,
-		Links: f.Links, Transport: gossip, Learn: n.learn, Refused: n.links.Refused, LogFormat: store.Format, Lineage: uint64(n.store.Lineage()), Logger: n.log,
+		Links: f.Links, Transport: gossip, Learn: n.learn, Collided: n.noteCollision,
+		Refused: n.links.Refused, LogFormat: store.Format, Lineage: uint64(n.store.Lineage()), Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("start membership: %w", err)
@@ -329,7 +331,7 @@ func (n *node) startExecutor() error {
 	if n.exec, err = executor.New(c); err != nil {
 		return fmt.Errorf("start the executor: %w", err)
 	}
-	n.guard, guard.DataDir = guard, opt.DataDir
+	n.guard, guard.DataDir, guard.RunDir = guard, opt.DataDir, opt.RunDir
 	guard.Start(n.exec)
 	n.exec.ResumeWatchdog()
 	n.stopExecutor = sync.OnceFunc(func() {

@@ -42,12 +42,23 @@ func (n *node) withoutRemoved(v membership.View) membership.View {
 	return v
 }
 
+// noteCollision tells notifyRemoved of a machine that gossip refuses: a removed node's successor may have its name.
+func (n *node) noteCollision(m membership.Member) {
+	m.Status = membership.Alive
+	n.collided.Store(&m)
+	n.viewed.Notify()
+}
+
 // notifyRemoved notifies, while this node leads, the removed nodes that gossip finds alive.
 func (n *node) notifyRemoved() {
 	viewed := n.viewed.Subscribe(n.ctx)
 	for {
 		var again <-chan time.Time
-		for _, m := range n.gossipView().Members {
+		members := n.gossipView().Members
+		if m := n.collided.Swap(nil); m != nil {
+			members = append(slices.Clip(members), *m)
+		}
+		for _, m := range members {
 			if m.Status != membership.Alive || !n.isRemoved(m.ID) {
 				continue
 			}
@@ -90,10 +101,9 @@ func (n *node) handleRemoved(_ context.Context, from peer.Identity, id string) (
 		}
 		n.log.Warn("this node was removed from the cluster and is discarding its cluster state; run `paceline cluster join TOKEN` to rejoin", "notified_by", from.Node)
 		n.guard.Release()
-		ctx, cancel := context.WithTimeout(n.ctx, leaveQuiet)
-		defer cancel()
-		if err := errors.Join(n.members.Leave(ctx), n.attributes.End()); err != nil {
-			n.log.Warn("this node did not leave the gossip cleanly", "err", err)
+		// It does not announce a leave, which gossip would apply to a successor of the same name.
+		if err := n.attributes.End(); err != nil {
+			n.log.Warn("cannot clear this node's private attributes", "err", err)
 		}
 		if n.ctx.Err() == nil {
 			n.d.abandon()

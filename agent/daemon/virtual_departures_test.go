@@ -305,3 +305,16 @@ func TestALeavingNodeDoesNotTakeOverFromTheOnlyVoter(t *testing.T) {
 		}
 	})
 }
+
+// Otherwise the earlier machine could boot, take the name back during a short outage, and get its successor fenced.
+func TestAReplacedNodeCountsAsRemoved(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		w.expectFencing()
+		old := w.nodes[2].daemon().current().id.ID
+		w.nodes[2].replace(20 * time.Second)
+		time.Sleep(time.Minute)
+		if !w.nodes[0].daemon().current().isRemoved(old) {
+			w.violate("node %s may still join", old)
+		}
+	})
+}

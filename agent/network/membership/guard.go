@@ -135,6 +135,7 @@ func (p *problems) all() []Problem {
 type guard struct {
 	self     Member
 	learn    func(Member) // told of who is let in; may be nil
+	collided func(Member) // told of who is refused; may be nil
 	table    *table
 	problems *problems
 	// patience is how long two of one name and node ID must be seen before they are taken for two machines: a node
@@ -174,6 +175,9 @@ func (g *guard) NotifyMerge(members []*serf.Member) error {
 		g.problems.settled(endpoint(m))
 		g.admitted.LoadOrStore(m.ID+endpoint(m), true)
 		return nil
+	}
+	if g.collided != nil {
+		g.collided(m)
 	}
 	patience := time.Duration(0)
 	if _, former := g.admitted.Load(m.ID + endpoint(m)); m.ID == holder.ID && (former || m.ID == g.self.ID) {

@@ -46,6 +46,8 @@ type Config struct {
 	// Learn is told of each member that is let in, before the gossip believes in it: it calls it at its first address then, and the
 	// transport must know the others. It must not block, or call back; nil: nobody is told.
 	Learn func(Member)
+	// Collided is told, like Learn, of a node that is refused for its name, ID or address.
+	Collided func(Member)
 	// Refused returns when a connection to one of these IP addresses was last refused. It must not block, and may be nil.
 	Refused func(hosts []string) time.Time
 	Logger  *slog.Logger
@@ -107,7 +109,7 @@ func Start(c Config) (*Membership, error) {
 	})
 	m.guard = &guard{
 		self:  Member{Name: c.Name, ID: c.ID, Incarnation: c.Incarnation, Addr: c.Address, Port: c.Port, Links: strings.Join(c.Links, ",")},
-		learn: c.Learn, table: m.table, problems: m.problems, claims: map[string]Member{}, patience: 2 * c.Profile.Detect(10),
+		learn: c.Learn, collided: c.Collided, table: m.table, problems: m.problems, claims: map[string]Member{}, patience: 2 * c.Profile.Detect(10),
 	}
 	ring, err := memberlist.NewKeyring(c.Keys, c.Keys[0])
 	if err != nil {
