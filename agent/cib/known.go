@@ -94,7 +94,7 @@ var clusterOptions = []Known{
 	{Name: "priority-fencing-delay", Type: TypeTime, Default: "0", Text: "delay before fencing the node with the higher total resource priority, so that it wins a fence race"},
 	{Name: "remove-after-stop", Type: TypeBool, Default: "false", Text: "no effect: stopped resources stay in the status as stopped"},
 	{Name: "shutdown-escalation", Type: TypeTime, Default: "20min", Text: "no effect: the service manager limits how long a graceful node shutdown may take"},
-	{Name: "shutdown-lock", Type: TypeBool, Default: "false", Text: "whether the resources of a cleanly stopped member wait for it to return instead of failing over; remote nodes hold no locks"},
+	{Name: "shutdown-lock", Type: TypeBool, Default: "false", Text: "whether the resources of a cleanly stopped member (not a remote node) wait for it instead of failing over"},
 	{Name: "shutdown-lock-limit", Type: TypeTime, Default: "0", Text: "how long resources wait under shutdown-lock; 0 means no limit"},
 	{Name: "start-failure-is-fatal", Type: TypeBool, Default: "true", Text: "whether one failed start bans the resource from the node; if unset, only when there is no failure-backoff"},
 	{Name: "startup-fencing", Type: TypeBool, Default: "true", Text: "whether to fence nodes that have not been seen since startup; disabling this is unsafe"},
