@@ -130,7 +130,7 @@ func TestWhatOnlyTheNodeKnowsIsStopped(t *testing.T) {
 					far.off(false, "its daemon restarts")
 					<-far.done
 					far.on()
-					member.replace(0)
+					member.reloadNow(0)
 				}
 				w.must(within, "stop both", w.runsNowhere("g1", "web"))
 			})
