@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -247,6 +248,9 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		since = now
 		c.remotes.idle[r.Name] = now
 	}
+	if s == nil && !r.Lost && r.Guest == nil && !c.cluster.CanFence { // nothing suggests that it has failed
+		since = since.Add(stopBudget(st))
+	}
 	if c.before(now, since.Add(c.cluster.Allowance(c.cfg.Timing.NodeLease))) {
 		return
 	}
@@ -267,6 +271,21 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
+}
+
+// stopBudget returns how long a node may take to demote and stop its resources, one after the other.
+func stopBudget(st *cib.NodeState) time.Duration {
+	defaultMS := resources.DefaultTimeout.Milliseconds()
+	var ms int64
+	for _, h := range st.Resources {
+		if f := instance.Of(h); f.MayBeActive() && f.Latest() != nil {
+			stop, demote := f.Latest().EndTimeouts()
+			if ms += cmp.Or(stop, defaultMS); instance.MayBePromoted(f.Latest()) {
+				ms += cmp.Or(demote, defaultMS)
+			}
+		}
+	}
+	return time.Duration(ms) * time.Millisecond
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
