@@ -40,6 +40,7 @@ func TestNodeTimeout(t *testing.T) {
 	must(t, c.Load(t.Context(), shop+"\nproperty node-timeout=20s\n"))
 	s := await(t, c, "the shop to open", allUp)
 	node, before := cluster.Together(s, "ip", "web"), audit(t, c).Starts
+	awaitTrust(t, c, s.Coordinator, node)
 	must(t, c.Node(node).Pause())
 	time.Sleep(8 * time.Second) // the stall itself
 	must(t, c.Node(node).Resume())

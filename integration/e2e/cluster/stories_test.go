@@ -288,12 +288,9 @@ func TestCoordinatorOfTwoLosesItsPower(t *testing.T) {
 			return cluster.Online(s, "node1", "node2") && s.Quorum.Total == 2 && open(s)
 		}).Coordinator
 		survivor := map[string]string{"node1": "node2", "node2": "node1"}[victim]
-		client, err := c.API(survivor)
-		must(t, err)
-		await(t, c, "the device to be trusted", func(*api.Status) bool {
-			state, err := client.CIB(t.Context())
-			return blind || err == nil && facts.Trusted.Has(state.CIB.NodeState(victim))
-		})
+		if !blind {
+			awaitTrust(t, c, survivor, victim)
+		}
 		must(t, commit(t.Context(), c, "trusted-"+victim)) // the survivor now knows that the trust is committed
 		before, err := os.ReadFile(c.Node(survivor).Log("pacelined"))
 		must(t, err)
@@ -337,4 +334,15 @@ func fails(t *testing.T, c *cluster.Cluster, node, input string, within time.Dur
 			t.Errorf("paceline %v does not say %q:\n%s", args, w, out)
 		}
 	}
+}
+
+// awaitTrust returns when the fence device has reported a node on. Only then does its "off" end a wait.
+func awaitTrust(t *testing.T, c *cluster.Cluster, observer, victim string) {
+	t.Helper()
+	client, err := c.API(observer)
+	must(t, err)
+	await(t, c, "the device to be trusted", func(*api.Status) bool {
+		state, err := client.CIB(t.Context())
+		return err == nil && facts.Trusted.Has(state.CIB.NodeState(victim))
+	})
 }
