@@ -166,16 +166,20 @@ func (w *world) endLock(r *rsc, why string) {
 	r.lockNode = nil
 }
 
-// lock finds the node that r is locked to, and since when: its own, or that of what runs inside of it. Instances, devices and connections are never
-// locked.
+// isLockable reports whether a shutdown lock can hold r. Instances, devices and connections are never locked.
+func (r *rsc) isLockable() bool {
+	return r.managed && !r.isDevice() && !r.isRemote && r.guest == nil && !r.removed && r.inClone() == nil && !inBundle(r)
+}
+
+// lock finds the node that r is locked to, and since when: its own, or that of what runs inside of it.
 func (w *world) lock(r *rsc) {
-	if r.lockNode != nil || r.isDevice() || r.isRemote || r.guest != nil || r.removed || r.inClone() != nil || inBundle(r) {
+	if r.lockNode != nil || !r.isLockable() {
 		return
 	}
 	r.lockNode, r.lockSince = w.leftWith(r)
 	for _, in := range r.fills {
-		if w.lock(in); r.lockNode == nil && len(r.running) == 0 && in.managed {
-			r.lockNode, r.lockSince = in.lockNode, in.lockSince
+		if r.lockNode == nil && len(r.running) == 0 && in.isLockable() {
+			r.lockNode, r.lockSince = w.leftWith(in)
 		}
 	}
 }
@@ -195,7 +199,7 @@ func (w *world) leftWith(r *rsc) (at *node, since int64) {
 		list := r.hist.on(n)
 		last := list[len(list)-1]
 		stopped := last.task == taskStop && !last.failed && asked > 0 && last.changed() >= asked
-		left := host == nil && !w.opts.fencing && everActive(list) // nobody saw it stop before its node went, and nobody makes sure that it ended
+		left := host == nil && !w.opts.fencing && everActive(list) // neither a stop nor a fencing confirms its end
 		if (stopped || left) && last.changed() > since {
 			at, since = n, last.changed()
 		}
