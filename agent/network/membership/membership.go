@@ -46,7 +46,7 @@ type Config struct {
 	// Learn is told of each member that is let in, before the gossip believes in it: it calls it at its first address then, and the
 	// transport must know the others. It must not block, or call back; nil: nobody is told.
 	Learn func(Member)
-	// Collided is told, like Learn, of a node that is refused for its name, ID or address.
+	// Collided is called, like Learn, for a node that is refused for its name, ID or address.
 	Collided func(Member)
 	// Refused returns when a connection to one of these IP addresses was last refused. It must not block, and may be nil.
 	Refused func(hosts []string) time.Time
