@@ -31,6 +31,7 @@ func TestBlockedLogDropsAndCountsLines(t *testing.T) {
 		line := strings.Repeat("x", 1023) + "\n"
 		for range fit + 7 {
 			write(line)
+			synctest.Wait() // the reader stalls on the first line, so there is only one gap
 		}
 		began := time.Now()
 		q.flush()
