@@ -24,6 +24,8 @@ type Config struct {
 	RecordOff func(why string)
 	// MayClaim, if not nil, returns why this machine must not take a slot that it has not had in this boot.
 	MayClaim func() error
+	// HasSession, if not nil, reports whether a coordinator accepts this machine as Node. That decides between two machines of one name.
+	HasSession func() bool
 	// Changed is told when Armed has changed.
 	Changed func()
 	// Now is the time in which readings are dated; it should count the time that the machine was suspended, too. Nil is time.Now.
@@ -262,6 +264,9 @@ func (s *Station) claim(i int) error {
 		if err := s.cfg.MayClaim(); err != nil {
 			return err
 		}
+	}
+	if was.last != 0 && before.Node == s.cfg.Node && before.Boot != s.cfg.Boot && s.cfg.HasSession != nil && !s.cfg.HasSession() {
+		return errors.New("another machine with this node's name has its slot")
 	}
 	mine := place{medium: was.medium, header: h, slot: slot}
 	known := before.Node == s.cfg.Node || before.State != Free && before.Boot == s.cfg.Boot

@@ -108,8 +108,9 @@ func newMachine(t *testing.T, name, boot string, plates ...*plate) *machine {
 	}
 	m.station = NewStation(Config{
 		Node: name, Boot: boot, Devices: media, Times: shortTimes,
-		Doom:      func(string) { m.with(func() { m.doomed = true }) },
-		RecordOff: func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
+		HasSession: func() (tied bool) { m.with(func() { tied = m.tied }); return tied },
+		Doom:       func(string) { m.with(func() { m.doomed = true }) },
+		RecordOff:  func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
 		End: func(_ string, off bool) {
 			m.with(func() {
 				if m.dead.IsZero() {
@@ -592,4 +593,27 @@ func TestACopyLeavesTheSlotToTheOriginal(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A replaced machine boots, and its successor has the same name. Whichever came first, the member keeps the slot and can be fenced.
+func TestOnlyAMemberRetakesItsSlot(t *testing.T) {
+	for _, boots := range [][]string{{"member", "replaced"}, {"replaced", "member"}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := plates(1)
+			create(t, p...)
+			peer := newMachine(t, "a", "a1", p...)
+			for _, boot := range boots {
+				time.Sleep(3*Poll + Poll/3)
+				m := newMachine(t, "b", boot, p...)
+				m.with(func() { m.tied = boot == "member" })
+			}
+			time.Sleep(3 * Poll)
+			for range 20 {
+				time.Sleep(Poll / 2)
+				if err := peer.station.Reaches(t.Context(), "b", "member"); err != nil {
+					t.Fatalf("boot order %v: %v", boots, err)
+				}
+			}
+		})
+	}
 }
