@@ -281,3 +281,12 @@ func (w *whole) judgeStops(parts []invariants.Part) {
 		w.judged[name] = count
 	}
 }
+
+// sayFactsNear logs the facts around a finding, because a seed does not fix the order of concurrent events.
+func (w *whole) sayFactsNear(at time.Duration, parts []invariants.Part) {
+	for _, f := range invariants.Merge(parts) {
+		if (f.At - at).Abs() < time.Second {
+			w.say("%v from the finding: %s %s %s on %s, rc %d, revision %d", f.At-at, f.Kind, f.Operation, f.Resource, f.Node, f.RC, f.Revision)
+		}
+	}
+}

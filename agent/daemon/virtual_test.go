@@ -689,6 +689,7 @@ func (w *whole) audit() {
 	}
 	rep := invariants.Judge(parts)
 	for _, f := range rep.Findings {
+		w.sayFactsNear(f.Fact.At, parts)
 		w.violate("%v (%+v)", f.Error(), f.Fact)
 	}
 	w.judged = map[string]int{}

@@ -152,6 +152,7 @@ func Merge(parts []Part) []Fact {
 	}
 	lists = append(lists, known)
 	var out []Fact
+	var planned uint64
 	for {
 		best := -1
 		for i, l := range lists {
@@ -164,8 +165,13 @@ func Merge(parts []Part) []Fact {
 		}
 		f := lists[best][0]
 		lists[best] = lists[best][1:]
-		if f.Kind == Fenced {
+		switch f.Kind {
+		case Fenced:
 			f.Boot = bootAt(boots[f.Node], f.Until)
+		case Begin:
+			planned = max(planned, f.Revision)
+		case Configure: // rules compare state revisions; its own is not stored, but is later than that of every plan that has begun
+			f.Revision = max(f.Revision, planned+1)
 		}
 		out = append(out, f)
 	}

@@ -121,3 +121,24 @@ func TestMergeKnowsBootsAndSettings(t *testing.T) {
 		t.Errorf("two configurations of one revision: %v", got)
 	}
 }
+
+// Settings are numbered by configuration, and plans by state, which changes far more often.
+func TestMergeOrdersConfigurationsAndPlans(t *testing.T) {
+	for plan, want := range map[uint64]int{167: 0, 174: 1} {
+		report := Judge([]Part{{
+			Node: "a", Now: time.Minute,
+			Settings: []Setting{
+				{Revision: 5, Config: &Config{}},
+				{At: 2 * time.Second, Revision: 6, Config: &Config{After: map[string][]string{"web": {"db"}}}},
+			},
+			Facts: []Fact{
+				{At: time.Second, Kind: Begin, Node: "a", Resource: "web", Operation: "stop", Revision: 167},
+				{At: time.Second, Kind: End, Node: "a", Resource: "web", Operation: "stop", Revision: 167},
+				{At: 3 * time.Second, Kind: Begin, Node: "a", Resource: "web", Operation: "start", Revision: plan},
+			},
+		}})
+		if len(report.Findings) != want {
+			t.Errorf("a start under plan %d: want %d findings, got %v", plan, want, report.Findings)
+		}
+	}
+}
