@@ -211,10 +211,14 @@ func (w *world) checkFencing(m *machine) {
 	}
 }
 
-// isCutOff reports whether no member can connect to a remote node.
+// isCutOff reports whether no member can connect to a remote node. A deleted connection is not recovered after a fault.
 func (w *world) isCutOff(remote *machine) bool {
 	c := w.state()
+	deleted := w.faulted && remote.host == nil && len(remote.instances) > 0 && c.Configuration.Resource(remote.name) == nil
 	return !slices.ContainsFunc(w.members, func(k *machine) bool {
+		if _, connected := k.connections[remote.name]; deleted && !connected {
+			return false
+		}
 		inMode := func(mode string) bool { return w.layout(c).NodeTrue(c.NodeByName(k.name), c.NodeState(k.name), mode) }
 		return k.reachable() && !k.leaving && fencer.PendingSince(c, k.name).IsZero() && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance") && !w.repels(k, remote)
 	})
