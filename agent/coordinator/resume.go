@@ -103,7 +103,8 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 // When the node's standby ends, those are all that it does not run. An offline node keeps its committed standby until it joins.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
-	for i := 0; st.InCCM == "true" && facts.Standby.Has(st) && !now.Standby[node] && i < len(st.Resources); i++ {
+	ended := facts.Standby.Has(st) && !now.Standby[node] || before.Drained[node] && !now.Drained[node]
+	for i := 0; st.InCCM == "true" && ended && i < len(st.Resources); i++ {
 		if h := st.Resources[i]; !mayBeActive(h) {
 			out[cib.BaseID(h.ID)] = true
 		}

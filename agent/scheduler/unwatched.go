@@ -8,6 +8,7 @@ type Unwatched struct {
 	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance, also under a former name
 	Leaving    map[string]bool // nodes that are shutting down, and remote nodes whose connection is about to stop
 	Standby    map[string]bool // nodes in standby, where a package upgrade may start a service
+	Drained    map[string]bool // those of Standby that an operator has put there
 	Maintained map[string]bool // those of Primitives that are in maintenance
 	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.
@@ -25,7 +26,7 @@ type PrimitiveRole struct {
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -37,6 +38,7 @@ func (r *Result) Unwatched() Unwatched {
 			out.Leaving[n.name] = true
 		}
 		out.Standby[n.name] = n.standby
+		out.Drained[n.name], _ = cib.ParseBool(n.attrs["standby"])
 		for i := 0; n.maintenance && i < len(r.world.all); i++ {
 			if p := r.world.all[i]; p.primitive() && (p.isRunningOn(n) || p.exchangeable() && p.inClone().clone.withheld.has(n)) {
 				out.Instances[Hosted{cib.BaseID(p.id), n.name}] = true
