@@ -24,8 +24,9 @@ type Config struct {
 	RecordOff func(why string)
 	// MayClaim, if not nil, returns why this machine must not take a slot that it has not had in this boot.
 	MayClaim func() error
-	// HasSession, if not nil, reports whether a coordinator accepts this machine as Node. That decides between two machines of one name.
-	HasSession func() bool
+	// Admitted, if not nil, reports whether a coordinator has accepted this machine as Node, so that its watchdog may depend on the slot.
+	// A machine that is not admitted yields to another of the same name.
+	Admitted func() bool
 	// Changed is told when Armed has changed.
 	Changed func()
 	// Now is the time in which readings are dated; it should count the time that the machine was suspended, too. Nil is time.Now.
@@ -265,7 +266,7 @@ func (s *Station) claim(i int) error {
 			return err
 		}
 	}
-	if was.last != 0 && before.Node == s.cfg.Node && before.Boot != s.cfg.Boot && s.cfg.HasSession != nil && !s.cfg.HasSession() {
+	if was.last != 0 && before.Node == s.cfg.Node && before.Boot != s.cfg.Boot && s.cfg.Admitted != nil && !s.cfg.Admitted() {
 		return errors.New("another machine with this node's name has its slot")
 	}
 	mine := place{medium: was.medium, header: h, slot: slot}

@@ -108,9 +108,9 @@ func newMachine(t *testing.T, name, boot string, plates ...*plate) *machine {
 	}
 	m.station = NewStation(Config{
 		Node: name, Boot: boot, Devices: media, Times: shortTimes,
-		HasSession: func() (tied bool) { m.with(func() { tied = m.tied }); return tied },
-		Doom:       func(string) { m.with(func() { m.doomed = true }) },
-		RecordOff:  func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
+		Admitted:  func() (tied bool) { m.with(func() { tied = m.tied }); return tied },
+		Doom:      func(string) { m.with(func() { m.doomed = true }) },
+		RecordOff: func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
 		End: func(_ string, off bool) {
 			m.with(func() {
 				if m.dead.IsZero() {

@@ -58,10 +58,10 @@ func (g *Guard) newStation(boot string) (*sbd.Station, error) {
 				g.log.Error("this node could not self-fence immediately", "cause", why, "err", err)
 			}
 		},
-		RecordOff:  g.recordOff,
-		MayClaim:   func() error { return links.CheckOwn(g.file.Addresses()) },
-		HasSession: func() bool { return g.exec.Tied() },
-		Changed:    func() { g.exec.Announce() },
+		RecordOff: g.recordOff,
+		MayClaim:  func() error { return links.CheckOwn(g.file.Addresses()) },
+		Admitted:  func() bool { return g.watchdog.State().Armed },
+		Changed:   func() { g.exec.Announce() },
 	}), nil
 }
 
