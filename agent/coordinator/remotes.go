@@ -243,49 +243,41 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
+	// Without fencing, only a failure justifies assuming that it has stopped its resources. While it answers, they stay there.
+	stranded := there && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
+		return mayBeActive(h) && !settings.IsLeftAlone(facts.LeftAlone.Of(st), cib.BaseID(h.ID))
+	})
+	if stranded && !r.Lost {
+		if s = c.session(r.Name); !s.up {
+			s.remote = true
+			c.open(now, r.Name, cmp.Or(facts.Address.Of(st), r.Address))
+		} else if s.Boot == st.Boot {
+			delete(c.remotes.idle, r.Name)
+			return
+		}
+	}
 	since, known := c.remotes.idle[r.Name]
 	if !known {
 		since = now
 		c.remotes.idle[r.Name] = now
 	}
-	if s == nil && !r.Lost && r.Guest == nil && !c.cluster.CanFence { // nothing suggests that it has failed
-		since = since.Add(stopBudget(st))
-	}
+
 	if c.before(now, since.Add(c.cluster.Allowance(c.cfg.Timing.NodeLease))) {
 		return
 	}
 	if s != nil {
 		c.dropSession(now, r.Name, "its connection was stopped")
-		if there && !settings.FencingEnabled(c.snap.CIB) && slices.ContainsFunc(st.Resources, mayBeActive) {
-			delete(c.remotes.idle, r.Name) // its lease only begins to expire now
-			c.disconnectRemote(now, r, st)
-			return
-		}
+
 	}
 	if !there {
 		return
 	}
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
-	if (r.Lost || slices.ContainsFunc(st.Resources, mayBeActive)) && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) {
+	if stranded || r.Lost && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
-}
-
-// stopBudget returns how long a node may take to demote and stop its resources, one after the other.
-func stopBudget(st *cib.NodeState) time.Duration {
-	defaultMS := resources.DefaultTimeout.Milliseconds()
-	var ms int64
-	for _, h := range st.Resources {
-		if f := instance.Of(h); f.MayBeActive() && f.Latest() != nil {
-			stop, demote := f.Latest().EndTimeouts()
-			if ms += cmp.Or(stop, defaultMS); instance.MayBePromoted(f.Latest()) {
-				ms += cmp.Or(demote, defaultMS)
-			}
-		}
-	}
-	return time.Duration(ms) * time.Millisecond
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
