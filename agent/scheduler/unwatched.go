@@ -1,6 +1,9 @@
 package scheduler
 
-import "paceline/agent/cib"
+import (
+	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
+)
 
 // Unwatched is what the cluster leaves to an operator, who may start, stop or move it.
 type Unwatched struct {
@@ -38,7 +41,7 @@ func (r *Result) Unwatched() Unwatched {
 			out.Leaving[n.name] = true
 		}
 		out.Standby[n.name] = n.standby
-		out.Drained[n.name], _ = cib.ParseBool(n.attrs["standby"])
+		out.Drained[n.name] = settings.True(n.attrs["standby"], false)
 		for i := 0; n.maintenance && i < len(r.world.all); i++ {
 			if p := r.world.all[i]; p.primitive() && (p.isRunningOn(n) || p.exchangeable() && p.inClone().clone.withheld.has(n)) {
 				out.Instances[Hosted{cib.BaseID(p.id), n.name}] = true
