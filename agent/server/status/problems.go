@@ -40,7 +40,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 	}
 	for _, n := range st.Nodes {
 		if left := leftRunning(n, p); len(left) > 0 {
-			add("recovery-blocked", api.SeverityError, n.Name, fmt.Sprintf("%s was instructed to leave %s running before it became unreachable, and may still be running it: there is no failover until %s is reachable again", n.Name, List(left), n.Name), "bring "+n.Name+" back, or verify that it is powered off and confirm that: `paceline node fence --confirmed "+cib.ShellWord(n.Name)+"`")
+			add("recovery-blocked", api.SeverityError, n.Name, fmt.Sprintf("%s may still be running %s: there is no failover until %s is reachable again", n.Name, List(left), n.Name), "bring "+n.Name+" back, or verify that it is powered off and confirm that: `paceline node fence --confirmed "+cib.ShellWord(n.Name)+"`")
 		}
 		if n.Online && strings.HasSuffix(n.Cause, cib.MustRestart) {
 			add("node-without-access", api.SeverityError, n.Name, n.Name+" is excluded from the cluster: "+n.Cause, "reboot "+n.Name)
