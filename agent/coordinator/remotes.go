@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -243,15 +242,21 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
-	// Without fencing, only a failure justifies assuming that it has stopped its resources. While it answers, they stay there.
+	// Without fencing, only a failed connection justifies assuming that it has stopped its resources. A session may fail for other
+	// reasons, such as a new address or key.
 	stranded := there && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
 		return mayBeActive(h) && !settings.IsLeftAlone(facts.LeftAlone.Of(st), cib.BaseID(h.ID))
 	})
 	if stranded && !r.Lost {
 		if s = c.session(r.Name); !s.up {
 			s.remote = true
-			c.open(now, r.Name, cmp.Or(facts.Address.Of(st), r.Address))
-		} else if s.Boot == st.Boot {
+			c.open(now, r.Name, r.Address)
+		}
+		tried := slices.ContainsFunc(c.snap.CIB.Status.Nodes, func(member *cib.NodeState) bool {
+			f := instance.On(member, r.Name).Failure
+			return f != nil && f.Operation == resources.Start
+		})
+		if answers := s.up && s.address == facts.Address.Of(st); answers && s.Boot == st.Boot || !answers && !tried {
 			delete(c.remotes.idle, r.Name)
 			return
 		}
