@@ -169,7 +169,7 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 		start.block("its container must restart first, but is not managed") // it may have been started without a daemon
 	}
 	if !stay || restart {
-		start.blockFor(w.pauses(r, n), r.unconfirmed(taskStart))
+		start.blockFor(w.pauses(r, n), w.unconfirmed(r, taskStart))
 		w.needOp(start, "")
 	}
 	if stay && !restart && r.reloadOn.has(n) {
@@ -185,7 +185,7 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 			promote.blockFor(w.pauses(r, n))
 		}
 		if r.role != rolePromoted || r.failed {
-			promote.blockFor(w.promotionPauses(r, n), r.unconfirmed(taskPromote))
+			promote.blockFor(w.promotionPauses(r, n), w.unconfirmed(r, taskPromote))
 		}
 		if r.role != rolePromoted || !stay || restart || r.failed && r.demoteOnly {
 			w.needOp(promote, "")

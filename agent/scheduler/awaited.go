@@ -42,7 +42,7 @@ func (w *world) unreportedRemote(a *action) string {
 	r := a.rsc
 	i := slices.IndexFunc(w.nodes, func(n *node) bool { return w.isInDoubt(n) && w.fences[n] == nil })
 	needs := func(n *node) bool {
-		return n.isAwaited() && n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
+		return n.isAwaited() && w.isNeededToReach(n, r)
 	}
 	if i < 0 || r.uber().anyLeaf(func(l *rsc) bool { return l.isRemote }) || slices.ContainsFunc(w.nodes, needs) ||
 		a.task != taskPromote && (r.spreads() || slices.ContainsFunc(r.running, (*node).reached)) {

@@ -42,7 +42,7 @@ func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 			continue
 		}
 		for _, a := range r.acts {
-			if why := old.unconfirmed(a.task); why != "" && a.need && r.roleIsVacant(a.task) {
+			if why := w.unconfirmed(old, a.task); why != "" && a.need && r.roleIsVacant(a.task) {
 				r.formerWhy = "as " + old.id + ", " + why
 				a.block(r.formerWhy)
 			}

@@ -60,10 +60,15 @@ func (r *rsc) answeredSinceFailures(n *node) bool {
 	})
 }
 
+// isNeededToReach reports whether the connection to a remote node depends on r, which therefore cannot wait for a probe there.
+func (w *world) isNeededToReach(n *node, r *rsc) bool {
+	return n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
+}
+
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without
 // answering its probe. It returns "" otherwise.
-func (r *rsc) unconfirmed(task string) string {
-	if r.unanswered == nil || !r.roleIsVacant(task) {
+func (w *world) unconfirmed(r *rsc, task string) string {
+	if r.unanswered == nil || !r.roleIsVacant(task) || w.isNeededToReach(r.unanswered, r) {
 		return ""
 	}
 	return r.unansweredText()
