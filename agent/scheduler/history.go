@@ -447,6 +447,9 @@ func (w *world) orderFormer() {
 				if r == old || stop.node.hangsOn(r) && stop.node.isDetached() || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0 && !r.isFirstProbedOn(stop.node)) {
 					continue
 				}
+				if w.isNeededToReach(stop.node, r) && stop.node.kind == kindRemote && w.stateOf(stop.node) == connectionRecovered {
+					continue
+				}
 				beside := w.ranBeside(r, old)
 				other := beside || r.stale.has(stop.node) && r.knownOn(stop.node)                 // old may have to wait for its probe
 				if other && old.removed && stop.node != nil && w.sameService(r, old, stop.node) { // it started while old's node was away

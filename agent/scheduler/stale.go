@@ -62,7 +62,7 @@ func (r *rsc) answeredSinceFailures(n *node) bool {
 
 // isNeededToReach reports whether the connection to a remote node depends on r, which therefore cannot wait for a probe there.
 func (w *world) isNeededToReach(n *node, r *rsc) bool {
-	return n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
+	return n != nil && n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
 }
 
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without
