@@ -38,7 +38,7 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	for _, r := range configured {
-		if !w.sameService(r, old, old.unanswered) {
+		if !w.sameService(r, old, old.unanswered) || w.isNeededToReach(old.unanswered, r) {
 			continue
 		}
 		for _, a := range r.acts {
