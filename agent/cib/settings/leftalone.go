@@ -12,21 +12,12 @@ const Everything = "*"
 
 // LeftAlone returns Unmanaged as a value of cib.LeftAloneAttribute.
 func LeftAlone(c *cib.CIB, node string) string {
-	list := Unmanaged(c, node)
-	if len(list) > 0 && len(list) == primitiveCount(c) {
+	list, complete := unmanaged(c, node)
+	if len(list) > 0 && complete {
 		return Everything
 	}
 	slices.Sort(list)
-	return strings.Join(list, " ")
-}
-
-// primitiveCount counts everything that Unmanaged can name.
-func primitiveCount(c *cib.CIB) int {
-	count := len(c.Primitives())
-	for _, r := range c.Configuration.Resources {
-		count += len(ContainersAndAddresses(r))
-	}
-	return count
+	return strings.Join(slices.Compact(list), " ")
 }
 
 // BothLeftAlone returns the union of two values of cib.LeftAloneAttribute.

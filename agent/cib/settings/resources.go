@@ -98,26 +98,41 @@ func (s *Settings) NodeTrue(n *cib.Node, st *cib.NodeState, name string) bool {
 
 // Unmanaged returns the IDs of the primitives that must not be started or stopped on a node, in document order: the cluster, the node, the
 // resource or an ancestor is in maintenance or unmanaged. It is never nil. With an empty node, node maintenance is ignored. The containers
-// and addresses of bundles come last.
+// and addresses of bundles follow, and in cluster or node maintenance, the renamed or deleted resources in the node's history.
 func Unmanaged(c *cib.CIB, node string) []string {
+	ids, _ := unmanaged(c, node)
+	return ids
+}
+
+// unmanaged also reports whether nothing is managed.
+func unmanaged(c *cib.CIB, node string) (ids []string, complete bool) {
 	s, out := Of(&c.Configuration), []string{}
+	configured := map[string]bool{}
 	all := s.Maintenance()
 	if node != "" {
 		all = all || s.NodeTrue(c.NodeByName(node), c.NodeState(node), "maintenance")
 	}
 	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
-		if all || !s.Managed(r, ancestors) {
+		if configured[r.ID] = true; all || !s.Managed(r, ancestors) {
 			out = append(out, r.ID)
 		}
 	})
 	for _, r := range c.Configuration.Resources {
-		if r.Bundle != nil && (all || !s.Managed(r, nil)) {
-			for _, member := range ContainersAndAddresses(r) {
+		for _, member := range ContainersAndAddresses(r) {
+			if configured[member.ID] = true; all || !s.Managed(r, nil) {
 				out = append(out, member.ID)
 			}
 		}
 	}
-	return out
+	complete = len(out) == len(configured)
+	if st := c.NodeState(node); all && st != nil {
+		for _, h := range st.Resources {
+			if id := cib.BaseID(h.ID); !configured[id] && h.Agent != RemoteAgent {
+				out = append(out, id)
+			}
+		}
+	}
+	return out, complete
 }
 
 // Primitives calls f with every primitive and its ancestors (parent first), in document order. f must not retain the slice.

@@ -153,3 +153,14 @@ func TestOptionsByTheirOlderNames(t *testing.T) {
 		}
 	}
 }
+
+// In maintenance, a renamed resource keeps running under its former name. Its node must neither stop it nor self-fence for it.
+func TestUnmanagedListsFormerNamesInMaintenance(t *testing.T) {
+	for maintenance, want := range map[string]bool{"true": true, "false": false} {
+		c := running(levels{node: set("maintenance", maintenance)})
+		c.Status.Nodes[0].Resources[0].ID = "former:0"
+		if got := settings.Unmanaged(c, "a"); slices.Contains(got, "former") != want {
+			t.Errorf("maintenance=%s: unmanaged are %q", maintenance, got)
+		}
+	}
+}
