@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,10 +25,11 @@ import (
 
 // remoteTracker is the coordinator's volatile state for remote nodes. The next coordinator needs none of it.
 type remoteTracker struct {
-	seen    *cib.CIB // the state from which list derives
-	list    []settings.RemoteNode
-	idle    map[string]time.Time        // by name: since when it has had a session, or been online, without a connection
-	waiting map[string][]pendingConnect // by name: connection starts that complete when the session is up
+	seen     *cib.CIB // the state from which list derives
+	list     []settings.RemoteNode
+	idle     map[string]time.Time        // by name: since when it has had a session, or been online, without a connection
+	answered map[string]time.Time        // by name: when it was last seen with a session
+	waiting  map[string][]pendingConnect // by name: connection starts that complete when the session is up
 }
 
 type pendingConnect struct {
@@ -49,6 +51,9 @@ func (c *Core) isRemote(name string) bool {
 // reconcileRemotes brings the sessions and the committed states of remote nodes in line with their connections.
 func (c *Core) reconcileRemotes(now time.Time) {
 	for _, r := range c.remoteNodes() {
+		if c.isUp(r.Name) {
+			c.remotes.answered[r.Name] = now
+		}
 		if c.fencer.Runs(r.Name) {
 			continue // it may die any moment
 		}
@@ -252,11 +257,8 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 			s.remote = true
 			c.open(now, r.Name, r.Address)
 		}
-		tried := slices.ContainsFunc(c.snap.CIB.Status.Nodes, func(member *cib.NodeState) bool {
-			f := instance.On(member, r.Name).Failure
-			return f != nil && f.Operation == resources.Start
-		})
-		if answers := s.up && s.address == facts.Address.Of(st); answers && s.Boot == st.Boot || !answers && !tried {
+
+		if answers := s.up && s.address == facts.Address.Of(st); answers && s.Boot == st.Boot || !answers && !c.failedToConnect(st) {
 			delete(c.remotes.idle, r.Name)
 			return
 		}
@@ -283,6 +285,18 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
+}
+
+// failedToConnect reports whether a member has failed to connect to a remote node since that last had a session, or else since the election.
+func (c *Core) failedToConnect(st *cib.NodeState) bool {
+	return slices.ContainsFunc(c.snap.CIB.Status.Nodes, func(member *cib.NodeState) bool {
+		f := instance.On(member, st.Uname).Failure
+		if f == nil || f.Operation != resources.Start {
+			return false
+		}
+		at, _ := strconv.ParseInt(f.LastRCChange, 10, 64)
+		return at > cmp.Or(c.remotes.answered[st.Uname], c.cluster.Elected).Unix()
+	})
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
