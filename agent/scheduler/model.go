@@ -36,7 +36,7 @@ type world struct {
 	promotedAt map[*rsc][]int // the positions in locations of those for the promoted role
 	whyIndex   whyIndex
 
-	prerequisites map[*rsc][]*rsc // cache of prerequisitesOf
+	tied *ties // see cachedTies
 
 	actions []*action
 	byKey   map[actionKey]*action

@@ -30,13 +30,15 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 func (w *world) markUnreachable() {
 	for _, n := range w.nodes {
 		disconnected := n.kind == kindRemote || n.isDetached()
-		if n.online || n.stat == nil || n.stat.Boot == "" || !disconnected && w.opts.fencing {
+		retried := !w.opts.fencing && n.kind == kindRemote && n.conn != nil && w.keepsFailing(n.conn) // a pending attempt makes it look online
+		if n.online && !retried || n.stat == nil || n.stat.Boot == "" || !disconnected && w.opts.fencing {
 			continue
 		}
 		n.vanished = n.kind == kindMember && n.expectedUp || n.kind == kindRemote && n.conn != nil && n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves()
 		for _, r := range w.all {
 			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
-				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) && n.leftRunning(r)
+				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) &&
+				(n.leftRunning(r) || n.kind == kindRemote && w.opts.fencing && instance.On(n.stat, r.nameOn(n)).Resumed)
 			if r.known.has(n) && disconnected && (hidden || n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
@@ -62,7 +64,7 @@ func (r *rsc) answeredSinceFailures(n *node) bool {
 
 // isNeededToReach reports whether the connection to a remote node depends on r, which therefore cannot wait for a probe there.
 func (w *world) isNeededToReach(n *node, r *rsc) bool {
-	return n != nil && n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
+	return n != nil && n.conn != nil && slices.Contains(reachable(n.conn.uber(), w.cachedTies().needs)[1:], r.uber())
 }
 
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without

@@ -6,6 +6,7 @@ import "slices"
 type ties struct {
 	dependents    map[*rsc][]*rsc // come after it, or are placed by it
 	prerequisites map[*rsc][]*rsc // the reverse
+	needs         map[*rsc][]*rsc // those of prerequisites that have to be active
 	serial        map[*rsc][]*rsc
 	behind        map[*rsc][]*action // by connection: the actions on its remote node
 }
@@ -18,16 +19,19 @@ func (o *overlap) tied() *ties {
 }
 
 func (w *world) ties() *ties {
-	t := &ties{dependents: map[*rsc][]*rsc{}, prerequisites: map[*rsc][]*rsc{}, serial: map[*rsc][]*rsc{}, behind: map[*rsc][]*action{}}
+	t := &ties{dependents: map[*rsc][]*rsc{}, prerequisites: map[*rsc][]*rsc{}, needs: map[*rsc][]*rsc{}, serial: map[*rsc][]*rsc{}, behind: map[*rsc][]*action{}}
 	for _, a := range w.actions {
 		if a.rsc != nil && a.node != nil && a.node.conn != nil {
 			t.behind[a.node.conn] = append(t.behind[a.node.conn], a)
 		}
 	}
-	tie := func(first, then *rsc) {
+	tie := func(first, then *rsc, needed bool) {
 		if first, then = first.uber(), then.uber(); first != then {
 			t.dependents[first] = append(t.dependents[first], then)
 			t.prerequisites[then] = append(t.prerequisites[then], first)
+			if needed {
+				t.needs[then] = append(t.needs[then], first)
+			}
 		}
 	}
 	before := map[*action][]*rsc{} // by the mark between two sets
@@ -37,25 +41,25 @@ func (w *world) ties() *ties {
 			before[k.gateThen] = append(before[k.gateThen], k.first)
 		case k.gate != nil:
 			for _, first := range before[k.gate] {
-				tie(first, k.then)
+				tie(first, k.then, true)
 			}
 		case k.flags&serial != 0:
 			t.serial[k.first.uber()] = append(t.serial[k.first.uber()], k.then)
 			t.serial[k.then.uber()] = append(t.serial[k.then.uber()], k.first)
 		case k.inverse, k.advisory():
 		case k.firstTask == taskStop && k.thenTask == taskStop: // written from the other end, and may be symmetrical
-			tie(k.first, k.then)
-			tie(k.then, k.first)
+			tie(k.first, k.then, false)
+			tie(k.then, k.first, true)
 		default:
-			tie(k.first, k.then)
+			tie(k.first, k.then, k.firstTask != taskStop)
 		}
 	}
 	for _, c := range w.colocations {
 		if c.mandatory() {
-			tie(c.pri, c.dep)
+			tie(c.pri, c.dep, c.score > 0)
 		}
 		if c.score <= banned {
-			tie(c.dep, c.pri)
+			tie(c.dep, c.pri, false)
 		}
 	}
 	return t
@@ -63,10 +67,15 @@ func (w *world) ties() *ties {
 
 // prerequisitesOf returns what a top-level resource depends on, directly or not.
 func (w *world) prerequisitesOf(r *rsc) []*rsc {
-	if w.prerequisites == nil {
-		w.prerequisites = w.ties().prerequisites
+	return reachable(r, w.cachedTies().prerequisites)[1:]
+}
+
+// cachedTies may be older than the actions, so only what follows from constraints is valid.
+func (w *world) cachedTies() *ties {
+	if w.tied == nil {
+		w.tied = w.ties()
 	}
-	return reachable(r, w.prerequisites)[1:]
+	return w.tied
 }
 
 // eachTied visits the actions that rely on the state of a resource: all of its own and of its dependents, including those on their remote nodes, and

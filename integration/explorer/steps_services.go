@@ -107,7 +107,9 @@ func (w *world) changeByHand(s Step) error {
 		return errNotNow
 	}
 	w.logf("   on %s", m.name)
-	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, dormant, w.revision()
+	// A connected remote node is probed or fenced after cluster maintenance, whatever happens to its connection.
+	hidden := !m.member && !left && layout.Maintenance() && w.inFlight == 0 && len(others) == 0 && s.arg(0) == "start"
+	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, dormant || hidden, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
 	service.byHand = true
 	m.fenceable = m.fenceable || layout.ticketFences && !x.crashed // it may run without its ticket
