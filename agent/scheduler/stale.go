@@ -37,8 +37,7 @@ func (w *world) markUnreachable() {
 		n.vanished = n.kind == kindMember && n.expectedUp || n.kind == kindRemote && n.conn != nil && n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves()
 		for _, r := range w.all {
 			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
-				(r.known.has(n) || r.stale.has(n)) && w.discoverable(r, n) &&
-				(n.leftRunning(r) || n.kind == kindRemote && w.opts.fencing && instance.On(n.stat, r.nameOn(n)).Resumed)
+				(r.known.has(n) || r.stale.has(n) || n.kind == kindRemote && w.opts.probes && n.discovery && !r.removed) && w.discoverable(r, n) && n.leftRunning(r)
 			if r.known.has(n) && disconnected && (hidden || n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
