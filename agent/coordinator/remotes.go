@@ -258,6 +258,13 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 			c.open(now, r.Name, r.Address)
 		}
 
+		// A deleted connection never returns. A pause lets the node stop its resources itself, and the next session reports the result.
+		if pause := c.cluster.Allowance(c.cfg.Timing.NodeLease); r.Former && s.up && s.Boot == st.Boot && !c.before(now, c.tied[r.Name].Add(pause/4)) {
+			c.dropSession(now, r.Name, "its connection was deleted")
+			c.session(r.Name).retryAt = now.Add(2 * pause)
+			c.disconnectRemote(now, r, st)
+			return
+		}
 		if answers := s.up && s.address == facts.Address.Of(st); answers && s.Boot == st.Boot || !answers && !c.failedToConnect(st) {
 			delete(c.remotes.idle, r.Name)
 			return
