@@ -38,7 +38,7 @@ func (w *world) markUnreachable() {
 		for _, r := range w.all {
 			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
 				(r.known.has(n) || r.stale.has(n) || n.kind == kindRemote && w.opts.probes && n.discovery && !r.removed) && w.discoverable(r, n) && n.leftRunning(r)
-			if r.known.has(n) && disconnected && (hidden || n.stat.InCCM == "false") {
+			if r.known.has(n) && disconnected && !n.online && (hidden || n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
