@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -248,41 +247,21 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
-	// Without fencing, only a failed connection justifies assuming that it has stopped its resources. A session may fail for other
-	// reasons, such as a new address or key.
-	stranded := there && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
-		return mayBeActive(h) && !settings.IsLeftAlone(facts.LeftAlone.Of(st), cib.BaseID(h.ID))
-	})
-	if stranded && !r.Lost {
-		if s = c.session(r.Name); !s.up {
-			s.remote = true
-			c.open(now, r.Name, r.Address)
-		}
-
-		// A deleted connection never returns. A pause lets the node stop its resources itself, and the next session reports the result.
-		if pause := c.cluster.Allowance(c.cfg.Timing.NodeLease); r.Former && s.up && s.Boot == st.Boot && !c.before(now, c.tied[r.Name].Add(pause/4)) {
-			c.dropSession(now, r.Name, "its connection was deleted")
-			c.session(r.Name).retryAt = now.Add(2 * pause)
-			c.disconnectRemote(now, r, st)
-			return
-		}
-		if answers := s.up && s.address == facts.Address.Of(st); answers && s.Boot == st.Boot || !answers && !c.failedToConnect(st) {
-			delete(c.remotes.idle, r.Name)
-			return
-		}
+	stranded := c.isStranded(r, st)
+	if stranded && !r.Lost && c.keepStranded(now, r, st) {
+		delete(c.remotes.idle, r.Name)
+		return
 	}
 	since, known := c.remotes.idle[r.Name]
 	if !known {
 		since = now
 		c.remotes.idle[r.Name] = now
 	}
-
 	if c.before(now, since.Add(c.cluster.Allowance(c.cfg.Timing.NodeLease))) {
 		return
 	}
-	if s != nil {
+	if s != nil || stranded && !r.Lost {
 		c.dropSession(now, r.Name, "its connection was stopped")
-
 	}
 	if !there {
 		return
@@ -293,18 +272,6 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
-}
-
-// failedToConnect reports whether a member has failed to connect to a remote node since that last had a session, or else since the election.
-func (c *Core) failedToConnect(st *cib.NodeState) bool {
-	return slices.ContainsFunc(c.snap.CIB.Status.Nodes, func(member *cib.NodeState) bool {
-		f := instance.On(member, st.Uname).Failure
-		if f == nil || f.Operation != resources.Start {
-			return false
-		}
-		at, _ := strconv.ParseInt(f.LastRCChange, 10, 64)
-		return at > cmp.Or(c.remotes.answered[st.Uname], c.cluster.Elected).Unix()
-	})
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
