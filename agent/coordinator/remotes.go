@@ -247,7 +247,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
-	stranded := c.isStranded(r, st)
+	stranded := isStranded(r, st)
 	if stranded && !r.Lost && c.keepStranded(now, r, st) {
 		delete(c.remotes.idle, r.Name)
 		return
@@ -267,7 +267,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		return
 	}
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
-	if stranded || r.Lost && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) {
+	if (stranded || r.Lost && r.Guest == nil) && !settings.FencingEnabled(c.snap.CIB) {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}

@@ -13,9 +13,9 @@ import (
 	"paceline/resources"
 )
 
-// isStranded reports whether a remote node without a connection may still run managed resources, and fencing is disabled.
-func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
-	return settings.InMembership(st) && r.Guest == nil && !settings.FencingEnabled(c.snap.CIB) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
+// isStranded reports whether a remote node without a connection may still run managed resources.
+func isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
+	return settings.InMembership(st) && r.Guest == nil && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
 		return mayBeActive(h) && !settings.IsLeftAlone(facts.LeftAlone.Of(st), cib.BaseID(h.ID))
 	})
 }
