@@ -60,6 +60,7 @@ func (c *Core) reconcileRemotes(now time.Time) {
 		if r.Guest != nil && c.reconcileGuest(now, r, st) {
 			continue
 		}
+		c.markStranded(now, r, st)
 		if len(r.Via) == 0 || r.Lost {
 			c.disconnectRemote(now, r, st)
 			continue

@@ -28,6 +28,8 @@ type session struct {
 	retryAt   time.Time
 	stranger  time.Time // since when another daemon responds than the one that gossip knows
 
+	strandedSince time.Time // see markStranded
+
 	// unanswered are the fence orders without a result; see orderFence. Those from before the latest dial are inDoubt: they are over if the
 	// same daemon then reports that it is idle. An agent may outlive its daemon, so otherwise they count until they time out.
 	unanswered, inDoubt []fencing.Result

@@ -23,13 +23,7 @@ func isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 // keepStranded maintains the session of a stranded node, and reports whether its resources still count as active. Only a reboot or a failed
 // connection ends that. A session may fail for other reasons, such as a new address or key.
 func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
-	s, pause := c.session(r.Name), c.cluster.Allowance(c.cfg.Timing.NodeLease)
-	// A deleted connection never returns. A pause lets the node stop its resources itself, and the next session reports the result.
-	if r.Former && s.up && s.Boot == st.Boot && !c.before(now, c.tied[r.Name].Add(pause/4)) {
-		c.dropSession(now, r.Name, "its connection was deleted")
-		s = c.session(r.Name)
-		s.retryAt = now.Add(2 * pause)
-	}
+	s := c.session(r.Name)
 	if !s.up {
 		s.remote = true
 		c.open(now, r.Name, r.Address)
@@ -37,6 +31,18 @@ func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeSt
 		return s.Boot == st.Boot
 	}
 	return !c.failedToConnect(st)
+}
+
+// markStranded tells the scheduler whether it can drain a stranded node through its session. A restart of the connection gets a lease to complete.
+func (c *Core) markStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
+	s := cmp.Or(c.sessions[r.Name], &session{})
+	answers := len(r.Via) == 0 && isStranded(r, st) && s.up && s.Boot == st.Boot
+	if s.strandedSince = cmp.Or(s.strandedSince, now); !answers {
+		s.strandedSince = time.Time{}
+	}
+	if facts.Stranded.Of(st) != answers && !c.before(now, s.strandedSince.Add(c.cfg.Timing.NodeLease)) {
+		c.nodeCommit(r.ID, "the connection to "+r.Name+" has changed", facts.Stranded.Update(st, answers))
+	}
 }
 
 // failedToConnect reports whether a member has failed to connect to a remote node since that last had a session, or else since the election.

@@ -84,7 +84,7 @@ func (w *world) cutLoops(list []*action) {
 				weakest = e
 			}
 		}
-		if weakest.cut = true; weakest.flags == forcesFirst|upward { // the member keeps the other orderings of its group or clone
+		if weakest.cut = true; weakest.flags == forcesFirst|upward || weakest.first.node == nil && w.awaitsUnreachable(weakest, loop) { // the member keeps the other orderings of its group or clone
 			for _, e := range inputs(weakest.first) {
 				w.order(e.first, weakest.then, yields)
 			}
@@ -182,6 +182,8 @@ func (w *world) weight(e *edge, loop []*edge) int {
 		return -1
 	}
 	switch {
+	case w.awaitsUnreachable(e, loop):
+		return -1
 	case f.endsGuest(), f.pseudo && endsRole(f) && f.node != nil && f.node.kind == kindGuest:
 		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
 	case f.isProbe() && (beginning(t.task) == taskStop || t.task == taskDemote) && e.flags == 0:

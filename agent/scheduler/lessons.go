@@ -85,7 +85,7 @@ func (w *world) learnFromBlocks() {
 	}
 }
 
-// movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone. If it fits on its node, it is enough
+// movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone or a connection. If it fits on its node, it is enough
 // that the target is fuller, the move restarts others or leaves a dependent without a node, or it only
 // balances pinned resources, which the next plan may pin differently.
 func (w *world) movesInVain(r *rsc) bool {
@@ -94,7 +94,7 @@ func (w *world) movesInVain(r *rsc) bool {
 		return false
 	}
 	stops := forcedStops(r)
-	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && a.rsc.promotable() }) {
+	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && (a.rsc.promotable() || a.rsc.isRemote) }) {
 		return true // their promotion scores end with them, and the next plan would distribute the load differently
 	}
 	strands := func(c *colocation) bool {

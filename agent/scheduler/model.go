@@ -127,6 +127,7 @@ type node struct {
 	count      int // instances placed on it
 	health     int
 	bundle     bool // it is a container of a bundle
+	draining   bool // remote: its connection cannot start, so its resources are stopped through the session that it still has
 	wasOnline  bool // remote: it was up before connections were placed
 }
 

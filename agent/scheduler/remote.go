@@ -14,6 +14,10 @@ import (
 // unpackRemote decides whether a remote node is up, by its connection. It returns false while that is not known yet.
 func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 	c := n.conn
+	if n.draining = facts.Stranded.Of(s) && (c == nil || len(c.running) == 0 && (c.removed || w.futile[c.id+"_start_0"])); n.draining {
+		n.online, n.wasOnline, n.shutdown, n.unclean, n.unseen = true, true, true, false, false
+		return true
+	}
 	if c == nil {
 		return last
 	}
@@ -211,8 +215,11 @@ func (w *world) bindContainers() {
 // connectionPlaced settles whether a remote node can be used, once its connection has its place.
 func (w *world) connectionPlaced(r *rsc) {
 	n := w.byName[r.id]
-	if n == nil || n.conn != r {
+	if n == nil || n.conn != r || n.draining {
 		return
+	}
+	if r.assigned == nil && facts.Stranded.Of(n.stat) {
+		w.futile[r.id+"_start_0"] = true
 	}
 	needed := len(n.running) > 0 || w.sparesFencing(r)
 	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r) || w.staysUnconnected(n)) {
@@ -324,7 +331,7 @@ func (w *world) orderGuestProbes() {
 // orderRemotes orders the actions on remote nodes after (or before) what happens to their connections and containers.
 func (w *world) orderRemotes() {
 	for _, a := range append([]*action(nil), w.actions...) {
-		if a.rsc == nil || a.node == nil || !a.node.remote() || a.node.conn == nil || !a.rsc.primitive() {
+		if a.rsc == nil || a.node == nil || !a.node.remote() || a.node.conn == nil || a.node.draining || !a.rsc.primitive() {
 			continue
 		}
 		if a.kind == "cluster" {

@@ -63,7 +63,25 @@ func (r *rsc) answeredSinceFailures(n *node) bool {
 
 // isNeededToReach reports whether the connection to a remote node depends on r, which therefore cannot wait for a probe there.
 func (w *world) isNeededToReach(n *node, r *rsc) bool {
-	return n != nil && n.conn != nil && slices.Contains(reachable(n.conn.uber(), w.cachedTies().needs)[1:], r.uber())
+	return n != nil && r != nil && n.conn != nil && slices.Contains(reachable(n.conn.uber(), w.cachedTies().needs)[1:], r.uber())
+}
+
+// awaitsUnreachable reports whether e is where a loop leads from a disconnected remote node back to what its connection needs, which has to go
+// first. A connection that has begun to migrate completes that instead.
+func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
+	f, t := e.first, e.then
+	return slices.ContainsFunc(loop, func(k *edge) bool {
+		switch n := k.then.node; {
+		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || t.node == n:
+			return false
+		case n.conn.partialTo != nil:
+			return t.rsc == n.conn && w.isNeededToReach(n, f.rsc)
+		case k.then.task == taskNotify:
+			return f.node == n
+		default:
+			return w.isNeededToReach(n, t.rsc) && (f.node == n || !w.isNeededToReach(n, f.rsc))
+		}
+	})
 }
 
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without

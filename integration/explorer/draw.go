@@ -12,7 +12,7 @@ type feature string
 // features gives the share of the scenarios that have each feature.
 var features = map[feature]float64{
 	// resources
-	"group": .7, "clone": .6, "promotable": .55, "unique": .15, "bundle": .12, "remote": .18, "guest": .18, "migrate": .3, "template": .1, "vms": .08, "database": .05,
+	"group": .7, "clone": .6, "promotable": .55, "unique": .15, "bundle": .12, "remote": .18, "tunnel": .25, "guest": .18, "migrate": .3, "template": .1, "vms": .08, "database": .05,
 	// attributes
 	"notify": .35, "ordered": .2, "few": .35, "onfail": .3, "expiry": .25, "threshold": .3, "priority": .15, "multiple": .1, "operations": .1,
 	// constraints

@@ -49,6 +49,9 @@ func (d *drawer) configuration() {
 			d.conf("%s", statement)
 		}
 	}
+	if first := d.tops[0]; d.has("remote") && d.has("tunnel") && first.kind <= groupTop { // no other resource precedes the first
+		d.conf("order %s Mandatory: %s %s", d.constraintID(), first.id, remoteNode)
+	}
 	for _, t := range d.tops {
 		if d.has("optin") {
 			d.conf("location in%s %[1]s rule 10: defined #uname", t.id)

@@ -29,3 +29,11 @@ func TestABlockedConnectionKeepsNoServiceDown(t *testing.T) {
 		t.Errorf("b does not start on a member:%s", after)
 	}
 }
+
+// No oracle demands this, because the service could as well keep running.
+func TestARemoteNodeIsDrainedWhileItsConnectionIsBlocked(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/tunnel-blocked-while-fencing-is-disabled.txt"), options(Trace)).Trace, "\n")
+	if before, _, _ := strings.Cut(trace, "== edit"); !strings.Contains(before, "start a on n") {
+		t.Errorf("a does not move to a member:\n%s", trace)
+	}
+}

@@ -57,8 +57,8 @@ func (w *world) atRest() bool {
 	if time.Now().Before(w.reactionBy) || booting || quiet < quietTime {
 		return false
 	}
-	if c := w.state(); quiet < 2*time.Minute && settings.InMembership(c.NodeState(remoteNode)) && c.Configuration.Resource(remoteNode) == nil && !settings.FencingEnabled(c) {
-		return false // it reports what it has stopped after a pause
+	if c := w.state(); quiet < 2*nodeLease && settings.InMembership(c.NodeState(remoteNode)) && len(settings.ActiveOn(c, remoteNode)) == 0 {
+		return false // it is drained after a lease
 	}
 	if w.impaired() && quiet > 20*time.Second && w.inFlight == 0 { // it may be waiting for fencing or for a node
 		return true

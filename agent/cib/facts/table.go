@@ -23,6 +23,9 @@ var (
 	// Awaited is the incarnation of a member for which a cold start waits. On a remote node, any value means that its record may be stale.
 	Awaited = Text("#awaited")
 
+	// Stranded marks a remote node that runs resources, and accepts operations although its connection resource stays stopped.
+	Stranded = flag("#stranded")
+
 	// LeftAlone is what the node's partition policy may list as unmanaged; see settings.LeftAlone.
 	LeftAlone = Text(cib.LeftAloneAttribute)
 
