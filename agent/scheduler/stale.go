@@ -72,6 +72,8 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 	f, t := e.first, e.then
 	return slices.ContainsFunc(loop, func(k *edge) bool {
 		switch n := k.then.node; {
+		case t.node != nil && t.node.kind == kindRemote && k.first.node == t.node && k.then.rsc == t.node.conn: // a clone instance stops before it
+			return f.node != t.node && w.isNeededToReach(t.node, t.rsc)
 		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || t.node == n:
 			return false
 		case n.conn.partialTo != nil:
