@@ -168,6 +168,11 @@ func (l *layout) outermost(id string) string {
 	return id
 }
 
+// connectionNeeds reports whether the connection to the remote node is ordered after a primitive.
+func (l *layout) connectionNeeds(x *leaf) bool {
+	return slices.ContainsFunc(l.orders, func(o ordering) bool { return o.then == remoteNode && slices.Contains(l.under[o.first], x) })
+}
+
 // dependents lists the primitives that need one, directly or not.
 func (l *layout) dependents(x *leaf) []*leaf {
 	list := []*leaf{x}

@@ -81,6 +81,9 @@ func (w *world) changeByHand(s Step) error {
 	}) {
 		return errNotNow // the cluster was told not to look
 	}
+	if !m.member && layout.connectionNeeds(l) {
+		return errNotNow // it cannot wait for a probe there: docs/how-to/remote-nodes.md
+	}
 	m.upgraded = m.upgraded || patched
 	x, others := m.runningOn(service), w.running(service)
 	// The nodes in maintenance are probed before what is down starts, and before every promotion.
