@@ -2,9 +2,7 @@ package daemon
 
 import (
 	"context"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -41,11 +39,7 @@ func (n *node) serveAccess(web chan<- string) {
 			ctx, cancel := context.WithCancel(n.ctx)
 			stop = cancel
 			l := n.peer.Listener(peer.ALPNAccess)
-			running.Go(func() {
-				if err := n.d.server.ServeRemote(ctx, l); err != nil && ctx.Err() == nil {
-					n.log.Error("remote API access has stopped", "err", err)
-				}
-			})
+			running.Go(func() { logEnd(ctx, n.log, "remote API access", n.d.server.ServeRemote(ctx, l)) })
 		case !wanted && stop != nil:
 			stop()
 			running.Wait()
@@ -79,7 +73,7 @@ func (n member) BrowsersAuthority(context.Context) (string, error) {
 
 // IssueAccess draws the secret of an access token, which names every member that is there.
 func (n member) IssueAccess(_ context.Context, expires time.Time) (text, hash string, err error) {
-	addresses := []string{net.JoinHostPort(n.file.Address, strconv.Itoa(n.file.PeerPort))}
+	addresses := []string{n.file.PeerAddress()}
 	for _, m := range n.othersAlive() {
 		a := m.PeerAddress()
 		if !slices.Contains(addresses, a) && len(addresses) < accessAddresses {

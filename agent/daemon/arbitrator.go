@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -63,7 +62,7 @@ func (c candidate) BecomeSite(ctx context.Context, r api.SiteRequest) error {
 	}
 	at := r.Addresses
 	if len(at) == 0 {
-		at = []string{net.JoinHostPort(f.Address, strconv.Itoa(f.PeerPort))}
+		at = []string{f.PeerAddress()}
 	}
 	cfg, err := d.opt.arbitratorConfig()
 	if err != nil {

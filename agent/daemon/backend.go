@@ -22,7 +22,6 @@ import (
 	"paceline/agent/services/hostcheck"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
-	"paceline/agent/transition"
 )
 
 // backend answers the API's server whether the node belongs to a cluster or not.
@@ -127,10 +126,9 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		Coordinator: name, Term: n.leadership.Term(), Unheard: !n.leadership.Heard(),
 	}
 	l.Quorum = api.Quorum{Quorate: v.Quorate, Reason: v.Reason, Votes: v.Votes, Total: v.Total, Needed: v.Needed}
-	sessions := map[string]bool{}
 	fences, awaited := v.Fencing, v.Awaited
-	if p, ok := n.leadership.Progress(ctx); ok {
-		sessions = p.Sessions
+	p, coordinates := n.leadership.Progress(ctx)
+	if coordinates {
 		if len(p.Awaits) > 0 {
 			l.Quorum.Quorate = false
 			l.Quorum.Reason = "the cluster is starting and waits for " + strings.Join(p.Awaits, ", ") + " (wait-for-all), or for confirmation that it is powered off (paceline node fence --confirmed)"
@@ -158,7 +156,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	}
 	voters := n.leadership.Voters()
 	for _, m := range view.Members {
-		l.Members = append(l.Members, n.memberOf(m, voters, sessions))
+		l.Members = append(l.Members, n.memberOf(m, voters, p.Sessions))
 		if m.Role == membership.RoleWitness && slices.Contains(voters, m.ID) {
 			l.Quorum.Witness = m.Name
 		}
@@ -189,7 +187,7 @@ func (n member) Planned(ctx context.Context) (*scheduler.Result, uint64) {
 func (n *node) memberOf(m membership.Member, voters []string, sessions map[string]bool) status.Member {
 	out := status.Member{
 		Name: m.Name, ID: m.ID, Role: api.RoleMember, State: status.MemberFailed, Incarnation: m.Incarnation, Version: m.Version,
-		Address: net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), Since: m.Since, Session: sessions[m.Name],
+		Address: net.JoinHostPort(m.Addr, strconv.Itoa(m.Port)), Since: m.Since, Session: sessions[m.Name],
 		StoreFailed: quorum.ParseStanding(m.Standing).Fault != "",
 		// A release that announces no format reads the first one.
 		CannotReadLog: m.Status == membership.Alive && max(m.LogFormat, 1) < n.store.LogFormat(),
@@ -211,16 +209,9 @@ func (n *node) memberOf(m membership.Member, voters []string, sessions map[strin
 
 func transitionOf(p coordinator.Progress) api.Transition {
 	t := api.Transition{Running: p.Graph != 0 || len(p.InFlight) > 0, Idle: p.Idle && len(p.Unchecked) == 0, Graph: p.Graph, Revision: p.Revision, Done: p.Done, Total: p.Total}
-	t.Pending = slices.Grow(t.Pending, len(p.InFlight)+len(p.Waiting))
-	add := func(list []*transition.Action, flying bool) {
-		for _, a := range list {
-			t.Pending = append(t.Pending, api.Action{
-				Operation: a.Operation, Resource: a.Resource, Node: a.Node, Reason: a.Reason, InFlight: flying,
-			})
-		}
+	for i, a := range slices.Concat(p.InFlight, p.Waiting) {
+		t.Pending = append(t.Pending, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, Reason: a.Reason, InFlight: i < len(p.InFlight)})
 	}
-	add(p.InFlight, true)
-	add(p.Waiting, false)
 	return t
 }
 
@@ -233,10 +224,8 @@ func (n member) Apply(ctx context.Context, cmd server.Command) (server.Applied, 
 		return server.Applied{}, api.Errorf(api.CodeConflict, "", "%v", conflict).WithHint("review the changes with `paceline configure commit-history`, then try again")
 	case errors.Is(err, store.ErrNotLeader):
 		return server.Applied{}, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
-	case err != nil:
-		return server.Applied{}, err
 	}
-	return server.Applied{Revision: a.Revision, ConfigRevision: a.ConfigRevision}, nil
+	return server.Applied{Revision: a.Revision, ConfigRevision: a.ConfigRevision}, err
 }
 
 // History lists commits of the configuration.
@@ -270,10 +259,7 @@ func (n member) Token(ctx context.Context, req api.TokenRequest) (api.TokenReply
 		return n.tokenForRemote(ctx, req.RemoteNode, ttl)
 	}
 	t, err := n.token(ttl)
-	if err != nil {
-		return api.TokenReply{}, err
-	}
-	return api.TokenReply{Token: t.Encode(), Expires: t.Expires}, nil
+	return api.TokenReply{Token: t.Encode(), Expires: t.Expires}, err
 }
 
 // Leave takes a node out for good.

@@ -141,10 +141,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "the coordinator has changed, and %s is still online", target).
 				WithHint("a device that has received the order may still act: check `paceline status`, then repeat the command")
 		}
-		select {
-		case <-kick:
-		case <-time.After(resultPoll):
-		case <-ctx.Done():
+		if !clock.Await(ctx, kick, resultPoll) {
 			return api.FenceReply{}, api.Errorf(api.CodeTimeout, "fence "+target, "%s did not finish within %v, or was dropped by a restart of the daemon or a change of coordinator", action, limit).
 				WithHint("check `paceline status`: a cluster that has lost quorum cannot record the result, even if the device has acted")
 		}

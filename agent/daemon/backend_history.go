@@ -41,10 +41,7 @@ func (n member) Input(_ context.Context, id timeline.ID) (*timeline.Input, error
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, missing
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &in, nil
+	return &in, err
 }
 
 // Others lists the other nodes that may keep a part of the history, and how to reach them. One that is not alive has no

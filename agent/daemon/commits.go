@@ -28,8 +28,8 @@ type commitKey struct {
 func (m *commitChanges) of(c store.Commit) []api.Change {
 	key := commitKey{c.Revision, c.Time.UnixMilli()}
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	changes, ok := m.known[key]
-	m.mu.Unlock()
 	if !ok {
 		changes = status.Differences(cmp.Or(c.Before, &cib.Configuration{}), c.After)
 		m.remember(key, changes)
@@ -39,8 +39,6 @@ func (m *commitChanges) of(c store.Commit) []api.Change {
 
 // remember keeps the newest commits, as many as the history has.
 func (m *commitChanges) remember(key commitKey, changes []api.Change) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	if m.known == nil {
 		m.known = map[commitKey][]api.Change{}
 	}

@@ -48,10 +48,8 @@ var ErrRemoteNode = errors.New("this machine is a remote node")
 // that it started has ended.
 func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error {
 	opt.complete()
-	for dir, mode := range map[string]os.FileMode{opt.ConfigDir: 0o700, opt.DataDir: 0o700, opt.RunDir: 0o755} {
-		if err := os.MkdirAll(dir, mode); err != nil {
-			return fmt.Errorf("create the daemon's directories: %w", err)
-		}
+	if err := os.MkdirAll(opt.ConfigDir, 0o700); err != nil {
+		return fmt.Errorf("create the configuration directory: %w", err)
 	}
 	id, err := opt.identity()
 	if err != nil {
@@ -193,16 +191,13 @@ func (d *Daemon) adopt(f config.File, key peer.Key, contacts []string) (*node, e
 
 // forgetJournal removes the operation log, and the secrets that its operations were given.
 func (o *Options) forgetJournal() error {
-	if err := os.RemoveAll(o.secretsPath()); err != nil {
-		return fmt.Errorf("remove the secrets of an earlier cluster: %w", err)
-	}
 	old, err := filepath.Glob(filepath.Join(o.DataDir, "journal.jsonl*"))
 	if err != nil {
 		return err
 	}
-	for _, p := range old {
-		if err := os.Remove(p); err != nil {
-			return fmt.Errorf("remove the operation log of an earlier cluster: %w", err)
+	for _, p := range append(old, o.secretsPath()) {
+		if err := os.RemoveAll(p); err != nil {
+			return fmt.Errorf("remove the operation log and secrets of an earlier cluster: %w", err)
 		}
 	}
 	return nil

@@ -116,9 +116,6 @@ const confirmationTTL = 10 * time.Minute
 func (n *node) recordConfirmation(absent []string, name string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.confirmedOff == nil {
-		n.confirmedOff = map[string]time.Time{}
-	}
 	n.confirmedOff[name] = time.Now()
 	return slices.DeleteFunc(absent, func(name string) bool {
 		m, _ := n.view.Member(name)

@@ -21,9 +21,13 @@ type identity struct {
 	Incarnation string // of this daemon process
 }
 
+// identity also creates the directories that hold it.
 func (o *Options) identity() (identity, error) {
 	id := identity{Incarnation: randomName()}
-	var err error
+	err := errors.Join(os.MkdirAll(o.DataDir, 0o700), os.MkdirAll(o.RunDir, 0o755))
+	if err != nil {
+		return id, err
+	}
 	if id.ID, err = loadOrCreateName(o.idPath()); err != nil {
 		return id, err
 	}

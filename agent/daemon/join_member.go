@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net"
 	"net/http"
 	"slices"
@@ -24,9 +23,7 @@ func (n *node) serveJoins(l net.Listener) {
 	mux.HandleFunc("POST "+peer.JoinPath, n.admit)
 	srv := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second}
 	context.AfterFunc(n.ctx, func() { srv.Close() })
-	if err := srv.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
-		n.log.Error("the join listener has stopped", "err", err)
-	}
+	logEnd(n.ctx, n.log, "the join listener", srv.Serve(l))
 }
 
 func (n *node) admit(w http.ResponseWriter, r *http.Request) {

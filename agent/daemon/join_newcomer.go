@@ -14,6 +14,7 @@ import (
 	"paceline/agent/services/config"
 	"paceline/agent/services/selffencing"
 	"paceline/agent/services/stonith"
+	"paceline/resources/host/clock"
 )
 
 // Init makes this node the first of a new cluster.
@@ -134,7 +135,6 @@ func (n *node) waitMember(ctx context.Context) error {
 	defer cancel()
 	began := time.Now()
 	kick := n.d.notify.Subscribe(ctx)
-	tick := time.Tick(100 * time.Millisecond)
 	for {
 		// Without a coordinator all members are asked why: once, when the time is over.
 		name, _ := n.leadership.Coordinator()
@@ -147,11 +147,7 @@ func (n *node) waitMember(ctx context.Context) error {
 			}
 			return nil
 		}
-		select {
-		case <-kick:
-		case <-tick:
-		case <-ctx.Done():
-		}
+		clock.Await(ctx, kick, 100*time.Millisecond)
 	}
 }
 

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -157,10 +158,7 @@ func (n *node) handOver(ctx context.Context) {
 				return
 			}
 		}
-		select {
-		case <-kick:
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !clock.Await(ctx, kick, 100*time.Millisecond) {
 			return
 		}
 	}
@@ -198,10 +196,7 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	}
 	defer release()
 	what := "leave the cluster"
-	if err := n.refuseUnmanaged(what, ""); err != nil {
-		return api.LeaveReply{}, err
-	}
-	if err := n.refuseOnlyCopy(what, ""); err != nil {
+	if err := cmp.Or(n.refuseUnmanaged(what, ""), n.refuseOnlyCopy(what, "")); err != nil {
 		return api.LeaveReply{}, err
 	}
 	if err := n.drain(ctx); err != nil {
@@ -317,10 +312,8 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if known.Type != cib.NodeRemote {
 		batch = append(batch, n.State().MarkRemoved(known.ID)...)
 	}
-	if _, err := n.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, Message: "remove node " + name}); err != nil {
-		return api.LeaveReply{}, err
-	}
-	return api.LeaveReply{Node: name}, nil
+	_, err := n.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, Message: what})
+	return api.LeaveReply{Node: name}, err
 }
 
 func (n *node) removeVoter(ctx context.Context, id string) error {

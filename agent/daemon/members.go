@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
@@ -48,7 +50,7 @@ func (n *node) registerMemberHandlers() {
 // handleLeave sets a node's shutdown attribute, so that the scheduler moves its resources away. It stays set until the node rejoins.
 func (n *node) handleLeave(ctx context.Context, from peer.Identity, _ nodeapi.None) (done, error) {
 	now := strconv.FormatInt(time.Now().Unix(), 10)
-	return done{}, n.commitHere(ctx, "a node requested to leave", cib.TransientChange(from.ID, "shutdown", &now))
+	return done{}, n.commitHere(ctx, "a node requested to leave", facts.Shutdown.Set(from.ID, now))
 }
 
 func (n *node) handleForget(ctx context.Context, from peer.Identity, _ nodeapi.None) (done, error) {
@@ -82,10 +84,7 @@ func (n *node) handleState(ctx context.Context, from peer.Identity, _ nodeapi.No
 			why = fmt.Sprintf("it is unreachable at %s: %s", m.PeerAddress(), p.Trouble[m.Name])
 		}
 	}
-	st := c.NodeState(from.ID)
-	if st == nil {
-		st = &cib.NodeState{ID: from.ID}
-	}
+	st := cmp.Or(c.NodeState(from.ID), &cib.NodeState{ID: from.ID})
 	expected, voters := st.Expected, n.leadership.Voters()
 	if slices.Contains(voters, from.ID) && coordinator.StoppedGracefully(st) &&
 		!coordinator.Lingers(c, time.UnixMilli(st.Since), len(voters), n.isVoteNeeded(from.ID), time.Now()).IsZero() {
@@ -106,11 +105,7 @@ func (n *node) handleRestart(ctx context.Context, from peer.Identity, say restar
 	if err != nil {
 		return nodeapi.None{}, nodeapi.WithStatus(http.StatusConflict, fmt.Errorf("restart announcement refused: %w", err))
 	}
-	name := from.ID
-	if known := c.NodeByID(from.ID); known != nil {
-		name = known.Uname
-	}
-	return nodeapi.None{}, n.commitHere(ctx, "the daemon on "+name+" is restarting", ch)
+	return nodeapi.None{}, n.commitHere(ctx, "the daemon on "+from.Node+" is restarting", ch)
 }
 
 func (n *node) commitHere(ctx context.Context, message string, ch cib.Change) error {

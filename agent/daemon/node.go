@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,7 +128,7 @@ func startNode(d *Daemon, f config.File, ring peer.Ring, contacts []string, late
 	if err != nil {
 		return nil, err
 	}
-	n := &node{d: d, id: d.id, file: f, profile: p, log: d.log}
+	n := &node{d: d, id: d.id, file: f, profile: p, log: d.log, confirmedOff: map[string]time.Time{}}
 	n.records = n.source
 	n.ctx, n.cancel = context.WithCancel(d.ctx)
 	if err := n.start(ring, contacts, late); err != nil {
@@ -176,7 +175,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 		File: f, Path: filepath.Join(data, "peers.json"), View: n.View, Join: n.joinGossip, Unheard: n.keys.Fetch, Dial: n.plainDial(), Logger: n.log,
 	})
 
-	listen := net.JoinHostPort(f.Address, strconv.Itoa(f.PeerPort))
+	listen := f.PeerAddress()
 	n.peer, err = peer.New(peer.Config{
 		Keys: ring.Keys(), Identity: n.identity(), Listen: listen, NetListen: n.links.Listen, NetDial: n.links.Dial, Logger: n.log,
 		Refuse: n.refuseRemoved,
@@ -369,17 +368,9 @@ func (n *node) serve() {
 	n.serveMigrations()
 	n.serveCoordinated()
 	n.relayRemotes()
-	n.wg.Go(func() {
-		if err := n.peer.Serve(); err != nil {
-			n.log.Error("the peer port listener has stopped", "err", err)
-		}
-	})
+	n.wg.Go(func() { logEnd(n.ctx, n.log, "the peer port listener", n.peer.Serve()) })
 	n.wg.Go(func() { n.serveExecutor(exec) })
-	n.wg.Go(func() {
-		if err := n.asked.Serve(n.ctx, peers); err != nil {
-			n.log.Error("the peer API has stopped", "err", err)
-		}
-	})
+	n.wg.Go(func() { logEnd(n.ctx, n.log, "the peer API", n.asked.Serve(n.ctx, peers)) })
 	n.wg.Go(func() { n.serveJoins(joins) })
 	var web chan<- string
 	if n.d.opt.Page != nil {

@@ -30,11 +30,7 @@ func (n *node) servePage() chan<- string {
 	n.finders = append(n.finders, site.Problems)
 	options := make(chan string)
 	n.wg.Go(func() { site.Run(n.ctx, options) })
-	n.wg.Go(func() {
-		if err := n.d.server.ServeRemote(n.ctx, users); err != nil && n.ctx.Err() == nil {
-			n.log.Error("the API for web UI users has stopped", "err", err)
-		}
-	})
+	n.wg.Go(func() { logEnd(n.ctx, n.log, "the API for web UI users", n.d.server.ServeRemote(n.ctx, users)) })
 	return options
 }
 

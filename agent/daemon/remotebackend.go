@@ -20,11 +20,7 @@ func (n *remoteNode) serveSocket(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.wg.Go(func() {
-		if err := s.ServeUnix(ctx, l); err != nil {
-			n.opt.Logger.Error("the control socket has stopped", "err", err)
-		}
-	})
+	n.wg.Go(func() { logEnd(ctx, n.opt.Logger, "the control socket", s.ServeUnix(ctx, l)) })
 	return nil
 }
 

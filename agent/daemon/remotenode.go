@@ -78,15 +78,10 @@ func RunRemote(parent context.Context, opt Options, cfg RemoteOptions, leave, re
 	if _, err := os.Stat(opt.filePath()); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("this machine is a cluster node: %s exists (hint: run `paceline cluster leave` to remove it from the cluster)", opt.filePath())
 	}
-	for dir, mode := range map[string]os.FileMode{opt.DataDir: 0o700, opt.RunDir: 0o755} {
-		if err := os.MkdirAll(dir, mode); err != nil {
-			return fmt.Errorf("create the daemon's directories: %w", err)
-		}
-	}
 	ctx, cancel := context.WithCancel(parent)
-	defer cancel()
 	n := &remoteNode{opt: opt, rejoin: make(chan string, 1)}
-	defer func() { n.parts.stop(opt.Logger) }()
+	defer n.parts.stop(opt.Logger)
+	defer cancel() // first, because the parts wait for their goroutines
 	if err := n.start(ctx, cfg); err != nil {
 		return err
 	}
@@ -104,7 +99,6 @@ func RunRemote(parent context.Context, opt Options, cfg RemoteOptions, leave, re
 		n.parts.stop(opt.Logger)
 		return RunRemote(parent, opt, cfg, leave, restart)
 	}
-	cancel()
 	return nil
 }
 
@@ -153,11 +147,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	})
 	n.cluster.Store(new(n.server.Transport()))
 	n.parts.onStop("port", n.wg.Wait)
-	n.wg.Go(func() {
-		if err := n.server.Serve(ctx); err != nil {
-			n.opt.Logger.Error("the listener for cluster connections has stopped", "err", err)
-		}
-	})
+	n.wg.Go(func() { logEnd(ctx, n.opt.Logger, "the listener for cluster connections", n.server.Serve(ctx)) })
 	var configured overview.Remote
 	n.units = units.New(name, func() ([]string, bool) { return configured.Units(ctx, *n.cluster.Load(), n.exec.Status().Epoch) }, registry, n.opt.Logger)
 	n.units.Owners, n.units.Holdings = configured.UnitOwners, n.exec.Holdings

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/nodeapi"
+	"paceline/resources/host/clock"
 )
 
 // announceRestart does what comes before a daemon ends to start anew, while its resources run on: it hands over what it led,
@@ -40,10 +41,7 @@ func (n *node) sayRestart(ctx context.Context) error {
 		if refused, ok := errors.AsType[*nodeapi.Refusal](err); err == nil || ok && refused.Status != http.StatusServiceUnavailable {
 			return err
 		}
-		select {
-		case <-kick:
-		case <-time.After(announcePause):
-		case <-ctx.Done():
+		if !clock.Await(ctx, kick, announcePause) {
 			return err
 		}
 	}

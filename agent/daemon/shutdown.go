@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/executor"
+	"paceline/resources/host/clock"
 )
 
 // departure is a member or remote node that waits for the coordinator to move its resources away.
@@ -43,10 +44,7 @@ func (p departure) await(ctx context.Context) error {
 		case time.Since(worked) > s.Patience+leaveSlack:
 			return fmt.Errorf("the coordinator has neither stopped a resource here nor released this node for %v", s.Patience+leaveSlack)
 		}
-		select {
-		case <-p.changed:
-		case <-time.After(leavePoll):
-		case <-ctx.Done():
+		if !clock.Await(ctx, p.changed, leavePoll) {
 			return fmt.Errorf("wait for the resources to stop: %w", ctx.Err())
 		}
 	}

@@ -162,11 +162,8 @@ func (s *Sites) enterRoster(ctx context.Context, t peer.Token, self Member) erro
 			}
 			return l.acceptor.learn(ctx, r.Roster)
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Await(ctx, changed, pollInterval) {
 			return fmt.Errorf("this node is not the coordinator of its cluster: %w", ctx.Err())
-		case <-changed:
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"paceline/agent/network/links"
 	"paceline/agent/sys/encoding"
@@ -173,3 +174,6 @@ func Load(path string) (File, error) {
 	}
 	return f, nil
 }
+
+// PeerAddress returns the host:port of the peer port on the first link.
+func (f File) PeerAddress() string { return net.JoinHostPort(f.Address, strconv.Itoa(f.PeerPort)) }

@@ -300,7 +300,7 @@ func (k *Keyring) members() (there []member, absent []string) {
 	for _, m := range k.node.View().Members {
 		if m.Status == membership.Alive && m.Name != k.c.File.Node {
 			alive[m.Name] = true
-			there = append(there, member{m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(m.PeerPort))})
+			there = append(there, member{m.Name, m.PeerAddress()})
 		}
 	}
 	for _, m := range k.node.View().Members {

@@ -219,10 +219,7 @@ func (o *Overview) handlePoll(ctx context.Context, _ peer.Identity, q pollReques
 		if err != nil || now.Digest != q.Seen {
 			return now, err
 		}
-		select {
-		case <-changed:
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !clock.Await(ctx, changed, wait) {
 			return now, nil
 		}
 	}

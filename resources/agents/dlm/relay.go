@@ -35,11 +35,7 @@ func (r *Runner) Coordinate(ctx context.Context, l net.Listener) {
 			continue
 		}
 		if r.follow(ctx); ctx.Err() == nil && (r.retire(ctx) != nil || r.noted()) {
-			select {
-			case <-r.started:
-			case <-time.After(retryMax):
-			case <-ctx.Done():
-			}
+			clock.Await(ctx, r.started, retryMax)
 		}
 	}
 }

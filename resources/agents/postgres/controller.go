@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paceline/resources/cluster"
+	"paceline/resources/host/clock"
 )
 
 const (
@@ -158,11 +159,7 @@ func (c *controller) run(ctx context.Context) {
 			c.lastLogged = ""
 			c.recordResult(nil)
 		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-time.After(wait):
-		}
+		clock.Await(ctx, changed, wait)
 	}
 }
 

@@ -7,11 +7,15 @@ import (
 )
 
 // Sleep waits for d. It returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
+func Sleep(ctx context.Context, d time.Duration) bool { return Await(ctx, nil, d) }
+
+// Await is Sleep, but ends early on a signal.
+func Await(ctx context.Context, signal <-chan struct{}, d time.Duration) bool {
 	select {
+	case <-signal:
 	case <-time.After(d):
-		return true
 	case <-ctx.Done():
 		return false
 	}
+	return true
 }
