@@ -20,8 +20,8 @@ func isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 	})
 }
 
-// keepStranded maintains the session of a stranded node, and reports whether its resources still count as active. Only a reboot or a failed
-// connection ends that. A session may fail for other reasons, such as a new address or key.
+// keepStranded maintains the session of a stranded node, and reports whether its resources still count as active. Without fencing, only a reboot or a
+// failed connection ends that: a session may fail for other reasons, such as a new address or key.
 func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
 	s := c.session(r.Name)
 	if !s.up {
@@ -30,7 +30,7 @@ func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeSt
 	} else if s.address == facts.Address.Of(st) {
 		return s.Boot == st.Boot
 	}
-	return !c.failedToConnect(st)
+	return !settings.FencingEnabled(c.snap.CIB) && !c.failedToConnect(st)
 }
 
 // markStranded tells the scheduler whether it can drain a stranded node through its session. A restart of the connection gets a lease to complete.

@@ -64,6 +64,12 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 	return true
 }
 
+// holdsLease reports whether a remote node may have a session even without a connection. The coordinator then marks it as stranded, or takes
+// it out of the membership when the lease has expired.
+func (n *node) holdsLease() bool {
+	return n.kind == kindRemote && settings.InMembership(n.stat) && n.stat.Boot != ""
+}
+
 // failedUnder reports whether a container has failed in a way that may have ended the guest behind a connection. A probe or monitor on
 // another node says nothing about that guest, so its resources can still stop cleanly.
 func (r *rsc) failedUnder(conn *rsc) bool {

@@ -52,8 +52,8 @@ func (w *world) silent(n *node) bool {
 		return n.container() != nil && len(n.conn.container.running) == 0
 	case n.maintenance: // one that was lost before its maintenance has stopped its resources
 		return n.hasJoined() && n.expectedUp && n.attrs[cib.LeftAloneAttribute] != settings.Everything
-	case n.kind == kindRemote && settings.InMembership(n.stat) && n.stat.Boot != "":
-		return false // the coordinator takes it out of the membership when its lease has expired
+	case n.holdsLease():
+		return false
 	}
 	return n.kind != kindRemote || n.conn == nil || len(n.conn.running) == 0
 }
@@ -479,7 +479,7 @@ func (w *world) activate(r *rsc, n *node, as role) {
 	if r.role = max(r.role, as); as == rolePromoted {
 		r.promotedOn.add(n)
 	}
-	if n.remote() && !n.online && !n.maintenance && r.managed && (w.opts.fencing || w.rebooted[n.name]) {
+	if n.remote() && !n.online && !n.maintenance && r.managed && (w.opts.fencing || w.rebooted[n.name]) && (!n.holdsLease() || n.conn != nil && n.conn.failed) {
 		w.lostWith(n, r)
 	}
 	if r.managed && w.leftAlone(r, n) {
