@@ -478,7 +478,7 @@ func (w *world) orderBehindConnection(a *action) {
 				w.order(a, s, 0)
 				if a.task == taskStop {
 					w.order(w.fences[a.node], s, 0) // even if a is blocked: the next plan would not know of the failure
-					w.orderStop(a.rsc, s, 0)
+					w.orderStop(a.rsc, s, yields)
 				}
 			}
 		}
