@@ -99,6 +99,8 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || y.isLeftRunning() && len(c.leaf.ancestors) > 0 && k.clone != nil                                                                  // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			excused = excused || baseID(y) != k.ID && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || !c.w.wasOrdered(baseID(y), o))
+			// What the connection needs is recovered first: docs/how-to/remote-nodes.md.
+			excused = excused || y.on.name == remoteNode && c.old.connectionNeeds(c.leaf) && !isConnected(c.then)
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
@@ -109,6 +111,12 @@ func (c *check) checkStopOrder(o ordering) {
 			}
 		}
 	}
+}
+
+// isConnected reports whether the connection to the remote node is on record as working, from a member that is online.
+func isConnected(c *cib.CIB) bool {
+	r, _ := settings.RemoteNodeByName(c, remoteNode)
+	return len(r.Via) > 0 && !r.Lost && settings.Online(c.NodeState(r.Via[0]))
 }
 
 // wasOrdered reports whether a name and an order constraint were ever configured together. A removed name stops as it was last configured.
