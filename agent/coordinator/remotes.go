@@ -144,7 +144,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		c.reportFalseFencing(now, r)
 		return
 	}
-	if c.dropStaleConnection(now, r, s, st) {
+	if len(r.Via) > 0 && c.dropStaleConnection(now, r, s, st) {
 		return
 	}
 	batch := c.rejoined(st, s)
@@ -241,17 +241,13 @@ func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
 func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
 	c.finishConnecting(r.Name, false)
 	s, there := c.sessions[r.Name], settings.InMembership(st)
-	if s == nil && !there {
+	stranded := c.isStranded(r, st)
+	if stranded && !r.Lost && c.keepStranded(now, r, st) || s == nil && !there {
 		delete(c.remotes.idle, r.Name)
 		return
 	}
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
-	}
-	stranded := isStranded(r, st)
-	if stranded && !r.Lost && c.keepStranded(now, r, st) {
-		delete(c.remotes.idle, r.Name)
-		return
 	}
 	since, known := c.remotes.idle[r.Name]
 	if !known {

@@ -13,30 +13,33 @@ import (
 	"paceline/resources"
 )
 
-// isStranded reports whether a remote node without a connection may still run managed resources.
-func isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
-	return settings.InMembership(st) && r.Guest == nil && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
-		return mayBeActive(h) && !settings.IsLeftAlone(facts.LeftAlone.Of(st), cib.BaseID(h.ID))
+// isStranded reports whether a remote node without a connection may still run managed resources. An awaited node has no reliable record.
+func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
+	return st != nil && r.Guest == nil && !facts.Awaited.Has(st) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
+		return mayBeActive(h) && !settings.IsLeftAlone(c.leftAlone(r.Name), cib.BaseID(h.ID))
 	})
 }
 
-// keepStranded maintains the session of a stranded node, and reports whether its resources still count as active. Without fencing, only a reboot or a
-// failed connection ends that: a session may fail for other reasons, such as a new address or key.
+// keepStranded maintains the session of a stranded node at its last address, and reports whether it keeps its state. Without fencing, only a failed
+// connection takes it offline, because a session may fail for other reasons, such as a new key.
 func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
-	s := c.session(r.Name)
+	s, address := c.session(r.Name), cmp.Or(facts.Address.Of(st), r.Address)
 	if !s.up {
 		s.remote = true
-		c.open(now, r.Name, r.Address)
-	} else if s.address == facts.Address.Of(st) {
-		return s.Boot == st.Boot
+		c.open(now, r.Name, address)
+	} else if s.address == address {
+		if !c.remoteJoined(r, s) {
+			c.joinRemote(now, r, s, st)
+		}
+		return true
 	}
-	return !settings.FencingEnabled(c.snap.CIB) && !c.failedToConnect(st)
+	return !settings.InMembership(st) || !settings.FencingEnabled(c.snap.CIB) && !c.failedToConnect(st)
 }
 
 // markStranded tells the scheduler whether it can drain a stranded node through its session. A restart of the connection gets a lease to complete.
 func (c *Core) markStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
 	s := cmp.Or(c.sessions[r.Name], &session{})
-	answers := len(r.Via) == 0 && isStranded(r, st) && s.up && s.Boot == st.Boot
+	answers := len(r.Via) == 0 && c.isStranded(r, st) && s.up && c.remoteJoined(r, s)
 	if s.strandedSince = cmp.Or(s.strandedSince, now); !answers {
 		s.strandedSince = time.Time{}
 	}

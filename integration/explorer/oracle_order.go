@@ -100,7 +100,7 @@ func (c *check) checkStopOrder(o ordering) {
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			excused = excused || baseID(y) != k.ID && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || !c.w.wasOrdered(baseID(y), o))
 			// What the connection needs is recovered first: docs/how-to/remote-nodes.md.
-			excused = excused || y.on.name == remoteNode && c.old.connectionNeeds(c.leaf) && !isConnected(c.then)
+			excused = excused || c.old.connectionNeeds(c.leaf) && !isConnected(c.then) && c.stopsThroughRemote(k, y)
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
@@ -111,6 +111,15 @@ func (c *check) checkStopOrder(o ordering) {
 			}
 		}
 	}
+}
+
+// stopsThroughRemote reports whether an instance is on the remote node, or may have to stop after one that is.
+func (c *check) stopsThroughRemote(l *leaf, x *instance) bool {
+	before := c.old.dependents(l)
+	if ordered, _ := c.old.Meta(l.Resource, l.ancestors, "ordered"); ordered == "true" || x.on.name == remoteNode {
+		before = append(before, l)
+	}
+	return slices.ContainsFunc(before, func(k *leaf) bool { return c.w.machine(remoteNode).runningOn(k.service) != nil })
 }
 
 // isConnected reports whether the connection to the remote node is on record as working, from a member that is online.

@@ -32,7 +32,9 @@ func TestABlockedConnectionKeepsNoServiceDown(t *testing.T) {
 
 // No oracle demands this, because the service could as well keep running, or its node be fenced.
 func TestARemoteNodeIsDrainedIfItsConnectionCannotRestart(t *testing.T) {
-	for _, name := range []string{"tunnel-blocked-while-fencing-is-disabled", "remote-loses-its-only-member"} {
+	for _, name := range []string{
+		"tunnel-blocked-while-fencing-is-disabled", "tunnel-blocked-in-maintenance", "tunnel-blocked-across-reboot", "remote-loses-its-only-member",
+	} {
 		trace := strings.Join(Run(t, readScenario(t, "testdata/"+name+".txt"), options(Trace)).Trace, "\n")
 		if before, _, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(before, "start a on n") || strings.Contains(trace, "fences far") {
 			t.Errorf("%s: a does not move to a member, or far is fenced:\n%s", name, trace)
