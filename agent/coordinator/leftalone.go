@@ -80,8 +80,8 @@ func (c *Core) recordLeftAlone() {
 	c.broadcastPolicy()
 	for _, st := range c.snap.CIB.Status.Nodes {
 		if s := c.sessions[st.Uname]; s != nil && s.up && s.ID == st.ID && (settings.Online(st) || s.remote && c.isServing(st)) {
-			// The record also holds resources back until they can be probed, which takes a connection.
-			unconnected := s.remote && facts.LeftAlone.Has(st) && !facts.Stranded.Of(st) && slices.ContainsFunc(c.remoteNodes(), func(r settings.RemoteNode) bool {
+			// The record also holds resources back until they can be probed, which takes a connection or a completed drain.
+			unconnected := s.remote && facts.LeftAlone.Has(st) && (!facts.Stranded.Of(st) || !c.Progress().Idle) && slices.ContainsFunc(c.remoteNodes(), func(r settings.RemoteNode) bool {
 				return r.ID == st.ID && r.Guest == nil && !slices.ContainsFunc(r.Via, c.isUp)
 			})
 			c.commitOnce("alone:"+st.ID, c.leftAloneChanges(st, !unconnected && s.told == c.policies.number && c.planned >= c.policies.since)...)

@@ -15,8 +15,13 @@ import (
 
 // isStranded reports whether a remote node without a connection may still run managed resources. An awaited node has no reliable record.
 func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
-	return st != nil && r.Guest == nil && !facts.Awaited.Has(st) && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
-		return mayBeActive(h) && !settings.IsLeftAlone(c.leftAlone(r.Name), cib.BaseID(h.ID))
+	if st == nil || r.Guest != nil || facts.Awaited.Has(st) {
+		return false
+	}
+	alone := c.leftAlone(r.Name)
+	unprobed := alone == "" && facts.LeftAlone.Has(st) // since maintenance
+	return unprobed || slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
+		return mayBeActive(h) && !settings.IsLeftAlone(alone, cib.BaseID(h.ID))
 	})
 }
 

@@ -67,7 +67,7 @@ func (w *world) isNeededToReach(n *node, r *rsc) bool {
 }
 
 // awaitsUnreachable reports whether e is where a loop leads from a disconnected remote node back to what its connection needs, which has to go
-// first. If safety rule 1 demands a probe of that there, the connection goes first instead.
+// first. If safety rule 1 demands a probe or stop of that there, the connection goes first instead.
 func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 	f, t := e.first, e.then
 	return slices.ContainsFunc(loop, func(k *edge) bool {
@@ -76,7 +76,7 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 			return f.node != t.node && w.isNeededToReach(t.node, t.rsc)
 		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || t.node == n:
 			return false
-		case k.then.isProbe() && w.isNeededToReach(n, k.then.rsc):
+		case k.then.task != taskStart && w.isNeededToReach(n, k.then.rsc):
 			return t.rsc == n.conn && w.isNeededToReach(n, f.rsc)
 		case k.then.task == taskNotify:
 			return f.node == n

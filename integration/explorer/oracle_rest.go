@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/facts"
 	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
@@ -169,9 +168,7 @@ func (w *world) checkConstraints(c *cib.CIB, l *layout) {
 
 // compareWithNewCluster demands that every service runs that would run in a new cluster with the same configuration.
 func (w *world) compareWithNewCluster(c *cib.CIB, l *layout) {
-	if far := c.NodeState(remoteNode); slices.ContainsFunc(l.list, func(x *leaf) bool {
-		return history.On(far, x.ID).Unanswered || facts.LeftAlone.Has(far) && l.connectionNeeds(x) && len(w.running(x.service)) == 0
-	}) {
+	if slices.ContainsFunc(l.list, func(x *leaf) bool { return history.On(c.NodeState(remoteNode), x.ID).Unanswered }) {
 		return // it may be active on the disconnected node
 	}
 	fresh := *c
