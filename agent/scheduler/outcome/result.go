@@ -58,8 +58,8 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 			drop = append(drop, old.ID) // the answer replaces the failure of the last probe
 		}
 		switch {
-		case confirms(f, r), f.State == instance.Stopped && f.Last != nil && f.Last.Operation == resources.Stop && r.RC == int(resources.NotRunning) &&
-			facts.Shutdown.Of(st) != "": // shutdown-lock needs the stop
+		case confirms(f, r), r.RC == int(resources.NotRunning) && f.Last != nil && (f.MigratedAway() || // that record names the target
+			f.State == instance.Stopped && f.Last.Operation == resources.Stop && facts.Shutdown.Of(st) != ""): // shutdown-lock needs the stop
 			return []cib.Change{put(st, h, *f.Last, rsc+instance.StaleID)}
 		case !failed, isFailure(f.Last) && neverActive(f.Last):
 			r.TargetRC = int(resources.NotRunning) // as in the record of any probe, or an unexpected role would read as a failure
