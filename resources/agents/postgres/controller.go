@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -188,11 +185,8 @@ func (c *controller) step(ctx context.Context, state cluster.State) (time.Durati
 	if !a.Serves {
 		return c.provision(ctx, state)
 	}
-	if c.s.bindir == "" { // the server was started by an operation
-		if b, err := os.ReadFile(filepath.Join(c.s.datadir, "PG_VERSION")); err == nil {
-			version, _ := strconv.Atoi(strings.TrimSpace(string(b)))
-			c.s.bindir, _ = c.s.findBinaries(version)
-		}
+	if c.s.bindir == "" && c.s.dataVersion() != 0 { // the server was started by an operation
+		c.s.bindir, _ = c.s.findBinaries(c.s.dataVersion())
 	}
 	if !a.Promoted && c.isHeldByArchive(state) {
 		c.log.Warn("restarting the replica without restore_command, which does not respond")

@@ -69,10 +69,7 @@ func programError(output string) string {
 type control map[string]string
 
 func (c control) number(name string) int {
-	n, err := strconv.Atoi(c[name])
-	if err != nil {
-		return 0
-	}
+	n, _ := strconv.Atoi(c[name]) // 0 where there is none
 	return n
 }
 
@@ -127,9 +124,8 @@ func (s *settings) examineData(ctx context.Context) (Local, int, error) {
 		if where := missingMount(s.datadir); where != "" {
 			return l, 0, fmt.Errorf("%s is empty, and %s is in /etc/fstab but not mounted: mount it", s.datadir, where)
 		}
-	} else if b, err := os.ReadFile(filepath.Join(s.datadir, "PG_VERSION")); err == nil {
-		l.Version, _ = strconv.Atoi(strings.TrimSpace(string(b)))
 	}
+	l.Version = s.dataVersion()
 	dir, major := s.findBinaries(l.Version)
 	if dir == "" && l.Version == 0 {
 		return l, 0, fmt.Errorf("no binaries of PostgreSQL %d to %d were found on this node: install them, or set bindir", oldest, newest)
@@ -210,10 +206,7 @@ func promotionScore(good string, room int) string {
 
 // missingMount returns a mount point at or above path that is in /etc/fstab but not mounted, or "". The data is not really there then.
 func missingMount(path string) string {
-	table, err := os.ReadFile("/etc/fstab")
-	if err != nil {
-		return ""
-	}
+	table, _ := os.ReadFile("/etc/fstab") // without it, nothing is missing
 	mounted, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return ""

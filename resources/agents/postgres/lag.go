@@ -16,14 +16,8 @@ func (s settings) currentFile() string { return s.datadir + ".current" }
 
 // currentAt reads currentFile; zero if that is not known.
 func (s settings) currentAt() time.Time {
-	text, err := os.ReadFile(s.currentFile())
-	if err != nil {
-		return time.Time{}
-	}
-	at, err := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text)))
-	if err != nil {
-		return time.Time{}
-	}
+	text, _ := os.ReadFile(s.currentFile())
+	at, _ := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text)))
 	return at
 }
 

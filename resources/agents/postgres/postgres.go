@@ -181,7 +181,7 @@ func (r *Runner) start(ctx context.Context, req resources.Request, s settings) r
 	}
 	if err := c.startReplica(ctx, s); err != nil {
 		_ = r.stopServer(ctx, s)
-		if state, _ := r.c.Host.Now(); c.mayReplaceData(ctx, state) {
+		if c.mayReplaceData(ctx, r.clusterState()) {
 			return resources.Result{}
 		}
 		_ = r.notes.Forget(s.resource)

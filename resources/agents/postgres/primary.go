@@ -109,7 +109,8 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 		}
 		l.settled = true
 		c.log.Info("the set of nodes with every acknowledged write has changed", "nodes", c.record.Copies, "quorum", step.Quorum)
-		return 0, c.updateBans(ctx, gone, came)
+		c.updateBans(ctx, gone, came)
+		return 0, nil
 	case step.Relist:
 		return 0, c.setSyncReplicas(ctx, now, step)
 	case !now.Current:
@@ -124,7 +125,7 @@ func (c *controller) stepPrimary(ctx context.Context, state cluster.State) (time
 
 // updateBans bans the nodes that left the committed set from promotion, even after a reboot and against any preference, and lifts the ban
 // for those that joined. Nodes also set their own scores once their servers run.
-func (c *controller) updateBans(ctx context.Context, gone, came []string) error {
+func (c *controller) updateBans(ctx context.Context, gone, came []string) {
 	var errs []error
 	for _, n := range gone {
 		errs = append(errs, c.r.c.Host.SetPermanent(ctx, n, "master-"+c.s.resource, neverPromote), c.r.c.Host.SetTransient(ctx, n, "master-"+c.s.resource, ""))
@@ -135,7 +136,6 @@ func (c *controller) updateBans(ctx context.Context, gone, came []string) error 
 	if err := errors.Join(errs...); err != nil {
 		c.log.Warn("cannot update the promotion score of every node", "err", err) // promote checks again
 	}
-	return nil
 }
 
 // reportPrimary publishes how many nodes have every acknowledged write, and whether writes are blocked.
@@ -397,8 +397,7 @@ func (c *controller) setUpReplication(ctx context.Context, state cluster.State) 
 		if err := c.r.c.Host.SetPermanent(ctx, c.self, "master-"+c.s.resource, ""); err != nil {
 			return err
 		}
-	}
-	if !l.ready { // pg_rewind needs a checkpoint on the new timeline; it runs in the background
+		// pg_rewind needs a checkpoint on the new timeline; it runs in the background
 		go func() {
 			if d, err := c.s.connectLocal(ctx, forSQL); err == nil {
 				defer d.close()

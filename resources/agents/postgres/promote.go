@@ -82,7 +82,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	defer r.startController(req, s)
 	d, err := s.connectLocal(ctx, forSQL)
 	if err != nil {
-		return supervisor.Result(fmt.Errorf("the server is not ready to be promoted: %w", err))
+		return supervisor.Failf("the server is not ready to be promoted: %v", err)
 	}
 	defer d.close()
 	row, err := d.row(ctx, 1, "select pg_is_in_recovery()")
@@ -95,13 +95,13 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	}
 	if row[0] == "f" {
 		if record.Primary != req.Node {
-			return supervisor.Result(errors.New("the server was promoted manually and may lack acknowledged writes"))
+			return supervisor.Failf("the server was promoted manually and may lack acknowledged writes")
 		}
 		return r.finishPromotion(ctx, req, s)
 	}
 	if len(s.otherSites) > 0 && record.Has(req.Node) {
 		if err := r.fetchFromOtherSites(ctx, s, d, record, req.Node); err != nil {
-			return supervisor.Result(fmt.Errorf("not promoted: %w", err))
+			return supervisor.Failf("not promoted: %v", err)
 		}
 		if record, err = r.readRecord(ctx, s); err != nil { // that may have taken long
 			return supervisor.Result(err)
@@ -110,7 +110,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	committed := record.String()
 	if record.Quorum != noQuorum && record.Has(req.Node) {
 		if record, err = c.catchUp(ctx, d, record); err != nil {
-			return supervisor.Result(fmt.Errorf("not promoted: %w", err))
+			return supervisor.Failf("not promoted: %v", err)
 		}
 	}
 	state, _ := r.c.Host.Now()
@@ -120,7 +120,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	}
 	timeline, err := r.reserveTimeline(ctx, s, record, req.Node, own)
 	if err != nil {
-		return supervisor.Result(fmt.Errorf("not promoted: %w", err))
+		return supervisor.Failf("not promoted: %v", err)
 	}
 	rest := others(record.Copies, req.Node)
 	if err := d.set(ctx, "synchronous_standby_names", formatSyncNames(rest, false)); err != nil {
@@ -305,10 +305,7 @@ func (r *Runner) fetchLatestWAL(ctx context.Context, s settings, d *db, state cl
 		return
 	}
 	for {
-		if own, err := replicaPosition(ctx, d); err != nil || own >= most {
-			return
-		}
-		if !clock.Sleep(ctx, fastPoll) {
+		if own, err := replicaPosition(ctx, d); err != nil || own >= most || !clock.Sleep(ctx, fastPoll) {
 			return
 		}
 	}

@@ -289,8 +289,7 @@ func (c *controller) baseBackup(ctx context.Context, from source, spaces []table
 		_, err := c.s.runWith(work, &meter, nil, "pg_basebackup", args...)
 		done <- err
 	}()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		state, changed := c.r.c.Host.Now()
 		if err := c.checkManaged(state); errors.Is(err, errUnmanaged) {
@@ -306,7 +305,7 @@ func (c *controller) baseBackup(ctx context.Context, from source, spaces []table
 			c.copier.diskFilled = err != nil && slices.ContainsFunc(append(st.outside(), st.data), func(dir string) bool { return freeMiB(nearest(dir)) < minFreeMiB })
 			return err
 		case <-changed:
-		case <-tick.C:
+		case <-tick:
 			if note := meter.note.Load(); note != nil {
 				_ = c.reportCopy(ctx, cluster.Copy{State: "copying", Unreadable: true, Note: *note}) // the copy continues without a coordinator
 			}

@@ -427,11 +427,8 @@ func (c *controller) replicaSettings(from source) settings {
 func (c *controller) setUpstream(ctx context.Context, from source) error {
 	want := c.replicaSettings(from).upstream
 	row, err := c.db.row(ctx, 2, "select current_setting('primary_conninfo'), current_setting('primary_slot_name')")
-	if err != nil {
+	if err != nil || row[0] == want && row[1] == from.slot {
 		return err
-	}
-	if row[0] == want && row[1] == from.slot {
-		return nil
 	}
 	c.log.Info("the replica now follows a different primary", "primary", from.name)
 	c.follower.since, c.follower.progressAt = time.Now(), time.Now()
@@ -440,8 +437,7 @@ func (c *controller) setUpstream(ctx context.Context, from source) error {
 
 // halt stops the server before its data is changed, and records that it is not expected to run.
 func (c *controller) halt(ctx context.Context) error {
-	state, _ := c.r.c.Host.Now()
-	if err := c.checkManaged(state); err != nil {
+	if err := c.checkManaged(c.r.clusterState()); err != nil {
 		return err
 	}
 	if err := c.reportUnavailable(ctx, "stopped", ""); err != nil {

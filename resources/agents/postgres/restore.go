@@ -140,7 +140,9 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 	if err := c.r.adoptRestored(ctx, c.s, c.self); err != nil {
 		return true, err
 	}
-	return true, errors.Join(c.s.remove(marker), c.updateBans(ctx, gone, []string{c.self}), c.reportUnavailable(ctx, "stopped", ""))
+	removal := c.s.remove(marker)
+	c.updateBans(ctx, gone, []string{c.self})
+	return true, errors.Join(removal, c.reportUnavailable(ctx, "stopped", ""))
 }
 
 func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (restoreFacts, error) {
