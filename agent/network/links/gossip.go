@@ -68,13 +68,12 @@ func (n *Net) Gossip(open func(ip string) (memberlist.Transport, error)) (*Gossi
 }
 
 func (g *Gossip) openLater(i int) {
-	tick := time.NewTicker(openEvery)
-	defer tick.Stop()
+	tick := time.Tick(openEvery)
 	for {
 		select {
 		case <-g.done:
 			return
-		case <-tick.C:
+		case <-tick:
 		}
 		if t, err := g.open(g.net.config.Own[i]); err == nil {
 			g.net.log.Info("link address is now available", "addr", g.net.config.Own[i])
@@ -155,13 +154,12 @@ func (g *Gossip) probe() {
 	if len(n.config.Own) < 2 {
 		return
 	}
-	tick := time.NewTicker(n.config.Times.Probe)
-	defer tick.Stop()
+	tick := time.Tick(n.config.Times.Probe)
 	for {
 		select {
 		case <-g.done:
 			return
-		case <-tick.C:
+		case <-tick:
 		}
 		n.mu.Lock()
 		nodes := n.table.Nodes()

@@ -100,15 +100,14 @@ func (l *listener) serve(sub net.Listener) {
 
 // open listens at an address as soon as the machine has it.
 func (l *listener) open(at string) {
-	tick := time.NewTicker(openEvery)
-	defer tick.Stop()
+	tick := time.Tick(openEvery)
 	for {
 		select {
 		case <-l.done:
 			return
 		case <-l.net.ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
 		}
 		if sub, err := l.net.config.Listen(l.net.ctx, at); err == nil {
 			l.net.log.Info("link address is now available", "addr", at)

@@ -115,8 +115,7 @@ func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
 	if k.node.CutOff() {
 		within = retryWindow
 	}
-	poll := time.NewTicker(tryPause) // nothing signals that the node has become isolated
-	defer poll.Stop()
+	poll := time.Tick(tryPause) // nothing signals that the node has become isolated
 	k.noteRequest(r)
 	var errs []error
 	for _, a := range k.queue.add(r, time.Now(), within) {
@@ -126,7 +125,7 @@ func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
 			case err := <-a.done:
 				errs = append(errs, err)
 				break wait
-			case <-poll.C:
+			case <-poll:
 				// An isolated node stops its resources, and must not wait for a commit that cannot happen. Its transient attributes concern
 				// only itself, and are committed if it rejoins.
 				if a.change.Scope == api.ScopeTransient && k.node.CutOff() {

@@ -148,13 +148,12 @@ func (o *Overview) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { o.pollLoop(ctx) })
 	changed := o.c.Changed(ctx)
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		o.publish()
 		select {
 		case <-changed:
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return
 		}

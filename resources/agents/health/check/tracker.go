@@ -189,8 +189,7 @@ func (ts *trackers) membership() (membership, <-chan struct{}) {
 
 // publish keeps the node attribute equal to the result until ctx ends.
 func (ts *trackers) publish(ctx context.Context, name string, t *tracker) {
-	tick := time.NewTicker(republishInterval)
-	defer tick.Stop()
+	tick := time.Tick(republishInterval)
 	var sent string
 	var sentIn membership
 	for {
@@ -207,7 +206,7 @@ func (ts *trackers) publish(ctx context.Context, name string, t *tracker) {
 			return
 		case <-resultChanged:
 		case <-clusterChanged:
-		case <-tick.C:
+		case <-tick:
 			if m.connected {
 				sent = ""
 			}
