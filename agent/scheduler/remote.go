@@ -508,11 +508,12 @@ func (w *world) orderWithConnection(a *action) {
 	}
 }
 
-// isEarly reports whether a cancellation or a probe goes through the connection that works now, whose restart may have to wait for the probe.
+// isEarly reports whether a cancellation, a probe or the deletion before it goes through the connection that works now, whose restart may have to wait for the probe.
 // A bundle's container never waits for its content, which is probed early only if it was active.
 func (w *world) isEarly(a *action) bool {
 	n := a.node
-	return (a.cancelOf != "" || a.isProbe() && (!n.bundle || a.rsc.stale.has(n))) && n.reached() && w.stateOf(n) == connectionAlive && !n.conn.startPending
+	return (a.cancelOf != "" || a.isProbe() && (!n.bundle || a.rsc.stale.has(n)) || a.task == taskDelete && n.kind == kindRemote && w.isNeededToReach(n, a.rsc)) &&
+		n.reached() && w.stateOf(n) == connectionAlive && !n.conn.startPending
 }
 
 // actGuestFences stands the loss of containers for the fencing of the guests in them.
