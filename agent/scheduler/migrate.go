@@ -213,6 +213,9 @@ func (w *world) planMigrations() {
 		if g := guestIn(r); r.inClone() != nil && r.role == rolePromoted || g != nil && g.needsReset { // only a stop fences its guest
 			continue
 		}
+		if n := w.byName[r.id]; n != nil && n.conn == r && n.needsReset { // the migration would fail, and get the node fenced again
+			continue
+		}
 		if w.circular[r.id] {
 			r.stayWhy = "it would have to wait for a resource that waits for it to leave"
 			continue
