@@ -315,6 +315,9 @@ func (m *Machine) giveUp(now time.Time, why string) {
 	if m.current().optional {
 		m.task++
 	} else {
+		if len(m.nodes) > 0 && m.current().action == Off {
+			m.broken = append(m.broken, "an outlet of the level stays off: if the node rejoins, run `paceline node fence "+m.req.Target+" --action on`")
+		}
 		m.way, m.task, m.nodes = m.way+1, 0, nil
 	}
 	m.startTask(now)

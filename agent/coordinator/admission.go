@@ -64,7 +64,8 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 		}},
 		facts.Shutdown.Clear(m.ID),
 	)
-	batch = slices.Concat(batch, c.rejoined(st, s), announcements(s, cmp.Or(st, &cib.NodeState{ID: m.ID})), s.takeAttributes(m.ID))
+	batch = slices.Concat(batch, c.rejoined(st, s), announcements(s, cmp.Or(st, &cib.NodeState{ID: m.ID})), s.takeAttributes(m.ID),
+		settings.InheritVerdicts(c.snap.CIB, m.Name, m.ID))
 	if facts.Restart.Has(st) && st.Incarnation != s.Incarnation {
 		batch = append(batch, facts.Restart.Clear(m.ID))
 	}

@@ -330,3 +330,25 @@ func TestAFencedNodeKeepsItsIdentityAndItsCause(t *testing.T) {
 		t.Errorf("its state is %+v", st)
 	}
 }
+
+func TestAnOffIsFinalLongAfterTheJoinOrWhileANodeIsAbsent(t *testing.T) {
+	for name, before := range map[string]func(*world){
+		"late": func(w *world) { w.state("c").Since -= time.Hour.Milliseconds() },
+		"absent": func(w *world) {
+			w.snap.CIB.Status.Nodes = append(w.snap.CIB.Status.Nodes, &cib.NodeState{ID: "id-d", Uname: "d", Expected: "down"})
+		},
+	} {
+		w := surveyed(t, saysNothing)
+		before(w)
+		for queries := len(w.fences); len(w.fences) == queries; {
+			w.usableAfterHeartbeat()
+		}
+		w.answerPower(saysOff)
+		queries := len(w.fences)
+		for range 60 {
+			if w.usableAfterHeartbeat() || len(w.fences) > queries {
+				t.Fatalf("%s: the verdict is open: %+v", name, w.fences[queries:])
+			}
+		}
+	}
+}

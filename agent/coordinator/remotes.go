@@ -172,6 +172,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 		facts.Address.Set(r.ID, s.address),
 		containerChange(r),
 	)
+	batch = append(batch, settings.InheritVerdicts(c.snap.CIB, r.Name, r.ID)...)
 	c.fencer.Admit(r.Name, "")
 	why := r.Name + " " + cause
 	if len(c.remotes.waiting[r.Name]) == 0 || !fresh {

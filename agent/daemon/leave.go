@@ -38,7 +38,7 @@ func (d *Daemon) leaveInGoodOrder(ctx context.Context) {
 		return
 	}
 	n.guard.Release()
-	n.goodbye(ctx)
+	n.goodbye(ctx, true)
 }
 
 // drain asks the coordinator to let this node go, and waits until nothing runs here any more.
@@ -96,7 +96,8 @@ func (n *node) depart(ctx context.Context) departure {
 }
 
 // goodbye hands over the coordination, waits to be taken out of the voters, and leaves the gossip. Each step has its own time limit.
-func (n *node) goodbye(ctx context.Context) {
+// A node that was removed has no vote that an election could need.
+func (n *node) goodbye(ctx context.Context, mayVote bool) {
 	if n.handOver(ctx); n.file.Witness {
 		lingers := true
 		for since := time.Now(); lingers && n.Voter() && clock.Sleep(ctx, leavePoll); {
@@ -111,7 +112,7 @@ func (n *node) goodbye(ctx context.Context) {
 		if stays && !n.file.Witness {
 			wait = leaveQuiet
 		}
-		if stays && !n.stays(membership.Member{Name: name}) && (name != "" || !n.file.Witness) && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
+		if mayVote && stays && !n.stays(membership.Member{Name: name}) && (name != "" || !n.file.Witness) && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
 			n.handOver(ctx) // the role may come back from a voter that leaves too
 			needed = time.Now()
 		} else if len(n.leadership.Voters()) < 2 || time.Since(needed) > wait {
@@ -220,7 +221,7 @@ func (d *Daemon) leave(ctx context.Context, req api.LeaveRequest) (api.LeaveRepl
 	}
 	n.guard.Release()
 	n.stopExecutor() // the next coordinator would take a session for that of a new node
-	n.goodbye(ctx)
+	n.goodbye(ctx, n.file.Witness)
 	d.abandon()
 	return api.LeaveReply{Node: req.Node}, nil
 }
@@ -308,7 +309,7 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if err := n.removeVoter(ctx, known.ID); err != nil {
 		return api.LeaveReply{}, err
 	}
-	batch := []cib.Change{{DropNode: &cib.DropNode{Uname: name}}}
+	batch := n.removal(name)
 	if known.Type != cib.NodeRemote {
 		batch = append(batch, n.State().MarkRemoved(known.ID)...)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
@@ -70,7 +71,12 @@ func (n *node) handleForget(ctx context.Context, from peer.Identity, _ nodeapi.N
 	if err := n.removeVoter(ctx, from.ID); err != nil { // first, because nodes that leave together may be the majority
 		return done{}, err
 	}
-	return done{}, n.commitHere(ctx, known.Uname+" left the cluster permanently", cib.Change{DropNode: &cib.DropNode{Uname: known.Uname}})
+	return done{}, n.commitHere(ctx, known.Uname+" left the cluster permanently", cib.Change{Batch: n.removal(known.Uname)})
+}
+
+// removal returns the changes that take another node out of the configuration.
+func (n *node) removal(name string) []cib.Change {
+	return append(settings.ParkVerdicts(n.State(), name, n.id.ID), cib.Change{DropNode: &cib.DropNode{Uname: name}})
 }
 
 func (n *node) handleState(ctx context.Context, from peer.Identity, _ nodeapi.None) (*cib.NodeState, error) {

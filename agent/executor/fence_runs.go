@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -52,7 +53,7 @@ func (e *Executor) isServed(o fencing.Order) (served bool) {
 	runs, limit := slices.Clone(e.fenceRuns), time.After(o.Budget)
 	e.mu.Unlock()
 	for _, r := range runs {
-		if o.Boot != "" && r.Boot == o.Boot && r.Target == o.Target && r.Device.ID == o.Device.ID {
+		if o.Boot != "" && r.Boot == o.Boot && r.Target == o.Target && r.Device.ID == o.Device.ID && maps.Equal(r.Device.Params, o.Device.Params) {
 			select {
 			case <-r.done:
 				served = r.result.OK && r.Action == o.Action && !r.isExpired()

@@ -272,3 +272,22 @@ func TestANodeUnfencesItself(t *testing.T) {
 		stopExecutor(t, e)
 	})
 }
+
+func TestAConfirmationDoesNotServeAnOrderForAnotherPlug(t *testing.T) {
+	bubble(t, func(t *testing.T, dir string, a *agents) {
+		cfg := config(dir, a)
+		cfg.Fence = func(context.Context, fencing.Order) error { return nil }
+		e := start(t, cfg)
+		defer stopExecutor(t, e)
+		order := func(plug string) fencing.Order {
+			device := fencing.Device{ID: "d1", Params: map[string]string{"plug": plug}}
+			return fencing.Order{Device: device, Action: fencing.Off, Target: "n2", Budget: time.Minute, Boot: "b1"}
+		}
+		if err := e.runDevice(t.Context(), order("3"), func() string { return "" }); err != nil {
+			t.Fatal(err)
+		}
+		if !e.isServed(order("3")) || e.isServed(order("4")) {
+			t.Error("want the confirmation to count for plug 3 only")
+		}
+	})
+}

@@ -1,19 +1,24 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
+	"regexp"
+	"strings"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/fencing"
-	"regexp"
 )
 
-// addressing matches the parameters that say which machine a device switches, and whether that is checked.
-var addressing = regexp.MustCompile(`^(ip|ipaddr|ipport|host|hostname|port|plug|switch|target|uuid|pcmk_host_argument|pcmk_identify)$|ur[il]$`)
+// addressing matches the parameters besides the address and the plug that say which machine a device switches, and whether that is checked.
+var addressing = regexp.MustCompile(`^(ipport|switch|target|uuid|pcmk_host_argument|pcmk_identify)$|ur[il]$`)
 
-// AddressDigest identifies what a device switches for a node.
+// AddressDigest identifies what a device switches for a node, however that is spelled.
 func AddressDigest(d fencing.Device, node string) string {
-	d.Agent, d.Params = d.Agent+" "+fencing.Plug(d, node), maps.Clone(d.Params)
+	p := d.Params
+	d.Agent += " " + cmp.Or(p["plug"], p["port"], fencing.Plug(d, node)) + " " + p["ip"] + p["ipaddr"] + p["host"] + p["hostname"]
+	d.Params = maps.Clone(p)
 	maps.DeleteFunc(d.Params, func(name, _ string) bool { return !addressing.MatchString(name) })
 	return Digest(d)
 }
@@ -28,6 +33,30 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 			}
 		}
 	}
+}
+
+// ParkVerdicts returns the changes that keep the verdicts in the record of a node that is removed. Another node holds them as "DIGEST@NAME".
+func ParkVerdicts(c *cib.CIB, name, holderID string) (changes []cib.Change) {
+	for wrong := range facts.WrongDevice.All(c) {
+		if address, target, _ := strings.Cut(wrong.Key, "@"); wrong.Node.Uname == name {
+			changes = append(changes, facts.WrongDevice.For(address+"@"+cmp.Or(target, name)).Set(holderID, wrong.Value))
+		}
+	}
+	return changes
+}
+
+// InheritVerdicts returns the changes that give a joining node the verdicts of the removed or replaced node of its name.
+func InheritVerdicts(c *cib.CIB, name, id string) (changes []cib.Change) {
+	for wrong := range facts.WrongDevice.All(c) {
+		address, parked := strings.CutSuffix(wrong.Key, "@"+name)
+		if parked {
+			changes = append(changes, facts.WrongDevice.For(wrong.Key).Clear(wrong.Node.ID))
+		}
+		if parked || wrong.Node.Uname == name {
+			changes = append(changes, facts.WrongDevice.For(address).Set(id, wrong.Value))
+		}
+	}
+	return changes
 }
 
 // ToVerify makes the wrong devices usable again, for the queries that may clear them. It changes its argument.

@@ -24,7 +24,7 @@ const (
 	surveyEvery = 100 * time.Millisecond
 	// queryTurn is how long a query delays the next one, so that a device that hangs does not leave the others unverified.
 	queryTurn = 3 * time.Second
-	// staleFor is how long the survey repeats a query after an "off": a BMC may report an outdated state after a boot.
+	// staleFor is how long after a node has joined the survey repeats a query that reports "off": a BMC may report an outdated state after a boot.
 	staleFor = time.Minute
 	// verdictMargin is how long a node must outlive the report that it is off. Otherwise it may just have died, and the device is right.
 	verdictMargin = 500 * time.Millisecond
@@ -143,8 +143,9 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		return false
 	case r.PowerOff():
 		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
-		if mayBeStale {
-			v.requeryUntil = cmp.Or(facts.RequeryUntil.For(v.address).Of(st), now.Add(staleFor).Unix())
+		// An absent node may be that machine, and its boot would then withdraw the verdict.
+		if mayBeStale && !slices.ContainsFunc(f.state().Status.Nodes, func(n *cib.NodeState) bool { return !settings.InMembership(n) && !facts.Container.Has(n) }) {
+			v.requeryUntil = time.UnixMilli(st.Since).Add(staleFor).Unix()
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = unused + outcome.Bounded(r.Detail)

@@ -1,0 +1,57 @@
+package settings
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/fencing"
+)
+
+func TestAnOutletHasOneDigestInAllSpellings(t *testing.T) {
+	digest := func(params map[string]string) string {
+		return AddressDigest(fencing.Device{Agent: "fence_pdu", Params: params}, "a")
+	}
+	want := digest(map[string]string{"ip": "pdu", "plug": "3"})
+	for _, params := range []map[string]string{{"ipaddr": "pdu", "port": "3"}, {"ip": "pdu", "pcmk_host_map": "a:3"}} {
+		if digest(params) != want {
+			t.Errorf("%v counts as another outlet", params)
+		}
+	}
+	if digest(map[string]string{"ip": "pdu", "plug": "4"}) == want {
+		t.Error("another plug counts as the same outlet")
+	}
+}
+
+func TestAVerdictOutlastsRemovalsAndReplacements(t *testing.T) {
+	random, c, wrong := rand.New(rand.NewPCG(1, 2)), &cib.CIB{}, facts.WrongDevice.For("outlet")
+	apply := func(batch ...cib.Change) {
+		t.Helper()
+		var err error
+		if c, err = cib.Apply(c, cib.Change{Batch: batch}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	join := func(name, id string) {
+		apply(append([]cib.Change{
+			{PutNode: &cib.PutNode{ID: id, Uname: name, Replace: true}}, {NodeStatus: &cib.NodeStatus{ID: id, Uname: name}},
+		}, InheritVerdicts(c, name, id)...)...)
+	}
+	join("a", "first")
+	apply(wrong.Set("first", "it reports off"))
+	for step := range 300 {
+		name, holder := string(rune('a'+random.IntN(3))), c.Status.Nodes[random.IntN(len(c.Status.Nodes))]
+		if c.NodeByName(name) != nil && holder.Uname != name && random.IntN(3) > 0 {
+			apply(append(ParkVerdicts(c, name, holder.ID), cib.Change{DropNode: &cib.DropNode{Uname: name}})...)
+		} else {
+			join(name, strconv.Itoa(step))
+		}
+		for _, st := range c.Status.Nodes {
+			if wrong.Has(st) != (st.Uname == "a") {
+				t.Fatalf("step %d: %s has %+v", step, st.Uname, st.Attributes)
+			}
+		}
+	}
+}
