@@ -20,7 +20,13 @@ func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 	}
 	alone := c.leftAlone(r.Name)
 	unprobed := alone == "" && facts.LeftAlone.Has(st) // since maintenance
-	return unprobed || slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
+	sent := func(source *cib.NodeState) bool {
+		return slices.ContainsFunc(source.Resources, func(h *cib.ResourceHistory) bool {
+			f := instance.Of(h)
+			return f.MigratedAway() && f.Last.MigrateTarget == r.Name
+		})
+	}
+	return unprobed || settings.InMembership(st) && slices.ContainsFunc(c.snap.CIB.Status.Nodes, sent) || slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
 		return mayBeActive(h) && !settings.IsLeftAlone(alone, cib.BaseID(h.ID))
 	})
 }

@@ -74,7 +74,7 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 		switch n := k.then.node; {
 		case t.node != nil && t.node.kind == kindRemote && k.first.node == t.node && k.then.rsc == t.node.conn: // a clone instance stops before it
 			return f.node != t.node && w.isNeededToReach(t.node, t.rsc)
-		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || t.node == n:
+		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || endsRole(k.first) || t.node == n:
 			return false
 		case k.then.task != taskStart && w.isNeededToReach(n, k.then.rsc):
 			return t.rsc == n.conn && w.isNeededToReach(n, f.rsc)

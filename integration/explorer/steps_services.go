@@ -70,7 +70,8 @@ func (w *world) changeByHand(s Step) error {
 	st := c.NodeState(m.name)
 	left := m.executor == nil && st != nil && st.Expected == "down"
 	if connection := c.Configuration.Resource(m.name); !m.member {
-		left = connection != nil && (layout.Stopped(connection, nil) || stopsAll(&c.Configuration) && !w.faulted && st != nil && st.Boot != "" && !settings.InMembership(st))
+		reconnects := stopsAll(&c.Configuration) && !slices.ContainsFunc(layout.list, layout.connectionNeeds)
+		left = connection != nil && (layout.Stopped(connection, nil) || reconnects && !w.faulted && st != nil && st.Boot != "" && !settings.InMembership(st))
 	}
 	patched := s.arg(0) == "upgrade" && w.inFlight == 0 && m.member && settings.Online(st) && layout.NodeTrue(c.NodeByName(m.name), st, "standby") // its package starts it
 	if !left && (!settings.Online(st) && (m.member || !settings.InMembership(st)) || !w.isUnwatched(l, m)) && !patched {
