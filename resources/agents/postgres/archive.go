@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/user"
-	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -34,7 +33,7 @@ func (s settings) probeArchive(ctx context.Context, command string) error {
 	if _, backup := s.backupCheckpoint(); !backup {
 		return nil
 	}
-	entries, err := os.ReadDir(filepath.Join(s.datadir, "pg_wal"))
+	entries, err := os.ReadDir(s.inData("pg_wal"))
 	if err != nil {
 		return err
 	}
@@ -46,10 +45,10 @@ func (s settings) probeArchive(ctx context.Context, command string) error {
 		}
 		script := strings.NewReplacer("%%", "%", "%f", e.Name(), "%p", target, "%r", strings.Repeat("0", len(e.Name()))).Replace(command)
 		failed := s.shell(ctx, script)
-		if info, err := os.Stat(filepath.Join(s.datadir, target)); failed == nil && (err != nil || info.Size() == 0) {
+		if info, err := os.Stat(s.inData(target)); failed == nil && (err != nil || info.Size() == 0) {
 			failed = fmt.Errorf("it delivered no data for %s", e.Name())
 		}
-		if err := errors.Join(s.removeAll(filepath.Join(s.datadir, target)), ctx.Err()); err != nil || failed == nil {
+		if err := errors.Join(s.removeAll(s.inData(target)), ctx.Err()); err != nil || failed == nil {
 			return err
 		}
 		if first == nil {

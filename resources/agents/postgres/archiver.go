@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,7 +44,7 @@ func (a *archiver) stop() {
 }
 
 func (s settings) archiveStatus(name string) string {
-	return filepath.Join(s.datadir, "pg_wal", "archive_status", name)
+	return s.inData("pg_wal", "archive_status", name)
 }
 
 // archivedName matches the files that PostgreSQL archives. They need no quoting in a command.
@@ -104,14 +103,14 @@ func (r *Runner) markArchive(ctx context.Context, s settings, from, to string) e
 
 // openArchive records whether this primary archives its WAL.
 func (c *controller) openArchive(ctx context.Context) error {
-	row, err := c.db.row(ctx, 1, "show archive_mode")
+	value, err := c.db.value(ctx, "show archive_mode")
 	if err != nil {
 		return err
 	}
 	if !c.leader.ready { // the server archives its own leftovers; it applies this at its next reload
 		c.logFailure(ctx, c.r.retainWAL(c.s, 0))
 	}
-	if c.leader.archives = row[0] != "off"; c.leader.archives {
+	if c.leader.archives = value != "off"; c.leader.archives {
 		return c.r.markArchive(ctx, c.s, "", cluster.ArchiveOpen)
 	}
 	return c.r.markArchive(ctx, c.s, cluster.ArchiveOpen, "")
@@ -163,7 +162,7 @@ func (c *controller) archiveLeftovers(ctx context.Context, w walFiles, primary t
 // archiveFile runs archive_command, and reports whether the file is archived or its loss is recorded.
 func (c *controller) archiveFile(ctx context.Context, s settings, name string) bool {
 	ready, done := s.archiveStatus(name+".ready"), s.archiveStatus(name+".done")
-	if exists(done) || !exists(filepath.Join(s.datadir, "pg_wal", name)) {
+	if exists(done) || !exists(s.inData("pg_wal", name)) {
 		return exists(done) || c.r.markArchive(ctx, s, cluster.ArchiveOpen, cluster.ArchiveGap) == nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, archiveCommandMax)

@@ -206,14 +206,14 @@ func (c *controller) step(ctx context.Context, state cluster.State) (time.Durati
 			return 0, err
 		}
 	}
-	row, err := c.db.row(ctx, 1, "select pg_is_in_recovery()")
+	replica, err := c.db.inRecovery(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if c.runHousekeeping(ctx, state, row[0] == "t") {
+	if c.runHousekeeping(ctx, state, replica) {
 		return busyInterval, nil
 	}
-	if row[0] == "t" {
+	if replica {
 		c.leader = leader{}
 		return c.stepReplica(ctx, state)
 	}

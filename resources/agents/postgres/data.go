@@ -65,6 +65,11 @@ func programError(output string) string {
 	return logfile.LastLine(output)
 }
 
+// inData returns the path of an entry of the data directory.
+func (s settings) inData(names ...string) string {
+	return filepath.Join(s.datadir, filepath.Join(names...))
+}
+
 // control is the output of pg_controldata, by label.
 type control map[string]string
 
@@ -147,14 +152,14 @@ func (s *settings) examineData(ctx context.Context) (Local, int, error) {
 	}
 	_, backup := s.backupCheckpoint()
 	l.System, l.Checkpoint = c["Database system identifier"], c.checkpoint()
-	l.Clean = c.state() == "shut down" && !backup && !l.Unfinished && !exists(filepath.Join(s.datadir, "recovery.signal"))
+	l.Clean = c.state() == "shut down" && !backup && !l.Unfinished && !exists(s.inData("recovery.signal"))
 	l.Primary = c.state() == "in production" && !backup
 	return l, major, nil
 }
 
 // inaccessible returns a path on the way to the control file that the owner of the data cannot use; "" if there is none.
 func (s settings) inaccessible() string {
-	for _, path := range []string{s.datadir, filepath.Join(s.datadir, "global"), filepath.Join(s.datadir, "global", "pg_control")} {
+	for _, path := range []string{s.datadir, s.inData("global"), s.inData("global/pg_control")} {
 		var st unix.Stat_t
 		if unix.Stat(path, &st) == nil && (int(st.Uid) != s.uid || st.Mode&0o600 != 0o600) {
 			return path
@@ -184,7 +189,7 @@ const minFreeMiB = 32
 
 // freeSpace returns the free MiB for the data or for its WAL, whichever is less.
 func (s settings) freeSpace() int {
-	return min(freeMiB(s.datadir), freeMiB(nearest(filepath.Join(s.datadir, "pg_wal"))))
+	return min(freeMiB(s.datadir), freeMiB(nearest(s.inData("pg_wal"))))
 }
 
 // freeMiB is how many MiB are free on the file system of a path.

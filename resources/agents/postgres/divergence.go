@@ -95,11 +95,11 @@ func (p *primary) history(ctx context.Context, timeline int) (string, error) {
 
 // read returns part of a file in the primary's pg_wal; nothing if it is missing.
 func (p *primary) read(ctx context.Context, name string, offset, length LSN) ([]byte, error) {
-	row, err := p.db.row(ctx, 1, fmt.Sprintf("select encode(pg_read_binary_file(%s, %d, %d, true), 'hex')", quote("pg_wal/"+name), offset, length))
+	value, err := p.db.value(ctx, fmt.Sprintf("select encode(pg_read_binary_file(%s, %d, %d, true), 'hex')", quote("pg_wal/"+name), offset, length))
 	if err != nil {
 		return nil, err
 	}
-	return hex.DecodeString(row[0])
+	return hex.DecodeString(value)
 }
 
 // list returns the entries of a directory of the primary.

@@ -99,11 +99,11 @@ func (r *Runner) reserveTimeline(ctx context.Context, s settings, record Record,
 // Without replicas it is the last checkpoint: the flush position may be in the middle of a record, which a crash would undo.
 func replayedByAll(ctx context.Context, d *db, replicas []string, replayed map[string]LSN) (LSN, bool, error) {
 	if len(replicas) == 0 {
-		row, err := d.row(ctx, 1, "select checkpoint_lsn from pg_control_checkpoint()")
+		value, err := d.value(ctx, "select checkpoint_lsn from pg_control_checkpoint()")
 		if err != nil {
 			return 0, false, err
 		}
-		at, err := ParseLSN(row[0])
+		at, err := ParseLSN(value)
 		return at, err == nil, err
 	}
 	least := LSN(math.MaxUint64)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +51,7 @@ func (c *controller) finalTrail(ctx context.Context) (own trail, final bool, err
 		return own, false, nil
 	}
 	disk, err := c.s.onDisk(ctx)
-	fetched, absent := os.Stat(filepath.Join(c.s.datadir, "pg_wal", "RECOVERYXLOG"))
+	fetched, absent := os.Stat(c.s.inData("pg_wal", "RECOVERYXLOG"))
 	own, err1 := c.s.serverTrail(ctx)
 	last := f.sampled
 	f.sampled, f.sampledAt = point{}, time.Now()

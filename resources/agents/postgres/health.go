@@ -3,7 +3,6 @@ package postgres
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,7 +21,7 @@ func (s settings) storageFault(login error) error {
 		return e
 	}
 	return s.asOwner(func() error {
-		f, err := os.OpenFile(filepath.Join(s.datadir, "global", "pg_control"), os.O_RDWR, 0)
+		f, err := os.OpenFile(s.inData("global/pg_control"), os.O_RDWR, 0)
 		if errors.Is(err, unix.EROFS) || errors.Is(err, unix.EIO) {
 			return err
 		}

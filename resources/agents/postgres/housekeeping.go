@@ -212,11 +212,11 @@ func (c *controller) applyConfig(ctx context.Context, conf string) error {
 
 // applyHBA updates pg_hba.conf, and puts the previous rules back if PostgreSQL cannot load the new ones.
 func (c *controller) applyHBA(ctx context.Context) (changed bool, err error) {
-	row, err := c.db.row(ctx, 1, "show hba_file")
+	value, err := c.db.value(ctx, "show hba_file")
 	if err != nil || c.housekeeping.badHBA != nil {
 		return false, err
 	}
-	undo, err := c.s.updateHBA(row[0])
+	undo, err := c.s.updateHBA(value)
 	if undo == nil {
 		return false, err
 	}

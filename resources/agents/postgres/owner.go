@@ -48,7 +48,7 @@ func (s settings) mark(system string) error {
 
 // tablespaces returns the locations that the data directory links to.
 func (s settings) tablespaces() []string {
-	dir := filepath.Join(s.datadir, "pg_tblspc")
+	dir := s.inData("pg_tblspc")
 	entries, _ := os.ReadDir(dir) // without the directory there are none
 	var out []string
 	for _, e := range entries {
@@ -101,7 +101,7 @@ func (c *controller) createTablespaces(ctx context.Context) error {
 
 // hasSeparateWAL reports whether pg_wal is a symbolic link or a mount point: it stays in place when the data is replaced.
 func (s settings) hasSeparateWAL() bool {
-	path := filepath.Join(s.datadir, "pg_wal")
+	path := s.inData("pg_wal")
 	info, err := os.Lstat(path)
 	return err == nil && (info.Mode()&fs.ModeSymlink != 0 || device(path) != device(s.datadir))
 }

@@ -266,7 +266,7 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request, s settings)
 // reportExistingData commits the data that a node has before the cluster has a database. Probes call it: they all precede the first start,
 // so no new database is initialized while another node has one.
 func (r *Runner) reportExistingData(ctx context.Context, node string, s settings) error {
-	if !exists(filepath.Join(s.datadir, "PG_VERSION")) {
+	if !exists(s.inData("PG_VERSION")) {
 		return nil
 	}
 	for {
@@ -356,8 +356,7 @@ func (s settings) isInRecovery(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer d.close()
-	row, err := d.row(ctx, 1, "select pg_is_in_recovery()")
-	return err == nil && row[0] == "t", err
+	return d.inRecovery(ctx)
 }
 
 // checkInactive checks an instance that was not started.

@@ -330,7 +330,7 @@ func (c *controller) waitForSyncEnabled(ctx context.Context) error {
 		return err
 	}
 	defer probe.close()
-	row, err := probe.row(ctx, 1, "select pg_backend_pid()")
+	value, err := probe.value(ctx, "select pg_backend_pid()")
 	if err != nil {
 		return err
 	}
@@ -344,7 +344,7 @@ func (c *controller) waitForSyncEnabled(ctx context.Context) error {
 	}()
 	defer func() { cancel(); <-ended }()
 	for {
-		rows, err := c.db.rows(ctx, "select 1 from pg_stat_activity where wait_event = 'SyncRep' and pid = "+row[0])
+		rows, err := c.db.rows(ctx, "select 1 from pg_stat_activity where wait_event = 'SyncRep' and pid = "+value)
 		if err != nil || len(rows) > 0 {
 			return err
 		}

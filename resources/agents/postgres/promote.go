@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 		return supervisor.Failf("the server is not ready to be promoted: %v", err)
 	}
 	defer d.close()
-	row, err := d.row(ctx, 1, "select pg_is_in_recovery()")
+	replica, err := d.inRecovery(ctx)
 	if err != nil {
 		return supervisor.Result(err)
 	}
@@ -93,7 +94,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	if err != nil {
 		return supervisor.Result(err)
 	}
-	if row[0] == "f" {
+	if !replica {
 		if record.Primary != req.Node {
 			return supervisor.Failf("the server was promoted manually and may lack acknowledged writes")
 		}
@@ -148,10 +149,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 		err = r.lowerLimits(ctx, s, d)
 	}
 	wg.Wait()
-	if err == nil && taken.Code != resources.OK {
-		err = errors.New(taken.Reason)
-	}
-	return supervisor.Result(err)
+	return supervisor.Result(cmp.Or(err, supervisor.Err(taken)))
 }
 
 // swapScores updates the scores of the new primary and its rivals before the promotion completes. Otherwise the scheduler would revert it.
@@ -253,11 +251,11 @@ func (s settings) promoteServer(ctx context.Context, d *db, impatient bool) erro
 		return fmt.Errorf("promote PostgreSQL: %w", err)
 	}
 	for waiting := time.Now(); ; {
-		row, err := d.row(ctx, 1, "select pg_is_in_recovery()")
+		replica, err := d.inRecovery(ctx)
 		if err != nil {
 			return fmt.Errorf("promote PostgreSQL: %w", err)
 		}
-		if row[0] == "f" {
+		if !replica {
 			return nil
 		}
 		if impatient && fetch.hangs(s.datadir) {
@@ -326,11 +324,11 @@ func (r *Runner) remotePosition(ctx context.Context, s settings, host string) (L
 
 // replicaPosition returns how much WAL a replica has received or replayed.
 func replicaPosition(ctx context.Context, d *db) (LSN, error) {
-	row, err := d.row(ctx, 1, "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
+	value, err := d.value(ctx, "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
 	if err != nil {
 		return 0, err
 	}
-	return ParseLSN(row[0])
+	return ParseLSN(value)
 }
 
 // demote stops the local primary. PostgreSQL sends all its WAL to the replicas before it exits.
@@ -349,12 +347,12 @@ func (r *Runner) demote(ctx context.Context, req resources.Request, s settings) 
 	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if d, err := s.connectLocal(quick, forSQL); err == nil {
-		row, err := d.row(quick, 1, "select pg_is_in_recovery()")
+		replica, _ := d.inRecovery(quick) // false after an error
 		if planned {
 			commitFloor = r.floorAtStop(ctx, s, d, record, req.Node)
 		}
 		d.close()
-		if err == nil && row[0] == "t" && !a.Promoted && r.isRunning(ctx, s) { // after a failed promotion it may still become a primary
+		if replica && !a.Promoted && r.isRunning(ctx, s) { // after a failed promotion it may still become a primary
 			return r.releaseVIP(ctx, req, s)
 		}
 	}

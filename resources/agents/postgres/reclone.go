@@ -174,11 +174,11 @@ func (c *controller) reclone(ctx context.Context, state cluster.State, why strin
 // matchVersion selects the programs of the primary's major version: for an empty directory, the newest ones were found. The version also says
 // which directories of a tablespace the copy replaces.
 func (s *settings) matchVersion(ctx context.Context, p *primary) error {
-	row, err := p.db.row(ctx, 1, "select current_setting('server_version_num')::int / 10000")
+	value, err := p.db.value(ctx, "select current_setting('server_version_num')::int / 10000")
 	if err != nil {
 		return err
 	}
-	want, err := strconv.Atoi(row[0])
+	want, err := strconv.Atoi(value)
 	if err != nil || versionOf(s.bindir) == want {
 		return err
 	}
@@ -244,12 +244,12 @@ func (p *primary) tablespaces(ctx context.Context) ([]tablespace, error) {
 
 // spaceShortage describes a file system that has no space for a copy beside the old data, or returns "".
 func (s settings) spaceShortage(spaces []tablespace) string {
-	dirs := []string{filepath.Join(s.datadir, "pg_wal")}
+	dirs := []string{s.inData("pg_wal")}
 	need := map[uint64]int64{device(dirs[0]): copyReserve}
 	for _, t := range spaces {
 		dir, old := t.location, t.location
 		if dir == "" {
-			dir, old = s.datadir, filepath.Join(s.datadir, "base")
+			dir, old = s.datadir, s.inData("base")
 		}
 		if t.size == 0 {
 			t.size, _ = sizeOf(old) // an estimate: a copy that fills the disk is noticed

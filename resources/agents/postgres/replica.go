@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paceline/resources/cluster"
+	"paceline/resources/host/supervisor"
 )
 
 const (
@@ -311,7 +312,7 @@ func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) e
 		return c.reportCopy(ctx, cluster.Copy{State: "stopped"})
 	}
 	c.suspendRestore(ctx, false) // the archive may have some of the missing writes
-	row, err := c.db.row(ctx, 1, "select coalesce(to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD HH24:MI:SS TZ'), 'before it was copied')")
+	value, err := c.db.value(ctx, "select coalesce(to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD HH24:MI:SS TZ'), 'before it was copied')")
 	if err != nil {
 		return err
 	}
@@ -319,7 +320,7 @@ func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) e
 		return err
 	}
 	c.setDegraded(fmt.Sprintf("there is no primary: %s, or accept the loss of all writes that %s lacks (its last write: %s) with: paceline node attribute %s set %s %s --until-reboot",
-		why, c.self, row[0], c.self, AcceptLoss, c.s.resource))
+		why, c.self, value, c.self, AcceptLoss, c.s.resource))
 	if taken, err := c.takeConsent(ctx, c.self, AcceptLoss); !taken {
 		return err
 	}
@@ -330,18 +331,18 @@ func (c *controller) handleNoPrimary(ctx context.Context, state cluster.State) e
 	if err := c.r.dropFloor(ctx, c.s, c.record.System, 0); err != nil {
 		return err
 	}
-	c.log.Warn("an operator accepted data loss: writes that only these nodes had are discarded", "nodes", gone, "last write here", row[0])
+	c.log.Warn("an operator accepted data loss: writes that only these nodes had are discarded", "nodes", gone, "last write here", value)
 	return nil
 }
 
 // reportReplica publishes the state of a streaming replica.
 func (c *controller) reportReplica(ctx context.Context) error {
-	row, err := c.db.row(ctx, 1, `select case when pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn() then 0
+	value, err := c.db.value(ctx, `select case when pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn() then 0
 		else greatest(0, coalesce(extract(epoch from now() - pg_last_xact_replay_timestamp()), 0)) end::int`)
 	if err != nil {
 		return err
 	}
-	seconds, err := strconv.Atoi(row[0])
+	seconds, err := strconv.Atoi(value)
 	if err != nil {
 		return err
 	}
@@ -449,8 +450,5 @@ func (c *controller) halt(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, upMax)
 	defer cancel()
-	if res := c.r.stopServer(ctx, c.s); res.Code != 0 {
-		return errors.New(res.Reason)
-	}
-	return nil
+	return supervisor.Err(c.r.stopServer(ctx, c.s))
 }

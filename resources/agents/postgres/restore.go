@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ const restoreMarker = "paceline.restoring"
 
 // restoring reports whether the data directory holds a restored backup that has not become the database or a replica yet.
 func (s settings) restoring() bool {
-	return exists(filepath.Join(s.datadir, "recovery.signal")) || exists(filepath.Join(s.datadir, restoreMarker))
+	return exists(s.inData("recovery.signal")) || exists(s.inData(restoreMarker))
 }
 
 // restoreFacts are the inputs that decide how a restored backup is used.
@@ -75,7 +74,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		return true, err
 	}
 	f.foreign = c.record.System != "" && c.record.System != l.System
-	marker := filepath.Join(c.s.datadir, restoreMarker)
+	marker := c.s.inData(restoreMarker)
 	switch f.use(c.record) {
 	case restoreRefused:
 		if f.promoted || f.sites {
@@ -86,7 +85,7 @@ func (c *controller) handleRestore(ctx context.Context, state cluster.State, l L
 		return true, c.reportUnavailable(ctx, "stopped", cluster.RestoreWaits)
 	case restoreAsReplica:
 		// A recovery that was completed but not adopted has begun a timeline whose number the primary may use too.
-		if f.promoted && !exists(filepath.Join(c.s.datadir, "recovery.signal")) {
+		if f.promoted && !exists(c.s.inData("recovery.signal")) {
 			if err := c.r.c.Host.SetTransient(ctx, c.self, cluster.RecloneOf+c.s.resource, string(cluster.RecloneBeside)); err != nil {
 				return true, err
 			}
@@ -152,7 +151,7 @@ func (c *controller) restoreFacts(ctx context.Context, state cluster.State) (res
 	if err != nil {
 		return f, err
 	}
-	decided, _ := os.ReadFile(filepath.Join(c.s.datadir, restoreMarker))
+	decided, _ := os.ReadFile(c.s.inData(restoreMarker))
 	f.confirmed = consent == c.s.resource || string(decided) == strconv.Itoa(c.record.Version)
 	if f.promoted {
 		return f, c.expireConsents(ctx, state, c.self)
@@ -187,7 +186,7 @@ func (r *Runner) recoverBackup(ctx context.Context, s settings, system string, f
 	if err != nil {
 		return err
 	}
-	if err := s.removeAll(filepath.Join(s.datadir, "standby.signal")); err != nil {
+	if err := s.removeAll(s.inData("standby.signal")); err != nil {
 		return err
 	}
 	args := []string{"-D", s.datadir}
@@ -220,7 +219,7 @@ func (r *Runner) recoverBackup(ctx context.Context, s settings, system string, f
 	if err != nil {
 		return err
 	}
-	return s.write(filepath.Join(s.datadir, "postgresql.auto.conf"), []byte(kept), 0o600)
+	return s.write(s.inData("postgresql.auto.conf"), []byte(kept), 0o600)
 }
 
 // isolated are the settings of a server that recovers a backup. It rejects clients, and neither runs subscriptions nor archives its new
@@ -243,7 +242,7 @@ func (s settings) runRecovery(ctx context.Context, args []string) (string, error
 					clock.Sleep(running, 2*shutdownAckTimeout)
 				}
 				kill()
-			case ok && pidFile(s.datadir, 8) == "ready" && !exists(filepath.Join(s.datadir, "recovery.signal")):
+			case ok && pidFile(s.datadir, 8) == "ready" && !exists(s.inData("recovery.signal")):
 				_ = server.Signal(unix.SIGINT) // it may have ended by now
 			}
 		}
@@ -296,7 +295,7 @@ var errNoArchive = errors.New("the database archives its WAL, but no restore_com
 
 // recoveryOptions returns the settings for a recovery's WAL source and timeline, where the configuration leaves them open.
 func (r *Runner) recoveryOptions(ctx context.Context, s settings, system string) (route []string, err error) {
-	if !exists(filepath.Join(s.datadir, "recovery.signal")) { // it is recovered already
+	if !exists(s.inData("recovery.signal")) { // it is recovered already
 		return nil, nil
 	}
 	if err := s.unskipTimelines(); err != nil { // of an attempt that failed

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"paceline/resources"
 	"paceline/resources/cluster"
+	"paceline/resources/host/supervisor"
 )
 
 // Any recovery empties unlogged tables. So the last primary, if it was shut down cleanly, is held: its server stays stopped until it is promoted
@@ -109,15 +109,12 @@ func (r *Runner) resume(ctx context.Context, req resources.Request, s settings) 
 		return fmt.Errorf("start PostgreSQL as the primary: %w", err)
 	}
 	r.swapScores(ctx, s, req.Node, record)
-	if res := r.finishPromotion(ctx, req, s); res.Code != resources.OK {
-		return errors.New(res.Reason)
-	}
-	return nil
+	return supervisor.Err(r.finishPromotion(ctx, req, s))
 }
 
 // updateStandbySignal writes or removes standby.signal.
 func (s settings) updateStandbySignal() error {
-	path := filepath.Join(s.datadir, "standby.signal")
+	path := s.inData("standby.signal")
 	if s.asPrimary {
 		return s.removeAll(path)
 	}

@@ -82,7 +82,7 @@ func (s settings) rewind(ctx context.Context, conninfo string, theirs []string) 
 func (s settings) dataDirs() []string {
 	dirs := append(s.tablespaces(), s.datadir)
 	if s.hasSeparateWAL() {
-		dirs = append(dirs, filepath.Join(s.datadir, "pg_wal"))
+		dirs = append(dirs, s.inData("pg_wal"))
 	}
 	for i, dir := range dirs {
 		dirs[i] = resolved(dir)
@@ -212,7 +212,7 @@ func (s settings) saveDivergedWAL(ctx context.Context, fork, has LSN) error {
 		return err
 	}
 	var files []string
-	entries, err := os.ReadDir(filepath.Join(s.datadir, "pg_wal"))
+	entries, err := os.ReadDir(w.dir)
 	if err != nil {
 		return err
 	}
@@ -231,11 +231,11 @@ func (s settings) saveDivergedWAL(ctx context.Context, fork, has LSN) error {
 	}
 	left := min(s.diverged, s.tenthOfWALDisk()<<20)
 	for _, n := range files {
-		info, err := os.Stat(filepath.Join(s.datadir, "pg_wal", n))
+		info, err := os.Stat(filepath.Join(w.dir, n))
 		if err != nil || info.Size() > left {
 			break
 		}
-		b, err := s.readFile(filepath.Join(s.datadir, "pg_wal", n))
+		b, err := s.readFile(filepath.Join(w.dir, n))
 		if err != nil {
 			return err
 		}

@@ -49,7 +49,7 @@ func (s settings) saveOwnFiles(theirs []string) error {
 			if !s.isData(e) || slices.Contains(dataNames, e.Name()) || !slices.Contains(theirs, e.Name()) || e.Type()&fs.ModeSymlink != 0 {
 				continue
 			}
-			if size, _ := sizeOf(filepath.Join(s.datadir, e.Name())); size <= ownFilesMax { // save meets the same errors
+			if size, _ := sizeOf(s.inData(e.Name())); size <= ownFilesMax { // save meets the same errors
 				err = errors.Join(err, fs.WalkDir(data, e.Name(), save))
 			}
 		}
@@ -81,7 +81,7 @@ func (s settings) returnOwnFiles() error {
 		}
 	}
 	for _, f := range files {
-		path := filepath.Join(s.datadir, f.Name)
+		path := s.inData(f.Name)
 		if now, err := s.readFile(path); err == nil && bytes.Equal(now, f.Text) {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"paceline/resources/agents/process"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/logfile"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 
 	"golang.org/x/sys/unix"
@@ -82,7 +83,7 @@ func (r *Runner) isRunning(ctx context.Context, s settings) bool {
 // tenthOfWALDisk is in MiB.
 func (s settings) tenthOfWALDisk() int64 {
 	var st unix.Statfs_t
-	if err := unix.Statfs(nearest(filepath.Join(s.datadir, "pg_wal")), &st); err != nil {
+	if err := unix.Statfs(nearest(s.inData("pg_wal")), &st); err != nil {
 		return 0
 	}
 	return int64(st.Blocks * uint64(st.Bsize) >> 20 / 10)
@@ -113,7 +114,7 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 	}
 	// A copy of the data brings along the lock of a socket in it, with a process ID of another node.
 	for _, name := range []string{"recovery.signal", fmt.Sprintf(".s.PGSQL.%d.lock", s.port)} {
-		if err := s.remove(filepath.Join(s.datadir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := s.remove(s.inData(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}
@@ -152,8 +153,8 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 // restartServer restarts the server during an operation.
 func (r *Runner) restartServer(ctx context.Context, s settings) error {
 	s.bindir, _ = s.findBinaries(s.dataVersion())
-	if res := r.stopServer(ctx, s); res.Code != resources.OK {
-		return errors.New(res.Reason)
+	if err := supervisor.Err(r.stopServer(ctx, s)); err != nil {
+		return err
 	}
 	if err := s.unskipTimelines(); err != nil {
 		return err

@@ -311,7 +311,7 @@ func (s *settings) findBinaries(version int) (dir string, major int) {
 var needed = []string{"postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata"}
 
 func versionOf(dir string) int {
-	if slices.ContainsFunc(needed, func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err != nil }) {
+	if slices.ContainsFunc(needed, func(name string) bool { return !exists(filepath.Join(dir, name)) }) {
 		return 0
 	}
 	out, err := exec.Command(filepath.Join(dir, "postgres"), "-V").Output()
@@ -325,9 +325,6 @@ func versionOf(dir string) int {
 func majorOf(text string) int {
 	_, text, _ = strings.Cut(text, "(PostgreSQL) ")
 	end := strings.IndexFunc(text, func(c rune) bool { return c < '0' || c > '9' })
-	major, err := strconv.Atoi(text[:max(end, 0)])
-	if err != nil {
-		return 0
-	}
+	major, _ := strconv.Atoi(text[:max(end, 0)]) // 0 if there is none
 	return major
 }

@@ -112,7 +112,7 @@ func previousValue(path, name string) string {
 
 // dataVersion is the major version of the data directory, or 0.
 func (s settings) dataVersion() int {
-	b, _ := os.ReadFile(filepath.Join(s.datadir, "PG_VERSION"))
+	b, _ := os.ReadFile(s.inData("PG_VERSION"))
 	version, _ := strconv.Atoi(strings.TrimSpace(string(b)))
 	return version
 }
@@ -209,13 +209,13 @@ func (s settings) walKeepMiB() int {
 // configFile finds postgresql.conf. If it belongs outside the data directory and is missing, the primary's files are installed there.
 func (s settings) configFile() (string, error) {
 	conf := s.config
-	if own := filepath.Join(s.datadir, "postgresql.conf"); conf == "" && exists(own) {
+	if own := s.inData("postgresql.conf"); conf == "" && exists(own) {
 		return own, nil
 	}
 	if rest, ok := strings.CutPrefix(s.datadir, "/var/lib/postgresql/"); conf == "" && ok { // Debian's layout
 		conf = filepath.Join("/etc/postgresql", rest, "postgresql.conf")
 	}
-	if conf != "" && !exists(conf) && exists(filepath.Join(s.datadir, configMirror, filepath.Base(conf))) {
+	if conf != "" && !exists(conf) && exists(s.inData(configMirror, filepath.Base(conf))) {
 		if err := s.installConfig(conf); err != nil {
 			return "", fmt.Errorf("install the primary's configuration files in %s: %w", filepath.Dir(conf), err)
 		}
@@ -254,7 +254,7 @@ func (s settings) installConfig(conf string) error {
 		}
 	}
 	var names []string
-	err := fs.WalkDir(os.DirFS(filepath.Join(s.datadir, configMirror)), ".", func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(s.inData(configMirror)), ".", func(name string, _ fs.DirEntry, err error) error {
 		if name != "." && name != main {
 			names = append(names, name)
 		}
@@ -304,7 +304,7 @@ func copyFiles(fromRoot, fromDir, toRoot, toDir string, names []string, replace 
 
 // autoConf returns the lines of postgresql.auto.conf that the agent does not own.
 func (s settings) autoConf() (kept string, err error) {
-	b, err := s.readFile(filepath.Join(s.datadir, "postgresql.auto.conf"))
+	b, err := s.readFile(s.inData("postgresql.auto.conf"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", err
 	}
@@ -324,7 +324,7 @@ func (s settings) resetAutoConf() error {
 		return err
 	}
 	text += assignment{"synchronous_standby_names", blockAllWrites}.line()
-	return s.write(filepath.Join(s.datadir, "postgresql.auto.conf"), []byte(text), 0o600)
+	return s.write(s.inData("postgresql.auto.conf"), []byte(text), 0o600)
 }
 
 const admitBegin, admitEnd = "# paceline begin: the other nodes, and the agent itself", "# paceline end"
@@ -393,7 +393,7 @@ func overwrite(path, text string) error {
 
 // allowLocalNetworks lets clients in the node's own networks log in to a new database with a password.
 func (s settings) allowLocalNetworks() error {
-	path := filepath.Join(s.datadir, "pg_hba.conf")
+	path := s.inData("pg_hba.conf")
 	b, err := s.readFile(path)
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ func (r *Runner) hasRoguePrimary(ctx context.Context, s settings) bool {
 		return false
 	}
 	l, _, err := s.examineData(ctx)
-	if err != nil || l.System == "" || exists(filepath.Join(s.datadir, "standby.signal")) && !l.Primary {
+	if err != nil || l.System == "" || exists(s.inData("standby.signal")) && !l.Primary {
 		return false
 	}
 	if l.Marked == l.System || r.c.Host == nil {
@@ -129,8 +129,8 @@ func (s settings) retire(ctx context.Context) bool {
 // endArchiving completes the shutdown that retire began.
 func (r *Runner) endArchiving(ctx context.Context, s settings) error {
 	s.switchover = true
-	if res := r.stopInstance(ctx, s); res.Code != resources.OK {
-		return errors.New(res.Reason)
+	if err := supervisor.Err(r.stopInstance(ctx, s)); err != nil {
+		return err
 	}
 	if r.clusterState().Fresh && len(s.unarchived()) == 0 {
 		_ = r.markArchive(ctx, s, cluster.ArchiveOpen, "") // otherwise the controller does, when the node rejoins
@@ -160,7 +160,7 @@ func (r *Runner) stopAllServers(ctx context.Context, s settings) resources.Resul
 		if err := s.stopForeignServer(ctx); err != nil {
 			return supervisor.Result(err)
 		}
-		if signal := filepath.Join(s.datadir, "standby.signal"); !exists(signal) && s.markedSystem(s.datadir) != "" {
+		if signal := s.inData("standby.signal"); !exists(signal) && s.markedSystem(s.datadir) != "" {
 			if err := s.write(signal, nil, 0o600); err != nil { // a full or failed disk must not fail a stop
 				r.log.Warn("cannot write standby.signal: a manually started server would run as a primary", "res", s.resource, "err", err)
 			}

@@ -57,6 +57,17 @@ func (d *db) rows(ctx context.Context, sql string) ([][]string, error) {
 	return out, nil
 }
 
+// value is row for a single column.
+func (d *db) value(ctx context.Context, sql string) (string, error) {
+	row, err := d.row(ctx, 1, sql)
+	return strings.Join(row, ""), err
+}
+
+func (d *db) inRecovery(ctx context.Context) (bool, error) {
+	value, err := d.value(ctx, "select pg_is_in_recovery()")
+	return value == "t", err
+}
+
 // row is rows for a result of exactly one row with that many columns.
 func (d *db) row(ctx context.Context, columns int, sql string) ([]string, error) {
 	rows, err := d.rows(ctx, sql)
@@ -87,11 +98,11 @@ func (d *db) reload(ctx context.Context, pairs ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, sqlMax)
 	defer cancel()
 	for i := 0; i < len(pairs); {
-		row, err := d.row(ctx, 1, "select current_setting("+quote(pairs[i])+")")
+		value, err := d.value(ctx, "select current_setting("+quote(pairs[i])+")")
 		switch {
 		case err != nil:
 			return fmt.Errorf("set %s: %w", pairs[i], err)
-		case row[0] == pairs[i+1]:
+		case value == pairs[i+1]:
 			i += 2
 			continue
 		}

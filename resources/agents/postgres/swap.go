@@ -39,14 +39,14 @@ type staging struct {
 }
 
 func (s settings) staging() *staging {
-	st := &staging{Phase: filling, s: s, data: filepath.Join(s.datadir, stagingName, "data")}
+	st := &staging{Phase: filling, s: s, data: s.inData(stagingName, "data")}
 	if s.hasSeparateWAL() {
-		st.wal = filepath.Join(s.datadir, "pg_wal", stagingName)
+		st.wal = s.inData("pg_wal", stagingName)
 	}
 	return st
 }
 
-func (st *staging) journal() string { return filepath.Join(st.s.datadir, stagingName, "journal") }
+func (st *staging) journal() string { return st.s.inData(stagingName, "journal") }
 
 func (st *staging) save(phase string) error {
 	st.Phase = phase
@@ -188,7 +188,7 @@ func (st *staging) discard() error {
 
 // recoverInterrupted finishes or undoes interrupted changes in the data directory. No server may be running.
 func (s settings) recoverInterrupted() error {
-	if _, backup := s.backupCheckpoint(); backup && exists(filepath.Join(s.datadir, "recovery.signal")) { // it has replaced the unfinished data
+	if _, backup := s.backupCheckpoint(); backup && exists(s.inData("recovery.signal")) { // it has replaced the unfinished data
 		if err := s.setUnfinished(false); err != nil {
 			return err
 		}
@@ -234,12 +234,12 @@ var walName = regexp.MustCompile(`^([0-9A-F]{24}|[0-9A-F]{8}\.history|archive_st
 func (s settings) clear(tablespaces, configs []string) error {
 	paths := slices.Clone(tablespaces)
 	for _, name := range configs {
-		if info, err := os.Lstat(filepath.Join(s.datadir, name)); err == nil && info.Mode().IsRegular() {
-			paths = append(paths, filepath.Join(s.datadir, name))
+		if info, err := os.Lstat(s.inData(name)); err == nil && info.Mode().IsRegular() {
+			paths = append(paths, s.inData(name))
 		}
 	}
 	for _, name := range dataNames {
-		path := filepath.Join(s.datadir, name)
+		path := s.inData(name)
 		if name != "pg_wal" || !s.hasSeparateWAL() {
 			paths = append(paths, path)
 			continue

@@ -33,7 +33,7 @@ type walFiles struct {
 }
 
 func (s settings) walFiles(c control) (walFiles, error) {
-	w := walFiles{filepath.Join(s.datadir, "pg_wal"), LSN(c.number("Bytes per WAL segment")), LSN(c.number("WAL block size"))}
+	w := walFiles{s.inData("pg_wal"), LSN(c.number("Bytes per WAL segment")), LSN(c.number("WAL block size"))}
 	if w.page < 1024 || w.segment < w.page {
 		return w, errors.New("the control file has no valid WAL segment size")
 	}
@@ -137,7 +137,7 @@ func (w walFiles) scan(ctx context.Context, t trail, from LSN) LSN {
 }
 
 func (s settings) historyFile(timeline int) string {
-	return filepath.Join(s.datadir, "pg_wal", fmt.Sprintf("%08X.history", timeline))
+	return s.inData("pg_wal", fmt.Sprintf("%08X.history", timeline))
 }
 
 // trailTo returns the trail that ends at a point, according to the history files here.
@@ -151,7 +151,7 @@ func (s settings) trailTo(p point) (trail, error) {
 
 // timelines returns those that have a history file here, in ascending order.
 func (s settings) timelines() []int {
-	entries, _ := os.ReadDir(filepath.Join(s.datadir, "pg_wal")) // without the directory there are none
+	entries, _ := os.ReadDir(s.inData("pg_wal")) // without the directory there are none
 	var out []int
 	for _, e := range entries {
 		if name, ok := strings.CutSuffix(e.Name(), ".history"); ok {
@@ -210,7 +210,7 @@ func (s settings) onDisk(ctx context.Context) (onDisk, error) {
 
 // backupCheckpoint returns where recovery begins in a base backup or after pg_rewind, until the first start.
 func (s settings) backupCheckpoint() (LSN, bool) {
-	text, err := os.ReadFile(filepath.Join(s.datadir, "backup_label"))
+	text, err := os.ReadFile(s.inData("backup_label"))
 	if err != nil {
 		return 0, false
 	}

@@ -300,8 +300,8 @@ func (r *Runner) startIncoming(ctx context.Context, req resources.Request, o mig
 		if a.state == targetIdle {
 			return errors.New("it is already running there")
 		}
-		if res := r.kill(ctx, req); res.Code != resources.OK {
-			return errors.New(res.Reason)
+		if err := supervisor.Err(r.kill(ctx, req)); err != nil {
+			return err
 		}
 	}
 	a.state = targetIdle

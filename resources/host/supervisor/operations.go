@@ -43,6 +43,14 @@ func Operations(start, stop, monitor native.Operation) map[string]native.Operati
 	return map[string]native.Operation{resources.Start: start, resources.Stop: stop, resources.Monitor: monitor}
 }
 
+// Err is the inverse of Result.
+func Err(res resources.Result) error {
+	if res.Code == resources.OK {
+		return nil
+	}
+	return errors.New(res.Reason)
+}
+
 // Result converts the error of an operation, which may be nil.
 func Result(err error) resources.Result {
 	if err == nil {
