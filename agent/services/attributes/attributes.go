@@ -21,6 +21,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/store"
+	"paceline/resources/host/clock"
 )
 
 const (
@@ -194,12 +195,8 @@ func (k *Manager) Run() {
 		case <-k.ctx.Done():
 			return
 		case <-k.queue.kick:
-			if len(list) > 0 { // do not shorten the pause after a failure
-				select {
-				case <-k.ctx.Done():
-					return
-				case <-timer:
-				}
+			if len(list) > 0 && !clock.Sleep(k.ctx, time.Until(next)) { // do not shorten the pause after a failure
+				return
 			}
 		case <-timer:
 		}

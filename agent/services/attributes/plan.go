@@ -1,8 +1,8 @@
 package attributes
 
 import (
+	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"paceline/agent/api"
@@ -119,20 +119,8 @@ func added(c api.AttributeChange, old *string) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	base := 0
-	if old != nil {
-		if v, err := cib.ParseScore(*old); err == nil {
-			base = v
-		}
-	}
-	sum := base + n
-	switch {
-	case sum >= cib.Infinity:
-		return "INFINITY", true
-	case sum <= -cib.Infinity:
-		return "-INFINITY", true
-	}
-	return strconv.Itoa(sum), true
+	base, _ := cib.ParseScore(*cmp.Or(old, new("0")))
+	return cib.FormatScore(base + n), true
 }
 
 // inCIB finds attributes in a CIB. A node of "*" is any.

@@ -1,9 +1,11 @@
 package attributes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -85,14 +87,9 @@ func (p *privates) list(node, name string) []api.Attribute {
 	defer p.mu.Unlock()
 	var out []api.Attribute
 	for n, v := range p.kept.Values {
-		if name != "" && n != name {
-			continue
+		if name == "" || n == name {
+			out = append(out, api.Attribute{Scope: api.ScopePrivate, Node: node, Name: n, Value: *cmp.Or(v, new(""))})
 		}
-		a := api.Attribute{Scope: api.ScopePrivate, Node: node, Name: n}
-		if v != nil {
-			a.Value = *v
-		}
-		out = append(out, a)
 	}
 	slices.SortFunc(out, func(a, b api.Attribute) int { return strings.Compare(a.Name, b.Name) })
 	return out
@@ -102,10 +99,7 @@ func (p *privates) clear() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.kept.Values = map[string]*string{}
-	if err := os.Remove(p.path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return os.RemoveAll(p.path)
 }
 
 // privateCall reads or sets another node's private attributes.
@@ -145,15 +139,11 @@ func (k *Manager) noteDeleted(ctx context.Context, changes []api.AttributeChange
 // setPrivate sends each change to the node that stores the attribute.
 func (k *Manager) setPrivate(ctx context.Context, changes []api.AttributeChange) error {
 	byNode := map[string][]api.AttributeChange{}
-	var nodes []string
 	for _, c := range changes {
-		if byNode[c.Node] == nil {
-			nodes = append(nodes, c.Node)
-		}
 		byNode[c.Node] = append(byNode[c.Node], c)
 	}
 	var errs []error
-	for _, name := range nodes {
+	for _, name := range slices.Sorted(maps.Keys(byNode)) {
 		if name == k.name {
 			errs = append(errs, k.privates.set(byNode[name]))
 			continue
@@ -169,8 +159,8 @@ func (k *Manager) setPrivate(ctx context.Context, changes []api.AttributeChange)
 }
 
 func (k *Manager) isOnline(name string) bool {
-	return name == k.name ||
-		slices.ContainsFunc(k.node.View().Members, func(m membership.Member) bool { return m.Name == name && m.Status == membership.Alive })
+	m, _ := k.node.View().Member(name)
+	return name == k.name || m.Status == membership.Alive
 }
 
 // getPrivate queries the nodes that store the attributes; want.Node "*" is all. An offline node has none.

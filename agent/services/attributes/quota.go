@@ -65,7 +65,7 @@ func (u usage) charge(c *cib.CIB, ch api.AttributeChange, old, value *string) (r
 // reservedForOperators says why a remote node may not change an attribute; empty if it may. It may not change or shadow (with a transient
 // attribute) what an operator has set, and it may not set a permanent attribute that decides placement or fencing.
 func reservedForOperators(c *cib.CIB, ch api.AttributeChange) string {
-	var here, anywhere, byOperator bool
+	var anywhere, byOperator bool
 	for _, n := range c.Configuration.Nodes {
 		has := slices.ContainsFunc(n.Attributes, func(s cib.NVSet) bool {
 			return slices.ContainsFunc(s.Pairs, func(p cib.NVPair) bool {
@@ -75,13 +75,12 @@ func reservedForOperators(c *cib.CIB, ch api.AttributeChange) string {
 		})
 		anywhere = anywhere || has
 		if has && n.Uname == ch.Node {
-			here = true
 			byOperator = !slices.ContainsFunc(inCIB(c, api.Attribute{Scope: api.ScopePermanent, Node: ch.Node, Name: cib.KeptName}),
 				func(mark api.Attribute) bool { return slices.Contains(strings.Fields(mark.Value), ch.Name) })
 		}
 	}
 	switch {
-	case here && byOperator:
+	case byOperator:
 		return "an operator has set it for " + ch.Node + ", so a remote node may not change it"
 	case (anywhere || ch.Scope == api.ScopePermanent) && affectsPlacement(&c.Configuration, ch.Name):
 		return "the configuration uses this permanent attribute for placement or fencing, so a remote node may not change it"

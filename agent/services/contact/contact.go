@@ -68,10 +68,7 @@ func membersOf(c *cib.CIB, self config.File) []string {
 	if c == nil {
 		return nil
 	}
-	var names []string
-	for _, n := range c.Configuration.Nodes {
-		names = append(names, n.Uname)
-	}
+	names := c.Configuration.NodeNames()
 	if !self.Witness && !slices.Contains(names, self.Node) {
 		return nil
 	}

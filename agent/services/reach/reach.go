@@ -8,6 +8,7 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -134,10 +135,7 @@ func (s *Service) survey(ctx context.Context, c *cib.CIB) {
 			continue
 		}
 		if s.links[at] == nil {
-			l := known[at]
-			if l == nil {
-				l = &link{}
-			}
+			l := cmp.Or(known[at], &link{})
 			l.Name, l.Resources, s.links[at], s.order = at.Name(), nil, l, append(s.order, at)
 		}
 		s.links[at].Resources = append(s.links[at].Resources, r.ID)

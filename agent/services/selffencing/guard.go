@@ -111,13 +111,20 @@ func (g *Guard) Protect(c executor.Config) (executor.Config, error) {
 		Times: times, Logger: g.log, Now: sinceBoot,
 		Proofs: proofs,
 	})
-	end := func(why string) {
-		if err := g.watchdog.Condemn(why); err != nil {
-			g.log.Error("this node could not self-fence immediately", "cause", why, "err", err)
-		}
-	}
+	end := func(why string) { g.end(why, false) }
 	c.Watchdog, c.Suicide, c.StopFailed = guardian{g.watchdog}, end, end
 	return c, nil
+}
+
+// end resets this machine, or powers it off.
+func (g *Guard) end(why string, off bool) {
+	act := g.watchdog.Condemn
+	if off {
+		act = g.watchdog.PowerOff
+	}
+	if err := act(why); err != nil {
+		g.log.Error("this node could not self-fence immediately", "cause", why, "err", err)
+	}
 }
 
 // Start begins to read the shared disks, if there are any.
@@ -145,7 +152,7 @@ func (g *Guard) Stop() {
 	if g.station != nil {
 		g.station.Close(idle)
 	}
-	if g.watchdog.State().Armed && !g.watchdog.Close(idle) {
+	if g.Armed() && !g.watchdog.Close(idle) {
 		g.log.Warn("the watchdog stays armed because the cluster relies on it; the daemon must restart before it expires", "timeout", g.watchdog.Times().Timeout)
 	}
 }

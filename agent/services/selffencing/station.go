@@ -49,18 +49,10 @@ func (g *Guard) newStation(boot string) (*sbd.Station, error) {
 			_ = g.watchdog.Arm() // it is not armed before a daemon's first session; End reports a failure
 			g.watchdog.Doom(why)
 		},
-		End: func(why string, off bool) {
-			end := g.watchdog.Condemn
-			if off {
-				end = g.watchdog.PowerOff
-			}
-			if err := end(why); err != nil {
-				g.log.Error("this node could not self-fence immediately", "cause", why, "err", err)
-			}
-		},
+		End:       g.end,
 		RecordOff: g.recordOff,
 		MayClaim:  func() error { return links.CheckOwn(g.file.Addresses()) },
-		Admitted:  func() bool { return g.watchdog.State().Armed },
+		Admitted:  g.Armed,
 		Changed:   func() { g.exec.Announce() },
 	}), nil
 }

@@ -3,6 +3,7 @@
 package stonith
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,7 +152,7 @@ func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Resul
 	case resources.ValidateAll:
 		return f.validate(ctx, req)
 	case resources.Stop:
-		if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(mark); !errors.Is(err, fs.ErrNotExist) {
 			return supervisor.Result(err)
 		}
 		return resources.Result{}
@@ -164,17 +165,10 @@ func (f *Fencer) Run(ctx context.Context, req resources.Request) resources.Resul
 		}
 		return f.ask(ctx, req)
 	case resources.Start:
-		r := f.ask(ctx, req)
-		if r.Code != resources.OK {
+		if r := f.ask(ctx, req); r.Code != resources.OK {
 			return r
 		}
-		if err := os.MkdirAll(f.marks, 0o755); err != nil {
-			return supervisor.Result(err)
-		}
-		if err := os.WriteFile(mark, nil, 0o644); err != nil {
-			return supervisor.Result(err)
-		}
-		return r
+		return supervisor.Result(cmp.Or(os.MkdirAll(f.marks, 0o755), os.WriteFile(mark, nil, 0o644)))
 	}
 	return resources.Errorf(resources.Unimplemented, "fence devices do not support the operation %q", req.Operation)
 }
@@ -189,10 +183,7 @@ func (f *Fencer) validate(ctx context.Context, req resources.Request) resources.
 		params["pcmk_host_map"] = "node:node"
 		err = f.driver.Do(ctx, fencing.Device{ID: req.Resource, Agent: req.Agent.Type, Params: params}, req.Operation, "node")
 	}
-	if err != nil {
-		return supervisor.Result(err)
-	}
-	return resources.Result{}
+	return supervisor.Result(err)
 }
 
 // ask has the device answer a monitor.

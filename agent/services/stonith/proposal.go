@@ -26,10 +26,7 @@ type machine struct {
 // lookAtMachine finds out what matters for fencing; root is "/" but in tests.
 func lookAtMachine(root string, f config.File) machine {
 	read := func(path string) string {
-		b, err := os.ReadFile(filepath.Join(root, path))
-		if err != nil {
-			return "" // not there, or not to be read: nothing is known
-		}
+		b, _ := os.ReadFile(filepath.Join(root, path)) // empty if it cannot be read
 		return strings.TrimSpace(string(b))
 	}
 	exists := func(path string) bool {

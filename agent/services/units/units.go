@@ -144,10 +144,7 @@ func (u *Units) Rival(ctx context.Context, a resources.Agent) *api.Problem {
 	if a.Class == "service" || a.Class == "lsb" { // systemd makes units of init scripts
 		a.Class = "systemd"
 	}
-	r, err := u.registry.Find(a)
-	if err != nil {
-		return nil
-	}
+	r, _ := u.registry.Find(a) // nil if there is none
 	f, ok := r.(resources.RivalFinder)
 	if !ok {
 		return nil
