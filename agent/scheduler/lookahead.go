@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"maps"
+	"paceline/agent/cib"
 	"slices"
 )
 
@@ -53,10 +54,17 @@ func (w *world) learnFromOutlooks(known int) {
 	}
 }
 
-// startsAtOnce reports whether the plan starts a colocated primitive that is stopped, and that waits for no other action.
+// startsAtOnce reports whether the plan starts a colocated primitive that is stopped, and that waits for no action outside its group.
 func (r *rsc) startsAtOnce() bool {
-	awaits := func(e *edge) bool { return e.flags&hidden == 0 && e.first.done() }
-	return r.primitive() && r.running == nil && len(r.with) > 0 && slices.ContainsFunc(r.acting(taskStart), func(a *action) bool { return !slices.ContainsFunc(a.in, awaits) })
+	unit := r
+	if r.inClone() == nil && r.uber().kind == cib.KindGroup {
+		unit = r.uber()
+	}
+	awaits := func(e *edge) bool {
+		return e.flags&hidden == 0 && e.first.done() && (unit == r || !inside(e.first.rsc, unit))
+	}
+	isFree := func(a *action) bool { return !slices.ContainsFunc(a.in, awaits) }
+	return r.primitive() && r.running == nil && len(unit.with) > 0 && slices.ContainsFunc(r.acting(taskStart), isFree) && slices.ContainsFunc(unit.acting(taskStart), isFree)
 }
 
 func (r *rsc) isDisplaced() bool { return r.assigned != nil && r.at(r.assigned) < r.at(r.current()) }
