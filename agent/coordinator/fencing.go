@@ -46,6 +46,9 @@ func (c *Core) link(node string) fencer.Link {
 	l.Reachable = heard(c.view, c.snap.CIB, node) || l.Up && c.isRemote(node)
 	if st := c.stateByName(node); st != nil {
 		l.Committing, l.Spared = c.isChanging(st.ID), lifecycle.Reboot.End(&c.member(st.ID).Node)
+		if s := c.sessions[node]; l.Up {
+			l.Relayed, l.Rebooted = s.Via != "", s.Boot != st.Boot
+		}
 	}
 	return l
 }

@@ -105,13 +105,16 @@ func (c *Core) sessionDue(node string) time.Time {
 	return lifecycle.Latest(c.tied[node], c.cluster.Elected).Add(c.cfg.Timing.JoinWait)
 }
 
-// isUnreachable reports whether a member has no session or may lose power, and will either return or be fenced. What depends on its resources keeps running.
+// isUnreachable reports whether a node has no session or may lose power, and will either return or be fenced. What depends on its resources keeps running.
 func (c *Core) isUnreachable(st *cib.NodeState) bool {
-	return c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
+	beingFenced := func(r settings.RemoteNode) bool {
+		return st != nil && r.ID == st.ID && c.fencer.Runs(r.Name) && c.lacksJoin(r)
+	}
+	return slices.ContainsFunc(c.remoteNodes(), beingFenced) || c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
 		settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0
 }
 
-// unreachable returns an operation for each such member.
+// unreachable returns an operation for each such node.
 func (c *Core) unreachable() []scheduler.Operation {
 	var out []scheduler.Operation
 	for _, st := range c.snap.CIB.Status.Nodes {

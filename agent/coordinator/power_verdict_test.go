@@ -352,3 +352,22 @@ func TestAnOffIsFinalLongAfterTheJoinOrWhileANodeIsAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLossOfARelayDoesNotConfirmAFencing(t *testing.T) {
+	for _, survives := range []bool{true, false} {
+		w := surveyed(t, saysOn)
+		w.core.sessions["c"].Via = "b"
+		w.core.Hear(map[string]time.Time{"c": w.now})
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.answerFence()
+		for step := range 12 {
+			if w.sleep(time.Second / 2); survives && step > 5 { // by another route
+				w.core.Hear(map[string]time.Time{"c": w.now})
+				w.step(Tick{})
+			}
+		}
+		if fenced := w.state("c").Fenced != ""; fenced == survives {
+			t.Errorf("survives %v: fenced %v", survives, fenced)
+		}
+	}
+}

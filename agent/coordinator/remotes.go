@@ -53,10 +53,16 @@ func (c *Core) reconcileRemotes(now time.Time) {
 		if c.isUp(r.Name) {
 			c.remotes.answered[r.Name] = now
 		}
-		if c.fencer.Runs(r.Name) {
-			continue // it may die any moment
-		}
 		st := c.snap.CIB.NodeState(r.ID)
+		if c.fencer.Runs(r.Name) { // it may die any moment, so it does not join; a session shows whether it survives
+			if !c.isUp(r.Name) && !r.Lost && settings.InMembership(st) {
+				c.dialRemote(now, r.Name, r.Address)
+				c.remotes.idle[r.Name] = now // the connection's timeout begins after the order
+			} else if !c.lacksJoin(r) {
+				c.finishConnecting(r.Name, c.isUp(r.Name))
+			}
+			continue
+		}
 		if r.Guest != nil && c.reconcileGuest(now, r, st) {
 			continue
 		}
@@ -99,13 +105,17 @@ func (c *Core) remoteJoined(r settings.RemoteNode, s *session) bool {
 		c.snap.CIB.NodeByName(r.Name) != nil && facts.Address.Of(st) == s.address && !facts.Awaited.Has(st)
 }
 
+func (c *Core) dialRemote(now time.Time, name, address string) {
+	c.session(name).remote = true
+	c.open(now, name, address)
+}
+
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
 func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
-	s.remote = true
 	if c.isMigrating(r) {
 		s.downSince = now
 	}
-	c.open(now, r.Name, r.Address)
+	c.dialRemote(now, r.Name, r.Address)
 	if c.before(now, s.downSince.Add(max(c.cfg.Timing.NodeLease, settings.NodeTimeout(c.snap.CIB)))) {
 		return
 	}
@@ -285,11 +295,16 @@ func (c *Core) remotesSettled() bool {
 			if settings.InMembership(st) && !settings.FencingEnabled(c.snap.CIB) {
 				return false // give it time to stop its resources
 			}
-		case !c.isUp(r.Name) || !c.remoteJoined(r, c.sessions[r.Name]):
+		case c.lacksJoin(r) && !c.fencer.Runs(r.Name): // see isUnreachable
 			return false
 		}
 	}
 	return true
+}
+
+// lacksJoin reports whether a remote node has a connection on record, and orders would not reach it.
+func (c *Core) lacksJoin(r settings.RemoteNode) bool {
+	return len(r.Via) > 0 && !r.Lost && (!c.isUp(r.Name) || !c.remoteJoined(r, c.sessions[r.Name]))
 }
 
 // connects reports whether a result is that of an operation which established a connection to a remote node.

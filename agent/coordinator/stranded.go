@@ -36,8 +36,7 @@ func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
 	s, address := c.session(r.Name), cmp.Or(facts.Address.Of(st), r.Address)
 	if !s.up {
-		s.remote = true
-		c.open(now, r.Name, address)
+		c.dialRemote(now, r.Name, address)
 	} else if s.address == address {
 		if !c.remoteJoined(r, s) {
 			c.joinRemote(now, r, s, st)

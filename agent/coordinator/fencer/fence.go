@@ -74,6 +74,8 @@ type fence struct {
 	canceled     string
 	disconnected bool      // its session was ended, so that its watchdog runs out
 	timedFrom    time.Time // a session since then restarts the target's watchdog
+
+	relayed bool // Link.Relayed when an attempt began
 }
 
 // confirmation is a success in this term.
@@ -279,7 +281,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 		return
 	}
 	x.Attempt++
-	x.obsolete = false
+	x.obsolete, x.relayed = false, x.relayed || f.Link(x.Target).Relayed
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
 	if st != nil {

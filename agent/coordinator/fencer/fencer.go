@@ -62,6 +62,9 @@ type Link struct {
 	Tied       time.Time // when its last session began or ended, or else the election: the previous coordinator may have had one until then
 	Heard      time.Time
 	Spared     time.Time // until when no plan gets it fenced
+
+	// Relayed says that its session passes through another node, and Rebooted that it is with another boot than the one on record.
+	Relayed, Rebooted bool
 }
 
 // Fencer serves one term. It is not safe for concurrent use.

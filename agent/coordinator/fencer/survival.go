@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/fencing"
 )
 
@@ -39,6 +40,9 @@ func (m *death) Step(now time.Time, _ fencing.Event) []fencing.Effect {
 	alive, overdue := l.Up && !l.Tied.After(m.done.Started) && now.Before(m.next), l.Heard.Sub(m.confirmed) >= SurvivalMax
 	if m.x.disconnected {
 		m.next, alive, overdue = now.Add(gossipPause), l.Reachable && !l.Up && l.Spared.IsZero(), now.Sub(m.confirmed) >= max(SurvivalMax, m.f.Cluster().HeardAgain/2)
+	} else if m.x.relayed { // the device may have switched off the relay, so another route gets time
+		m.next = lifecycle.Latest(m.next, m.confirmed.Add(SurvivalMax))
+		alive = !l.Rebooted && now.Before(m.next)
 	}
 	switch {
 	case !alive:
