@@ -23,7 +23,6 @@ func dialFirst(ctx context.Context, addresses []string, dial func(context.Contex
 	next, waiting := 0, 0
 	var failed []error
 	pause := time.NewTimer(0)
-	defer pause.Stop()
 	for next < len(addresses) || waiting > 0 {
 		select {
 		case <-pause.C:

@@ -149,7 +149,6 @@ func (r *Runner) loop(ctx context.Context, first Elected) {
 		}
 	})
 	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	r.step(ctx, timer, first)
 	for {
 		select {

@@ -45,13 +45,10 @@ func (b backend) Init(ctx context.Context, req api.InitRequest) (api.InitReply, 
 		return api.InitReply{}, api.Errorf(api.CodeFailed, "cluster init", "cannot set the defaults of the new cluster: %v", err)
 	}
 	t, err := n.token(tokenTTLDefault)
-	if err != nil {
-		return api.InitReply{}, err
-	}
 	return api.InitReply{
 		Cluster: f.Cluster, Node: f.Node, Address: f.Address, Token: t.Encode(), Expires: t.Expires, Fencing: stonith.Propose(f),
 		ProposedNodeTimeout: proposeNodeTimeout(req.Profile),
-	}, nil
+	}, err
 }
 
 // setDefaults gives a new cluster what most people want and would have to find out: services stay where they are unless
@@ -100,8 +97,7 @@ func (b backend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, 
 		Secret: t.SecretText(), Name: f.Node, ID: d.id.ID, Address: f.Address, Links: f.Links, GossipPort: f.GossipPort, PeerPort: f.PeerPort,
 		Role: string(role), Version: d.opt.Version,
 	}, nil)
-	var refused *peer.JoinRefused
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*peer.JoinRefused](err); ok {
 		var e api.Error
 		if json.Unmarshal(refused.Body, &e) == nil && e.Why != "" {
 			return api.JoinReply{}, &e

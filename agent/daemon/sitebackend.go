@@ -85,10 +85,7 @@ func confirmAlone(err error) error {
 
 func (n member) SiteToken(ctx context.Context, life time.Duration) (api.TokenReply, error) {
 	t, err := n.sites.Token(ctx, life)
-	if err != nil {
-		return api.TokenReply{}, err
-	}
-	return api.TokenReply{Token: t.EncodeSite(), Expires: t.Expires}, nil
+	return api.TokenReply{Token: t.EncodeSite(), Expires: t.Expires}, err
 }
 
 // SiteTicket grants, moves or revokes a ticket. It waits for stops as long as their timeouts allow.

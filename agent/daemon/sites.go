@@ -121,7 +121,7 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 		return a.Kind == transition.KindFence || a.Kind == transition.KindResource && c.Resource(base) == nil && c.NodeByName(base) == nil ||
 			slices.ContainsFunc(deps, func(h settings.TicketDependency) bool { return h.Resource == base })
 	}
-	if slices.ContainsFunc(p.InFlight, concerns) || slices.ContainsFunc(p.Waiting, concerns) {
+	if slices.ContainsFunc(slices.Concat(p.InFlight, p.Waiting), concerns) {
 		return false
 	}
 	plan := p.Plan
@@ -131,9 +131,6 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 			return false
 		}
 	}
-	if slices.ContainsFunc(plan.Graph.Actions, concerns) {
-		return false
-	}
 	for _, h := range deps {
 		for _, at := range slices.Concat(plan.Initial, plan.InitialInside) {
 			if h.Covers(at.Resource, at.Role) {
@@ -141,7 +138,7 @@ func (n siteNode) Inactive(ctx context.Context, ticket string) bool {
 			}
 		}
 	}
-	return true
+	return !slices.ContainsFunc(plan.Graph.Actions, concerns)
 }
 
 // BlockedStop says which resource of a ticket cannot be stopped or demoted, and why; "" if there is none, or if waiting may still help.

@@ -15,7 +15,6 @@ import (
 // leaseLoop gives the lease its ticks.
 func (e *Executor) leaseLoop() {
 	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for {
 		select {
 		case <-e.ctx.Done():

@@ -201,7 +201,6 @@ func (s *Session) lose(err error) {
 func (s *Session) write() {
 	every := renewEvery(s.lease)
 	renew := time.NewTimer(beat.Until(every))
-	defer renew.Stop()
 	var told *Policy
 	for {
 		var m any
@@ -309,10 +308,7 @@ func (s *Session) read() {
 			continue
 		case *RenewAck:
 			ev.Told = s.renewed(x.Seq)
-			if x.Stock != nil && !s.deliver(Event{Stock: x.Stock}) {
-				return
-			}
-			if x.Blocked && !s.deliver(Event{Blocked: true}) {
+			if x.Stock != nil && !s.deliver(Event{Stock: x.Stock}) || x.Blocked && !s.deliver(Event{Blocked: true}) {
 				return
 			}
 			if ev.Told == 0 {

@@ -105,10 +105,7 @@ func (w *world) discoverable(r *rsc, n *node) bool {
 		if x.kind == cib.KindBundle && (n.bundle || r.guest != nil) {
 			break // what follows the containers is searched for where it can be
 		}
-		if x.discover[n] == "never" {
-			return false
-		}
-		if x.exclusive && x.discover[n] != "exclusive" {
+		if x.discover[n] == "never" || x.exclusive && x.discover[n] != "exclusive" {
 			return false
 		}
 	}

@@ -79,7 +79,6 @@ func (l *link) send(ctx context.Context, m Member, q Request) (Reply, error) {
 	results := make(chan result, len(addresses))
 	asked, failed := 0, []error{}
 	next := time.NewTimer(0)
-	defer next.Stop()
 	for {
 		select {
 		case <-next.C:

@@ -44,8 +44,7 @@ func TestARemoteNodeIsDrainedIfItsConnectionCannotRestart(t *testing.T) {
 
 // No oracle limits how long a recovery takes.
 func TestAnOpenFenceOrderForARemoteNodeDelaysNoOtherRecovery(t *testing.T) {
-	s := readScenario(t, "testdata/connection-of-fenced-remote-does-not-migrate.txt")
-	s.Steps = append(s.Steps, Step{"wait", "10s"}, Step{"poweroff", "n2"}, Step{"wait", "10s"})
+	s := readScenario(t, "testdata/fence-order-for-remote-stays-open.txt")
 	trace := strings.Join(Run(t, s, options(Trace)).Trace, "\n")
 	if before, _, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(before, "fences n2") {
 		t.Errorf("n2 is not fenced:\n%s", trace)

@@ -67,14 +67,12 @@ func (m *Monitor) Tell(ev coordinator.Event) {
 func (m *Monitor) takeoverLoop() {
 	machine := coordinator.NewTakeover(m.c.Self.Node, m.c.Self.ID, m.c.Incarnation, m.c.Detect, m.c.Timing.Restart, newRand())
 	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	views := m.c.Viewed(m.ctx)
 	// The set of voters and what is known change without an election too. The machine looks as soon as either is known to be
 	// committed: a pair of which the coordinator dies in the moment in which the other has joined it is a pair. What else there is to
 	// see (when its peer was last in contact) it looks at now and then.
 	states, groups := m.c.Store.Watch(m.ctx), m.c.Store.Groups(m.ctx)
 	poll := time.NewTimer(beat.Until(takeoverPoll))
-	defer poll.Stop()
 	announce := make(chan struct{}, 1)
 	m.wg.Go(func() { m.announce(announce) })
 	step := func(ev coordinator.Event) {

@@ -243,7 +243,6 @@ func (n *Net) race(ctx context.Context, ways []way, dial func(context.Context, w
 	}
 	start()
 	next := time.NewTimer(DialStagger)
-	defer next.Stop()
 	var failed []error
 	for ended < len(ways) {
 		select {

@@ -462,7 +462,6 @@ func (m *Membership) Close() error {
 // it can.
 func (m *Membership) rejoin() {
 	next := time.NewTimer(0)
-	defer next.Stop()
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	var mu sync.Mutex

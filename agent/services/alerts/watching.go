@@ -13,7 +13,6 @@ func (a *Alerts) watchFindings(ctx context.Context) {
 	changed := a.c.Changed(ctx)
 	w := debouncer{}
 	next := time.NewTimer(checkDelay)
-	defer next.Stop()
 	for {
 		select {
 		case <-ctx.Done():

@@ -5,6 +5,7 @@
 package keyring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,25 +136,17 @@ func stateOf(r peer.Ring) state {
 }
 
 func (s state) ring() (peer.Ring, error) {
-	var r peer.Ring
-	var err error
-	if r.Current, err = peer.ParseKey(s.Current); err != nil {
-		return r, err
-	}
-	for _, part := range []struct {
-		text string
-		to   **peer.Key
-	}{{s.Next, &r.Next}, {s.Old, &r.Old}} {
-		if part.text == "" {
-			continue
+	current, err := peer.ParseKey(s.Current)
+	optional := func(text string) *peer.Key {
+		if text == "" {
+			return nil
 		}
-		k, err := peer.ParseKey(part.text)
-		if err != nil {
-			return r, err
-		}
-		*part.to = &k
+		k, invalid := peer.ParseKey(text)
+		err = cmp.Or(err, invalid)
+		return &k
 	}
-	return r, nil
+	r := peer.Ring{Current: current, Next: optional(s.Next), Old: optional(s.Old)}
+	return r, err
 }
 
 // change replaces the ring by what f makes of it: in the file, then in the gossip and on the peer port.
@@ -202,10 +195,8 @@ func (k *Keyring) Apply(s Step) (peer.Ring, error) {
 
 func (k *Keyring) handleStep(_ context.Context, from peer.Identity, s Step) (state, error) {
 	k.log.Info("key rotation step", "step", s.Step, "from", from.Node)
-	if _, err := k.Apply(s); err != nil {
-		return state{}, nodeapi.WithStatus(http.StatusConflict, err)
-	}
-	return stateOf(k.Current()), nil
+	ring, err := k.Apply(s)
+	return stateOf(ring), nodeapi.WithStatus(http.StatusConflict, err)
 }
 
 // ask returns the keys of the node at an address, after it has applied s, if not nil.

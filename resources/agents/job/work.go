@@ -105,7 +105,6 @@ func (r *Runner) await(ctx context.Context, req resources.Request, n note) note 
 	}()
 	limit := resources.NewValues(&meta, req.Params).Duration("timeout")
 	t := time.NewTimer(time.Until(n.Began.Add(limit)))
-	defer t.Stop()
 	late := false
 	select {
 	case <-ctx.Done():

@@ -329,10 +329,7 @@ func ask(ctx, soft context.Context, tree procfs.Tree, sig unix.Signal, mixed boo
 		if first && tree.Root.Wait(soft) != nil { // no polling while the main process takes its time
 			return true, ctx.Err()
 		}
-		if mixed {
-			return true, nil
-		}
-		if !clock.Sleep(soft, endPause) {
+		if mixed || !clock.Sleep(soft, endPause) {
 			return true, nil
 		}
 	}
