@@ -46,7 +46,7 @@ func TestARemoteNodeIsDrainedIfItsConnectionCannotRestart(t *testing.T) {
 func TestAnOpenFenceOrderForARemoteNodeDelaysNoOtherRecovery(t *testing.T) {
 	s := readScenario(t, "testdata/fence-order-for-remote-stays-open.txt")
 	trace := strings.Join(Run(t, s, options(Trace)).Trace, "\n")
-	if before, _, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(before, "fences n2") {
-		t.Errorf("n2 is not fenced:\n%s", trace)
+	if before, _, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(before, "fences n4") {
+		t.Errorf("n4 is not fenced:\n%s", trace)
 	}
 }
