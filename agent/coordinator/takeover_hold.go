@@ -34,10 +34,7 @@ func (t *Takeover) HoldsLease() bool {
 	}
 	// A node that was fenced by access lives on, and does not notice it. The peer may run its resources by now.
 	byAccess := func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, t.self) }
-	if slices.ContainsFunc(settings.Devices(t.snap), byAccess) {
-		return false
-	}
-	return t.reaches(peer)
+	return !slices.ContainsFunc(settings.Devices(t.snap), byAccess) && t.reaches(peer)
 }
 
 // reaches reports whether this node has a device that may reach the peer.

@@ -487,7 +487,7 @@ func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
 		if !taskOn(f, o.firstTask, n) {
 			continue
 		}
-		found = true
+		found = found || !f.anyLeaf(func(l *rsc) bool { return l.assigned == nil && l.managed && l.target != roleStopped }) // a part of a group is not enough
 		for _, a := range endsOfInstance(f, o.firstTask) {
 			if a.node == nil || a.place() == n {
 				w.order(a, b, flags)

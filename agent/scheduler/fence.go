@@ -68,10 +68,8 @@ func (w *world) fence(n *node, op, why string) *action {
 func (w *world) eachFence() func(yield func(*node, *action) bool) {
 	return func(yield func(*node, *action) bool) {
 		for _, n := range w.nodes {
-			if a := w.fences[n]; a != nil && a.fenceOp != "on" {
-				if !yield(n, a) {
-					return
-				}
+			if a := w.fences[n]; a != nil && a.fenceOp != "on" && !yield(n, a) {
+				return
 			}
 		}
 	}

@@ -235,10 +235,7 @@ func (s *handler) own(ctx context.Context, q *request) bool {
 	var named struct {
 		Node string `json:"node"`
 	}
-	if json.Unmarshal(q.body, &named) != nil || named.Node == "" {
-		return true
-	}
-	return named.Node == s.node(ctx)
+	return json.Unmarshal(q.body, &named) != nil || named.Node == "" || named.Node == s.node(ctx)
 }
 
 // wait returns how long a request asks to wait, within bounds.

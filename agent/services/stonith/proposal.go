@@ -101,7 +101,7 @@ func propose(m machine) api.FencingProposal {
 		}
 		return p
 	}
-	found := "a watchdog (" + cmp.Or(m.Watchdog, "as configured for this node") + named(m.Timer) + ")"
+	found := "a watchdog (" + cmp.Or(m.Watchdog, "as configured for this node") + strings.TrimSuffix(", "+m.Timer, ", ") + ")"
 	if strings.Contains(strings.ToLower(m.Timer), "software") {
 		found += ", which is better than nothing, but fails if the kernel hangs"
 	}
@@ -123,11 +123,4 @@ func propose(m machine) api.FencingProposal {
 		})
 	}
 	return p
-}
-
-func named(timer string) string {
-	if timer == "" {
-		return ""
-	}
-	return ", " + timer
 }
