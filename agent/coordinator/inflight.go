@@ -107,11 +107,12 @@ func (c *Core) sessionDue(node string) time.Time {
 
 // isUnreachable reports whether a node has no session or may lose power, and will either return or be fenced. What depends on its resources keeps running.
 func (c *Core) isUnreachable(st *cib.NodeState) bool {
-	beingFenced := func(r settings.RemoteNode) bool {
-		return st != nil && r.ID == st.ID && c.fencer.Runs(r.Name) && c.lacksJoin(r)
+	if st == nil {
+		return false
 	}
-	return slices.ContainsFunc(c.remoteNodes(), beingFenced) || c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) || st != nil && st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" &&
-		settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0
+	unjoined := func(r settings.RemoteNode) bool { return r.ID == st.ID && c.lacksJoin(r) }
+	return c.fencer.Runs(st.Uname) && slices.ContainsFunc(c.remoteNodes(), unjoined) || c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) ||
+		st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" && settings.FencingEnabled(c.snap.CIB) && len(outcome.StillActive(st)) > 0
 }
 
 // unreachable returns an operation for each such node.

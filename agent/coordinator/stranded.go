@@ -19,6 +19,9 @@ func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 		return false
 	}
 	alone := c.leftAlone(r.Name)
+	managed := func(h *cib.ResourceHistory) bool {
+		return mayBeActive(h) && !settings.IsLeftAlone(alone, cib.BaseID(h.ID))
+	}
 	unprobed := alone == "" && facts.LeftAlone.Has(st) // since maintenance
 	sent := func(source *cib.NodeState) bool {
 		return slices.ContainsFunc(source.Resources, func(h *cib.ResourceHistory) bool {
@@ -26,9 +29,7 @@ func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 			return f.MigratedAway() && f.Last.MigrateTarget == r.Name
 		})
 	}
-	return unprobed || settings.InMembership(st) && slices.ContainsFunc(c.snap.CIB.Status.Nodes, sent) || slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool {
-		return mayBeActive(h) && !settings.IsLeftAlone(alone, cib.BaseID(h.ID))
-	})
+	return unprobed || settings.InMembership(st) && slices.ContainsFunc(c.snap.CIB.Status.Nodes, sent) || slices.ContainsFunc(st.Resources, managed)
 }
 
 // keepStranded maintains the session of a stranded node at its last address, and reports whether it keeps its state. Without fencing, only a failed

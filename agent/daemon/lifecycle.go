@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 )
 
@@ -33,12 +32,13 @@ const slowStop = time.Second
 
 // stop stops every component, once.
 func (s *stack) stop(log *slog.Logger) {
-	for _, last := range slices.Backward(s.parts) {
+	for len(s.parts) > 0 {
+		last := s.parts[len(s.parts)-1]
+		s.parts = s.parts[:len(s.parts)-1]
 		began := time.Now()
 		last.stop()
 		if took := time.Since(began); took > slowStop {
 			log.Info("a daemon component was slow to stop", "part", last.name, "took", took)
 		}
 	}
-	s.parts = nil
 }

@@ -3,8 +3,9 @@ package scheduler
 import (
 	"cmp"
 	"maps"
-	"paceline/agent/cib"
 	"slices"
+
+	"paceline/agent/cib"
 )
 
 // A healthy resource gives up its node or its promotion only for a reason that lasts. Some reasons do not: the stickiness or the promotion score
@@ -57,7 +58,7 @@ func (w *world) learnFromOutlooks(known int) {
 // startsAtOnce reports whether the plan starts a colocated primitive that is stopped, and that waits for no action outside its group.
 func (r *rsc) startsAtOnce() bool {
 	unit := r
-	if r.inClone() == nil && r.uber().kind == cib.KindGroup {
+	if r.uber().kind == cib.KindGroup {
 		unit = r.uber()
 	}
 	awaits := func(e *edge) bool {

@@ -120,10 +120,7 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 			continue
 		}
 		for _, h := range ns.Resources {
-			if len(wanted) > 0 && !wanted[h.ID] && !wanted[BaseID(h.ID)] {
-				continue
-			}
-			if !failed[[2]string{ns.Uname, h.ID}] {
+			if len(wanted) > 0 && !wanted[h.ID] && !wanted[BaseID(h.ID)] || !failed[[2]string{ns.Uname, h.ID}] {
 				continue
 			}
 			if changes := outcome.Cleanup(c, ns, h); len(changes) > 0 {

@@ -186,7 +186,7 @@ func (r *Runner) dropFloor(ctx context.Context, s settings, system string, timel
 // adoptRestored commits data that the operator has restored as the database. No server may be running. The data is promoted on a new
 // timeline, and the other nodes are rewound or re-cloned.
 func (r *Runner) adoptRestored(ctx context.Context, s settings, self string) error {
-	state, _ := r.c.Host.Now()
+	state := r.clusterState()
 	if i := slices.IndexFunc(state.Instances, func(i cluster.Instance) bool { return i.Of(s.resource) && i.Role == "Promoted" }); i >= 0 {
 		return fmt.Errorf("restored data cannot replace the database while %s is its primary: stop the resource first", state.Instances[i].Node)
 	}

@@ -114,7 +114,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 			return supervisor.Failf("not promoted: %v", err)
 		}
 	}
-	state, _ := r.c.Host.Now()
+	state := r.clusterState()
 	own, err := s.serverTrail(ctx)
 	if err != nil {
 		return supervisor.Result(err)

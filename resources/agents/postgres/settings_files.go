@@ -193,7 +193,7 @@ func (r *Runner) options(ctx context.Context, s settings, conf string, recovers 
 
 // reachable reports whether other nodes and clients of the virtual IP reach a server with this value of listen_addresses.
 func (r *Runner) reachable(s settings, list string) bool {
-	state, _ := r.c.Host.Now()
+	state := r.clusterState()
 	own, _ := addressOf(state, state.Self) // if it is not known, only a wildcard covers it
 	return listensAt(list, own) && (s.ip == "" || listensAtAny(list, s.ip))
 }
