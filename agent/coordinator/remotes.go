@@ -248,7 +248,7 @@ func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
 }
 
 // disconnectRemote takes a node offline whose connection was stopped or lost. It keeps its session for a while, because the connection may
-// be restarted on any member while the node's resources keep running.
+// be restarted on any member while the node's resources keep running. A stranded node keeps it until it is drained.
 func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
 	c.finishConnecting(r.Name, false)
 	s, there := c.sessions[r.Name], settings.InMembership(st)
@@ -284,7 +284,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
 
-// remotesSettled reports whether every remote node is either online with a session, or known to be lost.
+// remotesSettled reports whether every remote node is online with a session, known to be lost, or being fenced.
 func (c *Core) remotesSettled() bool {
 	for _, r := range c.remoteNodes() {
 		st := c.snap.CIB.NodeState(r.ID)

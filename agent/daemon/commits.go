@@ -37,7 +37,7 @@ func (m *commitChanges) of(c store.Commit) []api.Change {
 	return slices.Clone(changes)
 }
 
-// remember keeps the newest commits, as many as the history has.
+// remember keeps the newest commits, as many as the history has; m.mu is held.
 func (m *commitChanges) remember(key commitKey, changes []api.Change) {
 	if m.known == nil {
 		m.known = map[commitKey][]api.Change{}
