@@ -8,6 +8,9 @@ import (
 // promotionPause is the first pause between failed promotions where failure-backoff is not set.
 const promotionPause = time.Second
 
+// moveWindow is how long a crashed resource prefers other nodes after its pause, so that a move with slow stops is not called off.
+const moveWindow = 10 * time.Minute
+
 // crashes counts an instance's failures on a node, except failed starts.
 func (w *world) crashes(r *rsc, n *node) int {
 	if !n.failCounts || w.failedOtherwise(r, n) {
@@ -33,14 +36,15 @@ func (w *world) avoidCrashes(r *rsc, n *node) {
 		return
 	}
 	due := unixTime(w.effective(r, n).last).Add(backoffAfter(max(count, 3), r.backoff, r.backoffMax))
-	if !w.now.Before(due) {
-		return
-	}
 	for _, m := range w.nodes {
-		if m != n && m.usable() && r.scores[m.idx] > banned && w.crashes(r, m)/r.moveAfter < count/r.moveAfter {
+		switch {
+		case !m.usable() || r.at(m) <= banned || w.crashes(r, m)/r.moveAfter >= count/r.moveAfter:
+		case w.now.Before(due):
 			w.recheckAt(due)
 			w.banFailed(r, n, fmt.Sprintf("it failed there %d times (failure-move-after %d): it can run there again at %s", count, r.moveAfter, w.clock(due)))
 			return
+		case w.now.Sub(due) < moveWindow && r.at(m) >= 0 && w.failedStarts(r, m) == 0:
+			r.addAt(m, infinity/10)
 		}
 	}
 }

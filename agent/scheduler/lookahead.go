@@ -38,6 +38,7 @@ func (w *world) voluntary(r *rsc) bool {
 // Demotions are judged when the plan has no lesson beyond the known ones: a move that is called off may be what stops the next primary.
 func (w *world) learnFromOutlooks(known int) {
 	promotions := map[string]string{}
+	followsPromotion := func(c *colocation) bool { return c.priRole == rolePromoted } // it has other scores once the plan has run
 	for o := allManaged; o <= finished && slices.ContainsFunc(w.all, w.voluntary); o++ {
 		next := w.settledIn(o)
 		for i, r := range w.all {
@@ -45,7 +46,7 @@ func (w *world) learnFromOutlooks(known int) {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
-			case r.assigned == r.current() && then.next == rolePromoted && o != finished: // agents have other scores by then
+			case r.assigned == r.current() && then.next == rolePromoted && (o != finished || !slices.ContainsFunc(r.dependentList(), followsPromotion)):
 				promotions[r.id+promotionPin] = "the reason for a demotion would not last"
 			}
 		}
