@@ -17,10 +17,7 @@ const agentMax = 30 * time.Second
 
 func (s *handler) agents(ctx context.Context, q *request) (any, error) {
 	list, err := s.Agents.Agents(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &api.AgentsReply{Schema: api.Schema, Node: s.node(ctx), Agents: nonNil(list)}, nil
+	return &api.AgentsReply{Node: s.node(ctx), Agents: nonNil(list)}, err
 }
 
 func (s *handler) agent(ctx context.Context, q *request) (any, error) {
@@ -42,7 +39,7 @@ func (s *handler) agent(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	a.Parameters, a.Actions = nonNil(a.Parameters), nonNil(a.Actions)
-	return &api.AgentReply{Schema: api.Schema, Node: s.node(ctx), Agent: *a}, nil
+	return &api.AgentReply{Node: s.node(ctx), Agent: *a}, nil
 }
 
 func (s *handler) describe(ctx context.Context, q *request, name string) (*api.Agent, error) {

@@ -17,8 +17,5 @@ func (s *handler) testAlert(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	list, err := s.Alerts.Test(ctx, q.PathValue("alert"), q.who.user)
-	if err != nil {
-		return nil, err
-	}
-	return &api.AlertTestReply{Schema: api.Schema, Alert: q.PathValue("alert"), Receivers: list}, nil
+	return &api.AlertTestReply{Alert: q.PathValue("alert"), Receivers: list}, err
 }

@@ -14,10 +14,7 @@ func (s *handler) attributes(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	list, err := s.Attributes.Get(ctx, want)
-	if err != nil {
-		return nil, err
-	}
-	return &api.AttributesReply{Schema: api.Schema, Attributes: nonNil(list)}, nil
+	return &api.AttributesReply{Attributes: nonNil(list)}, err
 }
 
 func (s *handler) setAttributes(ctx context.Context, q *request, r api.AttributesRequest) (any, error) {
@@ -39,10 +36,8 @@ func (s *handler) setAttributes(ctx context.Context, q *request, r api.Attribute
 	if err := s.mayEndMaintenance(ctx, q, r.Changes); err != nil {
 		return nil, err
 	}
-	if err := s.Attributes.Set(ctx, r); err != nil {
-		return nil, err
-	}
-	return &api.AttributesReply{Schema: api.Schema, Attributes: []api.Attribute{}}, nil
+
+	return &api.AttributesReply{Attributes: []api.Attribute{}}, s.Attributes.Set(ctx, r)
 }
 
 func checkScope(q *request, scope string) error {

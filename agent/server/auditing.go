@@ -24,11 +24,7 @@ func (s *handler) auditPart(ctx context.Context, q *request) (any, error) {
 func timedPart(ctx context.Context, read func(context.Context) (*invariants.Part, error)) (*api.AuditPartReply, error) {
 	heard := time.Now()
 	p, err := read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	answered := time.Now()
-	return &api.AuditPartReply{Schema: api.Schema, Part: p, Heard: &heard, Answered: &answered}, nil
+	return &api.AuditPartReply{Part: p, Heard: &heard, Answered: new(time.Now())}, err
 }
 
 // auditParts reads the journals of all nodes that can be reached, and says which could not.
@@ -99,7 +95,7 @@ func (s *handler) auditCluster(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	reply := &api.AuditReply{
-		Schema: api.Schema, Nodes: []api.AuditNode{}, Rules: []api.AuditRule{}, Violations: []api.AuditFinding{}, Unseen: append([]string{}, unseen...),
+		Nodes: []api.AuditNode{}, Rules: []api.AuditRule{}, Violations: []api.AuditFinding{}, Unseen: append([]string{}, unseen...),
 	}
 	sites := s.SiteAudit.Audit(ctx)
 	for _, site := range sites {

@@ -40,7 +40,7 @@ func (s *handler) backup(ctx context.Context, q *request, r api.BackupRequest, s
 	if b.Secrets, err = s.Secrets.SecretValues(); err != nil {
 		return nil, err
 	}
-	reply := &api.BackupReply{Schema: api.Schema, Secrets: len(b.Secrets)}
+	reply := &api.BackupReply{Secrets: len(b.Secrets)}
 	b.Files, reply.Omitted = s.collectFiles(ctx, b.Configuration, live)
 	for _, files := range b.Files {
 		reply.Files += len(files)
@@ -115,6 +115,5 @@ func (s *handler) restoreFiles(ctx context.Context, q *request, r api.FilesReque
 	}
 	reply, err := s.Files.RestoreFiles(ctx, node, r.Files)
 	q.objects = append(q.objects, reply.Written...)
-	reply.Schema = api.Schema
 	return &reply, err
 }

@@ -342,7 +342,7 @@ func (s *handler) previewOf(ctx context.Context, snap status.Snapshot, next *cib
 // emptyReply is the reply to a request that changes nothing.
 func emptyReply(snap status.Snapshot, notes ...string) *api.ChangeReply {
 	return &api.ChangeReply{
-		Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision,
+		Revision: snap.Revision, ConfigRevision: snap.ConfigRevision,
 		Changes: []api.Change{}, Actions: []api.Action{}, Problems: []api.Problem{}, Notes: notes,
 	}
 }

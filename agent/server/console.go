@@ -18,25 +18,18 @@ type Consoles interface {
 
 // proxyToNode forwards a request to the node that it names and streams the response back. It returns false if that is this node.
 func (s *handler) proxyToNode(ctx context.Context, q *request) (bool, error) {
-	node := q.query("node")
-	if node == "" || node == s.node(ctx) {
-		return false, nil
-	}
-	if q.who.forwarded != "" {
-		return true, api.Errorf(api.CodeUnreachable, "", "this is %s, not %s", s.node(ctx), node)
-	}
-	route, err := s.reach(ctx, node)
-	if err != nil {
-		return true, err
+	route, err := s.namedNode(ctx, q)
+	if route.Local || err != nil {
+		return !route.Local, err
 	}
 	resp, err := s.sendChecked(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
 		return true, err
 	}
 	defer resp.Body.Close()
-	w := &flushWriter{http.NewResponseController(q.w), q.w}
-	_, _ = w.Write(nil) // sends the headers immediately
-	copyFlushing(w, resp.Body)
+	w := flushWriter{q.w}
+	_, _ = w.Write(nil)          // sends the headers immediately
+	_, _ = io.Copy(w, resp.Body) // either side may end the stream
 	return true, nil
 }
 
@@ -45,8 +38,7 @@ func (s *handler) console(ctx context.Context, q *request) (any, error) {
 	if forwarded, err := s.proxyToNode(ctx, q); forwarded {
 		return nil, err
 	}
-	w := &flushWriter{http.NewResponseController(q.w), q.w}
-	if err := s.Consoles.Console(ctx, q.PathValue("resource"), w); err != nil && ctx.Err() == nil {
+	if err := s.Consoles.Console(ctx, q.PathValue("resource"), flushWriter{q.w}); err != nil && ctx.Err() == nil {
 		return nil, err
 	}
 	return nil, nil
@@ -62,21 +54,13 @@ func (s *handler) typeOnConsole(ctx context.Context, q *request) (any, error) {
 }
 
 // flushWriter flushes after every write. A client that stops reading ends the request.
-type flushWriter struct {
-	control *http.ResponseController
-	http.ResponseWriter
-}
+type flushWriter struct{ w http.ResponseWriter }
 
-func (p *flushWriter) Write(b []byte) (int, error) {
-	_ = p.control.SetWriteDeadline(time.Now().Add(api.RequestMax)) // not every transport supports deadlines
-	n, err := p.ResponseWriter.Write(b)
-	if err == nil {
-		err = p.control.Flush()
-	}
-	if err == nil {
-		_ = p.control.SetWriteDeadline(time.Time{}) // with HTTP/2, it would also end an idle stream
-	}
+func (p flushWriter) Write(b []byte) (int, error) {
+	control := http.NewResponseController(p.w)
+	_ = control.SetWriteDeadline(time.Now().Add(api.RequestMax)) // not every transport supports deadlines
+	n, err := p.w.Write(b)
+	_ = control.Flush()                       // after an error, the next write fails
+	_ = control.SetWriteDeadline(time.Time{}) // with HTTP/2, it would also end an idle stream
 	return n, err
 }
-
-func (p *flushWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }

@@ -28,9 +28,5 @@ func (s *handler) disks(ctx context.Context, q *request, r api.DisksRequest) (an
 		return nil, q.usageError("invalid shared disk action %q", r.Action)
 	}
 	reply, err := s.daemon.Disks(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	reply.Schema = api.Schema
-	return &reply, nil
+	return &reply, err
 }

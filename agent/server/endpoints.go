@@ -132,7 +132,7 @@ func (s *handler) health(ctx context.Context, _ *request) (any, error) {
 		return nil, err
 	}
 	h := &api.Health{
-		Schema: api.Schema, Node: l.Node, Version: l.Version, Cluster: l.Cluster, Coordinator: l.Coordinator,
+		Node: l.Node, Version: l.Version, Cluster: l.Cluster, Coordinator: l.Coordinator,
 		Quorate: l.Quorum.Quorate, Problems: nonNil(l.Problems), Arbitrates: l.Arbitrates,
 		OK: l.Arbitrates || l.Cluster != "" && l.Coordinator != "" && l.Quorum.Quorate,
 	}
@@ -150,7 +150,7 @@ func (s *handler) cib(ctx context.Context, q *request) (any, error) {
 	if q.who.Super && snap.Revision > 0 && q.URL.RawQuery == fmt.Sprint("have=", snap.Revision) { // see snapshot
 		snap.CIB = nil
 	}
-	return &api.CIBReply{Schema: api.Schema, Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, CIB: snap.CIB}, nil
+	return &api.CIBReply{Revision: snap.Revision, ConfigRevision: snap.ConfigRevision, CIB: snap.CIB}, nil
 }
 
 func (s *handler) cibXML(ctx context.Context, q *request) (any, error) {
@@ -176,17 +176,14 @@ func (s *handler) configuration(ctx context.Context, q *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &api.ConfigurationReply{Schema: api.Schema, Revision: snap.ConfigRevision, Configuration: &snap.CIB.Configuration}, nil
+		return &api.ConfigurationReply{Revision: snap.ConfigRevision, Configuration: &snap.CIB.Configuration}, nil
 	}
 	rev, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
 		return nil, q.usageError("invalid revision %q", text).WithHint("`paceline configure commit-history` lists the revisions")
 	}
 	c, err := s.State.At(ctx, rev)
-	if err != nil {
-		return nil, err
-	}
-	return &api.ConfigurationReply{Schema: api.Schema, Revision: rev, Configuration: c}, nil
+	return &api.ConfigurationReply{Revision: rev, Configuration: c}, err
 }
 
 func (s *handler) history(ctx context.Context, q *request) (any, error) {
@@ -195,10 +192,7 @@ func (s *handler) history(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	commits, err := s.commits(ctx, q, n)
-	if err != nil {
-		return nil, err
-	}
-	return &api.HistoryReply{Schema: api.Schema, Commits: nonNil(commits)}, nil
+	return &api.HistoryReply{Commits: nonNil(commits)}, err
 }
 
 func (s *handler) change(ctx context.Context, q *request, r api.ChangeRequest) (any, error) {
@@ -230,7 +224,6 @@ func (s *handler) initCluster(ctx context.Context, q *request, r api.InitRequest
 		return nil, q.usageError("unknown timing profile %q", r.Profile).WithHint("use lan, fast or wan")
 	}
 	reply, err := s.daemon.Init(ctx, r)
-	reply.Schema = api.Schema
 	return &reply, err
 }
 
@@ -242,7 +235,6 @@ func (s *handler) join(ctx context.Context, q *request, r api.JoinRequest) (any,
 		return nil, err
 	}
 	reply, err := s.daemon.Join(ctx, r)
-	reply.Schema = api.Schema
 	return &reply, err
 }
 
@@ -255,9 +247,7 @@ func (q *request) tokenRequest() (api.TokenRequest, error) {
 	if r.TTL < 0 {
 		return r, q.usageError("invalid token lifetime: it would have expired %v ago", time.Duration(-r.TTL))
 	}
-	if r.TTL == 0 {
-		r.TTL = api.Duration(api.TokenTTL)
-	}
+	r.TTL = cmp.Or(r.TTL, api.Duration(api.TokenTTL))
 	return r, nil
 }
 
@@ -267,7 +257,6 @@ func (s *handler) token(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	reply, err := s.Membership.Token(ctx, r)
-	reply.Schema = api.Schema
 	return &reply, err
 }
 
@@ -295,7 +284,6 @@ func (s *handler) leave(ctx context.Context, q *request, r api.LeaveRequest) (an
 		return nil, guard
 	}
 	reply, err := s.Membership.Leave(ctx, r)
-	reply.Schema = api.Schema
 	return &reply, err
 }
 
@@ -322,10 +310,8 @@ func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorum
 			WithHint("verify that they are powered off, then add --yes; in a two-node cluster, `paceline node fence --confirmed NODE` is enough")
 	}
 	s.log.Warn("forcing quorum", "user", q.who.user, "lost", others)
-	if err := s.Membership.ForceQuorum(ctx); err != nil {
-		return nil, err
-	}
-	return &api.ForceQuorumReply{Schema: api.Schema, Node: l.Node}, nil
+
+	return &api.ForceQuorumReply{Node: l.Node}, s.Membership.ForceQuorum(ctx)
 }
 
 // checkName refuses names that would not survive the places where they appear (configuration, host names, log lines).

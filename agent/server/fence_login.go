@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
@@ -14,9 +13,8 @@ func (s *handler) testLogin(ctx context.Context, q *request, c *cib.CIB, r api.F
 		return nil, q.usageError("login needs the action test and the agent ipmi or redfish, and has no dry run")
 	}
 	if !q.may.Unlimited() && !q.may.WritesAll(c) {
-		return nil, forbidden(q, errors.New("testing a login needs write access to the whole configuration"))
+		return nil, q.forbidden("testing a login needs write access to the whole configuration")
 	}
 	reply, err := s.Fencing.Fence(ctx, r)
-	reply.Schema = api.Schema
 	return &reply, err
 }

@@ -182,30 +182,12 @@ func broken(err error) string {
 	return err.Error()
 }
 
-// copyFlushing copies a reply piece by piece, so that a stream flows.
-func copyFlushing(w http.ResponseWriter, r io.Reader) {
-	rc := http.NewResponseController(w)
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := r.Read(buf)
-		if n > 0 {
-			if _, werr := w.Write(buf[:n]); werr != nil {
-				return
-			}
-			rc.Flush()
-		}
-		if err != nil {
-			return
-		}
-	}
-}
-
 // relay passes on the response of another node.
 func (q *request) relay(from string, resp *http.Response) {
 	q.w.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
 	q.w.WriteHeader(resp.StatusCode)
 	q.passed, q.answered = from, resp.StatusCode
-	copyFlushing(q.w, resp.Body)
+	_, _ = io.Copy(flushWriter{q.w}, resp.Body) // either side may end a stream
 }
 
 // sendChecked is send, with an API error unless the node answers with success.

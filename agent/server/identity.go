@@ -180,9 +180,9 @@ func (s *Server) peerOf(c net.Conn) identity {
 		id.user += "@" + node // where the command was typed
 	}
 	// The daemon's own user is as good as root: it could do by itself whatever it is asked for.
-	id.caller.Super = cred.Uid == 0 || int(cred.Uid) == os.Getuid()
-	id.caller.Groups = groupsOf(cred, u)
-	if id.caller.Super || slices.Contains(id.caller.Groups, s.group) {
+	id.Super = cred.Uid == 0 || int(cred.Uid) == os.Getuid()
+	id.Groups = groupsOf(cred, u)
+	if id.Super || slices.Contains(id.Groups, s.group) {
 		id.allowed = true
 		return id
 	}

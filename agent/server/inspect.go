@@ -141,8 +141,5 @@ func (s *handler) lookAt(ctx context.Context, q *request, self, node string, wha
 // reach returns the way to a member that is not this node.
 func (s *handler) reach(ctx context.Context, node string) (Route, error) {
 	t, err := s.Peers.Reach(ctx, node)
-	if err != nil {
-		return Route{}, err
-	}
-	return Route{Coordinator: node, Transport: t}, nil
+	return Route{Coordinator: node, Transport: t}, err
 }

@@ -54,21 +54,16 @@ func (s *handler) runJob(ctx context.Context, q *request) (any, error) {
 		return nil, forbidden(q, err)
 	}
 	run, err := s.Jobs.RunJob(ctx, j.Job.ID, q.who.user)
-	if err != nil {
-		return nil, api.AsError(err, q.what, "")
-	}
-	return &api.JobRunReply{Schema: api.Schema, Run: run}, nil
+
+	return &api.JobRunReply{Run: run}, err
 }
 
 // jobLog returns a run's output from the named node, by default this one.
 func (s *handler) jobLog(ctx context.Context, q *request) (any, error) {
 	reply := &api.JobLogReply{}
-	if forwarded, err := s.fetchFromNode(ctx, q, reply); forwarded || err != nil {
+	if forwarded, err := s.fetchFromNode(ctx, q, reply); forwarded {
 		return reply, err
 	}
 	text, err := s.Jobs.JobLog(ctx, q.PathValue("job"), q.query("log"))
-	if err != nil {
-		return nil, err
-	}
-	return &api.JobLogReply{Schema: api.Schema, Node: s.node(ctx), Text: text}, nil
+	return &api.JobLogReply{Node: s.node(ctx), Text: text}, err
 }

@@ -8,7 +8,7 @@ import (
 
 func (s *handler) web(ctx context.Context, _ *request) (any, error) {
 	pem, err := s.Keys.BrowsersAuthority(ctx)
-	return &api.WebReply{Schema: api.Schema, Authority: pem}, err
+	return &api.WebReply{Authority: pem}, err
 }
 
 func (s *handler) rotateKey(ctx context.Context, q *request, r api.KeyRotateRequest) (any, error) {
@@ -20,7 +20,6 @@ func (s *handler) rotateKey(ctx context.Context, q *request, r api.KeyRotateRequ
 		return nil, api.Errorf(api.CodeFailed, q.what, "the key was rotated, but access tokens are still valid: %v", err).
 			WithHint("run the same command again")
 	}
-	reply.Schema = api.Schema
 	return &reply, nil
 }
 
@@ -40,6 +39,5 @@ func (s *handler) revokeAllTokens(ctx context.Context, q *request) error {
 
 func (s *handler) renewKey(ctx context.Context, q *request, r api.KeyRenewRequest) (any, error) {
 	reply, err := s.Keys.RenewKey(ctx, r.Token)
-	reply.Schema = api.Schema
 	return &reply, err
 }

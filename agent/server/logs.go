@@ -50,7 +50,7 @@ func (s *handler) logs(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := &api.LogReply{Schema: api.Schema, Resource: at.Instance, Node: at.Node, Nodes: nonNil(at.Nodes)}
+	reply := &api.LogReply{Resource: at.Instance, Node: at.Node, Nodes: nonNil(at.Nodes)}
 	own := settings.Of(&snap.CIB.Configuration)
 	r := diagnostics.LogRequest{Resource: at.Instance, Agent: own.Agent(at.Primitive), Params: own.Params(at.Primitive), Query: output.Query{Lines: query.Lines}}
 	// The file outlasts reboots and definitions, and may move or be shared, while a node masks only what it has handed out since its boot.
@@ -102,29 +102,30 @@ func (s *handler) hasState(ctx context.Context) bool {
 }
 
 // readLog answers a member's request at nodeLogsPath.
-func readLog(r *http.Request, from Logs) (output.Page, error) {
+func readLog(r *http.Request, from Logs) (*output.Page, error) {
 	var asked diagnostics.LogRequest
 	if err := json.NewDecoder(io.LimitReader(r.Body, api.BodyMax)).Decode(&asked); err != nil {
-		return output.Page{}, err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), api.RequestMax)
 	defer cancel()
-	return from.ResourceLog(ctx, asked)
+	page, err := from.ResourceLog(ctx, asked)
+	return &page, err
 }
 
 // serveLogToMember serves nodeLogsPath on a member.
 func (s *Server) serveLogToMember(w http.ResponseWriter, r *http.Request) {
-	var page output.Page
+	var page *output.Page
 	c, err := s.member()
 	if err == nil {
 		page, err = readLog(r, c.Logs)
 	}
+	if err == nil {
+		err = writeReply(w, page)
+	}
 	if err != nil {
 		writeError(w, api.AsError(err, "read a log", s.node(r.Context())))
-		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(page) // the client has gone
 }
 
 // nodeLog fetches a log from another member or a remote node.

@@ -37,7 +37,7 @@ func (s *handler) name(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &api.NameReply{Schema: api.Schema, Name: full, From: v.Get("from"), Resource: zone.Resource}
+	out := &api.NameReply{Name: full, From: v.Get("from"), Resource: zone.Resource}
 	self := s.node(ctx)
 	slices.SortStableFunc(zone.At, func(a, b api.ZoneServer) int {
 		return cmp.Compare(extension.Bool(a.Node != self), extension.Bool(b.Node != self))

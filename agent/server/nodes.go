@@ -127,7 +127,6 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 	if err != nil {
 		return nil, err
 	}
-	reply.Schema = api.Schema
 	if !reply.Event.OK && r.Action == "test" {
 		return nil, api.Errorf(api.CodeFailed, "test fencing of "+node.Uname, "%s", cmp.Or(reply.Event.Detail, "no device responded")).
 			WithHint("until this is fixed, failover from %s needs an operator; `paceline doctor` shows details", node.Uname)
@@ -173,7 +172,7 @@ func (s *handler) answers(ctx context.Context, who identity, node string) bool {
 // fencePreview says what the cluster would do if a node were fenced: as if it were lost now.
 func (s *handler) fencePreview(snap status.Snapshot, node *cib.Node, r api.FenceRequest, guard error) (*api.FenceReply, error) {
 	event := api.FenceEvent{Target: node.Uname, Action: r.Action, Origin: "user " + r.User}
-	reply := &api.FenceReply{Schema: api.Schema, DryRun: true, Event: event}
+	reply := &api.FenceReply{DryRun: true, Event: event}
 	if guard != nil {
 		e := api.AsError(guard, "", "")
 		if e.Code != api.CodeConfirm {
@@ -208,7 +207,7 @@ func endsNode(_ *handler, q *request) bool {
 
 // leavePreview says what the cluster would do if a node were to leave: as if it went to standby.
 func (s *handler) leavePreview(ctx context.Context, node string, guard error) (*api.LeaveReply, error) {
-	reply := &api.LeaveReply{Schema: api.Schema, Node: node, DryRun: true}
+	reply := &api.LeaveReply{Node: node, DryRun: true}
 	if guard != nil {
 		e := api.AsError(guard, "", "")
 		if e.Code != api.CodeConfirm {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 
 	"paceline/agent/api"
@@ -28,12 +27,12 @@ func RecordsHandler(node string, of Records) http.Handler {
 	handle := func(pattern string, answer func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			reply, err := answer(r)
+			if err == nil {
+				err = writeReply(w, reply)
+			}
 			if err != nil {
 				writeError(w, api.AsError(err, what, node))
-				return
 			}
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(reply) // the client has gone
 		})
 	}
 	handle("GET /v1/report", func(r *http.Request) (any, error) {
@@ -42,19 +41,19 @@ func RecordsHandler(node string, of Records) http.Handler {
 			return nil, err
 		}
 		files, err := of.Report(r.Context(), span)
-		return &api.ReportPart{Schema: api.Schema, Node: node, Files: nonNil(files)}, err
+		return &api.ReportPart{Node: node, Files: nonNil(files)}, err
 	})
 	handle("GET /v1/traces", func(r *http.Request) (any, error) {
 		files, err := of.Traces(r.Context(), r.FormValue("resource"), r.FormValue("file"))
-		return &api.TracesReply{Schema: api.Schema, Files: nonNil(files)}, err
+		return &api.TracesReply{Files: nonNil(files)}, err
 	})
 	handle("GET /v1/jobs/{job}/log", func(r *http.Request) (any, error) {
 		text, err := of.JobLog(r.Context(), r.PathValue("job"), r.FormValue("log"))
-		return &api.JobLogReply{Schema: api.Schema, Node: node, Text: text}, err
+		return &api.JobLogReply{Node: node, Text: text}, err
 	})
 	handle("POST "+nodeLogsPath, func(r *http.Request) (any, error) { return readLog(r, of) })
 	handle("GET /v1/audit/here", func(r *http.Request) (any, error) { return timedPart(r.Context(), of.AuditPart) })
-	handle("GET "+MachinePath, func(*http.Request) (any, error) { return bmc.LocalIdentity("/"), nil })
+	handle("GET "+MachinePath, func(*http.Request) (any, error) { return new(bmc.LocalIdentity("/")), nil })
 	handle("/", func(*http.Request) (any, error) {
 		return nil, api.Errorf(api.CodeRefused, what, "only full cluster nodes support this request")
 	})

@@ -238,7 +238,7 @@ func (s *handler) accessList(ctx context.Context, _ *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := &api.AccessListReply{Schema: api.Schema, Tokens: []api.AccessToken{}}
+	reply := &api.AccessListReply{Tokens: []api.AccessToken{}}
 	for _, t := range snap.CIB.Status.Access {
 		reply.Tokens = append(reply.Tokens, describeToken(t, time.Now()))
 	}
@@ -263,7 +263,7 @@ func (s *handler) accessCreate(ctx context.Context, q *request, r api.AccessRequ
 	if err := s.setAccess(ctx, q, t, t); err != nil {
 		return nil, err
 	}
-	return &api.AccessReply{Schema: api.Schema, Text: text, Token: describeToken(t, now)}, nil
+	return &api.AccessReply{Text: text, Token: describeToken(t, now)}, nil
 }
 
 // setAccess replaces the stored token with the ID of t by next, or revokes it if next is nil.
@@ -313,8 +313,6 @@ func (s *handler) accessRevoke(ctx context.Context, q *request) (any, error) {
 		return nil, q.notFound("no such access token").WithHint("`paceline access token list` lists the tokens")
 	}
 	t := snap.CIB.Status.Access[i]
-	if err := s.setAccess(ctx, q, t, nil); err != nil {
-		return nil, err
-	}
-	return &api.AccessListReply{Schema: api.Schema, Tokens: []api.AccessToken{describeToken(t, time.Now())}}, nil
+
+	return &api.AccessListReply{Tokens: []api.AccessToken{describeToken(t, time.Now())}}, s.setAccess(ctx, q, t, nil)
 }

@@ -11,43 +11,38 @@ import (
 
 // fetchFromNode forwards a request to the node that it names and decodes the response into reply. It returns false for this node.
 func (s *handler) fetchFromNode(ctx context.Context, q *request, reply any) (bool, error) {
-	l, err := s.daemon.Live(ctx)
-	if err != nil {
-		return false, err
-	}
-	node := q.query("node")
-	if node == "" || node == l.Node {
-		return false, nil
-	}
-	if q.who.forwarded != "" {
-		return false, api.Errorf(api.CodeUnreachable, "", "this is %s, not %s", l.Node, node)
-	}
-	route, err := s.reach(ctx, node)
-	if err != nil {
-		return false, err
+	route, err := s.namedNode(ctx, q)
+	if route.Local || err != nil {
+		return !route.Local, err
 	}
 	return true, s.fetch(ctx, route, q.who, q.URL.RequestURI(), reply)
+}
+
+// namedNode returns the route to the node that a request names, by default this one.
+func (s *handler) namedNode(ctx context.Context, q *request) (Route, error) {
+	node := q.query("node")
+	if node == "" || node == s.node(ctx) {
+		return Route{Local: true}, nil
+	}
+	if q.who.forwarded != "" {
+		return Route{}, api.Errorf(api.CodeUnreachable, "", "this is %s, not %s", s.node(ctx), node)
+	}
+	return s.reach(ctx, node)
 }
 
 // report returns the report files of the named node, by default this one.
 func (s *handler) report(ctx context.Context, q *request) (any, error) {
 	part := &api.ReportPart{}
-	if forwarded, err := s.fetchFromNode(ctx, q, part); forwarded || err != nil {
+	if forwarded, err := s.fetchFromNode(ctx, q, part); forwarded {
 		return part, err
 	}
-	l, err := s.daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+
 	span, err := parseSpan(q.URL.Query(), q.what)
 	if err != nil {
 		return nil, err
 	}
 	files, err := s.Diagnostics.Report(ctx, span)
-	if err != nil {
-		return nil, err
-	}
-	return &api.ReportPart{Schema: api.Schema, Node: l.Node, Files: nonNil(files)}, nil
+	return &api.ReportPart{Node: s.node(ctx), Files: nonNil(files)}, err
 }
 
 // parseSpan parses the time range of a report.

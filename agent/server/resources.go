@@ -60,8 +60,8 @@ func (s *handler) start(ctx context.Context, q *request) (any, error) {
 	}
 	cfg := &snap.CIB.Configuration
 	batch := dropMeta([]*cib.Resource{t.Resource}, "target-role", func(x *cib.Resource, _ string) bool { return status.Stopped(x.Meta) })
-	if started := "Started"; settings.Of(cfg).Stopped(status.Bare(t.Resource), nil) {
-		batch = append(batch, setMeta(t.Resource.ID, "target-role", &started))
+	if settings.Of(cfg).Stopped(status.Bare(t.Resource), nil) {
+		batch = append(batch, setMeta(t.Resource.ID, "target-role", new("Started")))
 	}
 	e := resourceEdit(q, r, cib.Change{Batch: batch})
 	e.named = status.Primitives(t.Resource)

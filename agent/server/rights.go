@@ -17,7 +17,7 @@ type probeChange struct {
 
 // rights lists the actions that the user may take on an object, by authorizing sample changes that are never committed.
 func (s *handler) rights(ctx context.Context, q *request) (any, error) {
-	reply := &api.Rights{Schema: api.Schema, May: []string{}}
+	reply := &api.Rights{May: []string{}}
 	if s.Cluster == nil || q.may.Unlimited() {
 		reply.All = true
 		return reply, nil

@@ -37,7 +37,7 @@ func (s *handler) listSecrets(ctx context.Context, _ *request) (any, error) {
 	for i := range list {
 		list[i].UsedBy = nonNil(users[list[i].Name])
 	}
-	return &api.SecretsReply{Schema: api.Schema, Secrets: list}, nil
+	return &api.SecretsReply{Secrets: list}, nil
 }
 
 func (s *handler) setSecret(ctx context.Context, q *request, r api.SecretRequest, snap status.Snapshot) (any, error) {

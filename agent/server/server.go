@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -280,12 +281,20 @@ func (s *handler) reply(ctx context.Context, e endpoint, q *request) error {
 		_, _ = q.w.Write(raw.body) // the client has gone
 		return nil
 	}
+	return writeReply(q.w, v)
+}
+
+// writeReply sends a pointer to a struct as JSON, with the API's version in its field Schema.
+func writeReply(w http.ResponseWriter, v any) error {
+	if f := reflect.ValueOf(v).Elem().FieldByName("Schema"); f.IsValid() && f.IsZero() {
+		f.SetInt(api.Schema)
+	}
 	b, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("write the response: %w", err)
 	}
-	q.w.Header().Set("Content-Type", "application/json")
-	_, _ = q.w.Write(append(b, '\n')) // the client has gone
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(append(b, '\n')) // the client has gone
 	return nil
 }
 

@@ -50,7 +50,7 @@ func (s *handler) sites(ctx context.Context, q *request) (any, error) {
 		return nil, q.refusal("this cluster is not a site yet").
 			WithHint("create the first site with `paceline site init NAME`, or join with a token from another site: `paceline site join NAME TOKEN`")
 	}
-	return &api.SitesReply{Schema: api.Schema, Sites: *x}, nil
+	return &api.SitesReply{Sites: *x}, nil
 }
 
 func (s *handler) becomeSite(ctx context.Context, q *request, r api.SiteRequest) (any, error) {
@@ -114,7 +114,6 @@ func (s *handler) siteToken(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, refusedBySites(q, err)
 	}
-	reply.Schema = api.Schema
 	return &reply, nil
 }
 
@@ -126,7 +125,7 @@ func (s *handler) leaveSites(ctx context.Context, q *request, r api.SiteLeaveReq
 	if err := part.LeaveSites(ctx, r); err != nil {
 		return nil, refusedBySites(q, err)
 	}
-	reply := &api.SitesReply{Schema: api.Schema, Sites: api.Sites{Members: []api.SiteMember{}, Tickets: []api.SiteTicket{}}}
+	reply := &api.SitesReply{Sites: api.Sites{Members: []api.SiteMember{}, Tickets: []api.SiteTicket{}}}
 	if x := part.Sites(ctx); x != nil {
 		reply.Sites = *x
 	}
@@ -149,7 +148,7 @@ func (s *handler) siteTicket(ctx context.Context, q *request, r api.SiteTicketRe
 	if err := s.Sites.SiteTicket(ctx, id, r); err != nil {
 		return nil, refusedBySites(q, err)
 	}
-	reply := &api.SiteTicketReply{Schema: api.Schema, Ticket: api.SiteTicket{Name: id}}
+	reply := &api.SiteTicketReply{Ticket: api.SiteTicket{Name: id}}
 	if x := s.Sites.Sites(ctx); x != nil {
 		for _, t := range x.Tickets {
 			if t.Name == id {

@@ -26,7 +26,7 @@ func (s *handler) timelineHere(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := &api.TimelineReply{Schema: api.Schema, Events: []api.TimelineEvent{}, Notes: nonNil(problems)}
+	reply := &api.TimelineReply{Events: []api.TimelineEvent{}, Notes: nonNil(problems)}
 	me := s.node(ctx)
 	for _, e := range events[max(0, len(events)-timelineMax):] {
 		reply.Events = append(reply.Events, api.TimelineEvent{Event: e, Keeper: me})
@@ -141,34 +141,29 @@ func fenceTimeline(f *cib.FenceEvent) api.TimelineEvent {
 func gather[T any](ctx context.Context, s *handler, q *request, uri string) (replies []*T, notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, gatherMax)
 	defer cancel()
-	others := s.Peers.Others(ctx)
-	values, errs := make([]*T, len(others)), make([]error, len(others))
+
+	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for i, route := range others {
-		if route.Transport == nil {
-			errs[i] = fmt.Errorf("%s is unreachable: the history from its time as coordinator is missing", route.Coordinator)
-			continue
-		}
+	for _, route := range s.Peers.Others(ctx) {
 		wg.Go(func() {
+			var err error
 			v := new(T)
-			if err := s.fetch(ctx, route, q.who, uri, v); err != nil {
-				if errors.Is(err, &api.Error{Code: api.CodeNotFound}) {
-					return // the node has no such record
-				}
-				errs[i] = fmt.Errorf("%s did not respond: the history from its time as coordinator is missing (%v)", route.Coordinator, err)
-				return
+			if route.Transport != nil {
+				err = s.fetch(ctx, route, q.who, uri, v)
 			}
-			values[i] = v
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case route.Transport == nil:
+				notes = append(notes, route.Coordinator+" is unreachable: the history from its time as coordinator is missing")
+			case err == nil:
+				replies = append(replies, v)
+			case !errors.Is(err, &api.Error{Code: api.CodeNotFound}): // else the node has no such record
+				notes = append(notes, fmt.Sprintf("%s did not respond: the history from its time as coordinator is missing (%v)", route.Coordinator, err))
+			}
 		})
 	}
 	wg.Wait()
-	for i, v := range values {
-		if errs[i] != nil {
-			notes = append(notes, errs[i].Error())
-		} else if v != nil {
-			replies = append(replies, v)
-		}
-	}
 	return replies, notes
 }
 
@@ -182,7 +177,7 @@ func (s *handler) transitionHere(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &api.TransitionReply{Schema: api.Schema, Keeper: s.node(ctx), Input: in}, nil
+	return &api.TransitionReply{Keeper: s.node(ctx), Input: in}, nil
 }
 
 // transition finds the input of a transition, here or on another node, and plans it again.
@@ -214,10 +209,8 @@ func (s *handler) transition(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reply.Again, err = reply.Input.Replay(live.Version, planGraph); err != nil {
-		return nil, err
-	}
-	return reply, nil
+	reply.Again, err = reply.Input.Replay(live.Version, planGraph)
+	return reply, err
 }
 
 func planGraph(c *cib.CIB, now time.Time) *transition.Graph { return scheduler.Plan(c, now).Graph }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -16,15 +15,11 @@ import (
 )
 
 func (s *handler) waitEndpoint(ctx context.Context, q *request) (any, error) {
-	rev := uint64(0)
-	if text := q.query("revision"); text != "" {
-		var err error
-		if rev, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return nil, q.usageError("invalid revision %q", text)
-		}
+	rev, err := strconv.ParseUint(cmp.Or(q.query("revision"), "0"), 10, 64)
+	if err != nil {
+		return nil, q.usageError("invalid revision %q", q.query("revision"))
 	}
-	d := cmp.Or(q.wait(), api.WaitDefault)
-	return s.waitSettled(ctx, rev, d)
+	return s.waitSettled(ctx, rev, cmp.Or(q.wait(), api.WaitDefault))
 }
 
 // waitSettled waits until the cluster has planned for a revision and found nothing (more) to do, or until d has passed.
@@ -58,7 +53,7 @@ func (s *handler) waitUntil(ctx context.Context, d time.Duration, done func(stat
 		if err != nil {
 			return nil, err
 		}
-		r := &api.WaitReply{Schema: api.Schema, Revision: l.Planned, Settled: done(l), Pending: nonNil(l.Transition.Pending)}
+		r := &api.WaitReply{Revision: l.Planned, Settled: done(l), Pending: nonNil(l.Transition.Pending)}
 		if r.Settled {
 			return r, nil
 		}
@@ -126,7 +121,7 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 		return nil, err // before the first line an error can still be a status code
 	}
 	q.w.Header().Set("Content-Type", "application/x-ndjson")
-	rc := http.NewResponseController(q.w)
+
 	send := func(e api.WatchEvent) bool {
 		e.Schema = api.Schema
 		if e.Status != nil {
@@ -135,10 +130,7 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 				return false
 			}
 		}
-		if err := rc.SetWriteDeadline(time.Now().Add(api.RequestMax)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-			return false
-		}
-		return json.NewEncoder(q.w).Encode(e) == nil && rc.Flush() == nil
+		return json.NewEncoder(flushWriter{q.w}).Encode(e) == nil
 	}
 	last, took := "", time.Duration(0)
 	for {

@@ -302,8 +302,7 @@ func options(dev fencing.Device, meta MetaData, known bool, action, target strin
 	}
 	values["action"] = fencing.Command(dev, action)
 	var b bytes.Buffer
-	names := slices.Sorted(maps.Keys(values))
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if strings.ContainsAny(name, "=\n\r\x00") || strings.ContainsAny(values[name], "\n\r\x00") {
 			return nil, fmt.Errorf("invalid parameter %q: names and values must be a single line", name)
 		}

@@ -86,7 +86,7 @@ func (d *Driver) environment() []string {
 func reap(group int, mark string) {
 	for range reapRounds {
 		syscall.Kill(-group, syscall.SIGKILL)
-		if left := kill(mark); left == 0 {
+		if kill(mark) == 0 {
 			return
 		}
 		time.Sleep(reapPause)
