@@ -36,7 +36,6 @@ func (s *handler) setAttributes(ctx context.Context, q *request, r api.Attribute
 	if err := s.mayEndMaintenance(ctx, q, r.Changes); err != nil {
 		return nil, err
 	}
-
 	return &api.AttributesReply{Attributes: []api.Attribute{}}, s.Attributes.Set(ctx, r)
 }
 

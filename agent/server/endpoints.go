@@ -310,7 +310,6 @@ func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorum
 			WithHint("verify that they are powered off, then add --yes; in a two-node cluster, `paceline node fence --confirmed NODE` is enough")
 	}
 	s.log.Warn("forcing quorum", "user", q.who.user, "lost", others)
-
 	return &api.ForceQuorumReply{Node: l.Node}, s.Membership.ForceQuorum(ctx)
 }
 

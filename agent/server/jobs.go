@@ -54,7 +54,6 @@ func (s *handler) runJob(ctx context.Context, q *request) (any, error) {
 		return nil, forbidden(q, err)
 	}
 	run, err := s.Jobs.RunJob(ctx, j.Job.ID, q.who.user)
-
 	return &api.JobRunReply{Run: run}, err
 }
 

@@ -160,6 +160,9 @@ func validateExchange(t *testing.T, described *routers.Route, s *server.Server, 
 	if described.Operation.Responses.Status(http.StatusOK).Value.Content == nil && status == http.StatusOK && w.Body.Len() > 0 {
 		t.Errorf("the response is described as empty: %s", w.Body)
 	}
+	if strings.Contains(w.Body.String(), `"schema":0`) {
+		t.Errorf("the response lacks the version of the API: %.200s", w.Body)
+	}
 	response := &openapi3filter.ResponseValidationInput{RequestValidationInput: request, Status: w.Code, Header: w.Header()}
 	if err := openapi3filter.ValidateResponse(t.Context(), response.SetBodyBytes(w.Body.Bytes())); err != nil {
 		t.Errorf("response to %s: %.600v", who, err)

@@ -313,6 +313,5 @@ func (s *handler) accessRevoke(ctx context.Context, q *request) (any, error) {
 		return nil, q.notFound("no such access token").WithHint("`paceline access token list` lists the tokens")
 	}
 	t := snap.CIB.Status.Access[i]
-
 	return &api.AccessListReply{Tokens: []api.AccessToken{describeToken(t, time.Now())}}, s.setAccess(ctx, q, t, nil)
 }

@@ -36,7 +36,6 @@ func (s *handler) report(ctx context.Context, q *request) (any, error) {
 	if forwarded, err := s.fetchFromNode(ctx, q, part); forwarded {
 		return part, err
 	}
-
 	span, err := parseSpan(q.URL.Query(), q.what)
 	if err != nil {
 		return nil, err

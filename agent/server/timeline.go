@@ -141,7 +141,6 @@ func fenceTimeline(f *cib.FenceEvent) api.TimelineEvent {
 func gather[T any](ctx context.Context, s *handler, q *request, uri string) (replies []*T, notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, gatherMax)
 	defer cancel()
-
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, route := range s.Peers.Others(ctx) {

@@ -121,7 +121,6 @@ func (s *handler) watch(ctx context.Context, q *request) (any, error) {
 		return nil, err // before the first line an error can still be a status code
 	}
 	q.w.Header().Set("Content-Type", "application/x-ndjson")
-
 	send := func(e api.WatchEvent) bool {
 		e.Schema = api.Schema
 		if e.Status != nil {
