@@ -137,6 +137,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 			return
 		}
 		if !heardOf(r, target) && target.kind != kindGuest {
+			r.stale.add(target)
 			return // a probe will tell, but a guest that has just booted is not probed
 		}
 		w.activate(r, target, roleStarted)
