@@ -187,7 +187,9 @@ func (o *overlap) holdNode(h hold, n *node) {
 	}
 	h.addFrom(o.onNode[n], anyAction)
 	for _, r := range n.running {
-		o.holdTied(h, r)
+		if !n.pending || !r.isSpare() {
+			o.holdTied(h, r)
+		}
 	}
 	if n.pending { // what is removed stops whether or not the node returns
 		maps.DeleteFunc(h, func(a *action, _ bool) bool { return a.rsc != nil && a.rsc.removed && a.node != n })
@@ -197,6 +199,12 @@ func (o *overlap) holdNode(h hold, n *node) {
 			h.add(r, notProbe) // it is not stopped where it is while it cannot start
 		}
 	}
+}
+
+// isSpare reports whether nothing on other nodes relies on a clone's instance: it is idle and not promoted, and another one stays active.
+func (r *rsc) isSpare() bool {
+	return r.exchangeable() && r.role != rolePromoted && r.pendingT == "" &&
+		slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l.current().usable() && !needsAny(l, taskStop, nil) })
 }
 
 // holdOperation holds what depends on one operation. It returns the action of the plan that is this very operation, if there is one.

@@ -317,3 +317,20 @@ start big on a: waits
 start web on a: goes
 start twin on b: waits
 start spare on a: waits
+
+# A replica on a pending node does not delay the promotion that replaces a lost primary.
+anew
+node a b c
+primitive db
+clone cl db promotable=true
+score a db 10
+score b db 5
+score c db 1
+run
+lose a
+pending c
+beside c
+----
+reboot node a: goes
+promote db:1 on b: goes
+its end calls for a new plan
