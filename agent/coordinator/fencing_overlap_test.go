@@ -12,7 +12,7 @@ func TestFencingsDoNotPowerOffAMajority(t *testing.T) {
 	w := switched(t, "bmc")
 	w.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"})
 	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
-	w.orderEnds(w.ordered("bmc", fencing.Off), "")
+	w.cutsPower(w.ordered("bmc", fencing.Off))
 	w.step(VotersAre{IDs: []string{"id-a", "id-c"}})
 	w.ordered("bmc", fencing.Reboot) // no coordinator would be left to send an "on"
 }
@@ -41,7 +41,7 @@ func TestAWaitingRequestOutlastsARejoin(t *testing.T) {
 	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 	first := w.ordered("bmc", fencing.Off)
 	w.up("c", "boot1", "inc2")
-	w.orderEnds(first, "")
+	w.cutsPower(first)
 	if w.step(VotersAre{IDs: []string{"id-a", "id-c"}}); w.ordered("bmc", fencing.Off).Order.Target != "c" {
 		t.Error("c was not switched off")
 	}

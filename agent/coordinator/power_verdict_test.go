@@ -121,36 +121,6 @@ func TestALevelIsWrongOnlyIfAllItsSuppliesAreOff(t *testing.T) {
 	}
 }
 
-func TestAConfirmationWaitsUntilItsTargetIsSilent(t *testing.T) {
-	for seconds, fenced := range map[int]bool{1: true, 4: true, 6: false} {
-		w := surveyed(t, saysOn)
-		w.core.Hear(map[string]time.Time{"c": w.now})
-		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-		w.answerFence()
-		for range 2 * seconds {
-			if w.sleep(time.Second / 2); w.state("c").Fenced != "" {
-				t.Fatal("a node that responds counts as fenced")
-			}
-			w.core.Hear(map[string]time.Time{"c": w.now})
-			w.step(Tick{})
-		}
-		if w.sleep(time.Second); (w.state("c").Fenced != "") != fenced || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != fenced {
-			t.Errorf("after responses for %d s: want fenced and usable %v", seconds, fenced)
-		}
-	}
-}
-
-func TestADeviceIsWrongWhenItsTargetSurvivesTwice(t *testing.T) {
-	w := surveyed(t, saysOn)
-	for _, usable := range []bool{true, false} {
-		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-		w.answerFence()
-		if w.sleep(6 * time.Second); settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != usable {
-			t.Fatalf("want usable %v", usable)
-		}
-	}
-}
-
 func TestANodeIsNotAdmittedWhileTheTakeoversOrderIsOut(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	up := w.core.sessions["b"].SessionUp
@@ -196,7 +166,7 @@ func TestAConfirmationWaitsForGossipIfTheFencingEndedTheSession(t *testing.T) {
 		if dies {
 			w.status("c", membership.Failed)
 		}
-		if w.sleep(5 * time.Second); (w.state("c").Fenced != "") != dies || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != dies {
+		if w.sleep(7 * time.Second); (w.state("c").Fenced != "") != dies || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") != dies {
 			t.Errorf("want fenced and usable %v; orders: %+v", dies, w.fences)
 		}
 	}
@@ -359,6 +329,7 @@ func TestTheLossOfARelayDoesNotConfirmAFencing(t *testing.T) {
 		w.core.sessions["c"].Via = "b"
 		w.core.Hear(map[string]time.Time{"c": w.now})
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.status("c", membership.Failed) // a remote node is not in gossip
 		w.answerFence()
 		for step := range 12 {
 			if w.sleep(time.Second / 2); survives && step > 5 { // by another route

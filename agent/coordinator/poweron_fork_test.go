@@ -78,7 +78,7 @@ func TestNodesWithAPoisonPillStayOffAfterAForcedQuorum(t *testing.T) {
 func TestAnOperatorsOffOutlastsColdStarts(t *testing.T) {
 	w := switched(t, "bmc")
 	w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-	w.orderEnds(w.ordered("bmc", fencing.Off), "")
+	w.cutsPower(w.ordered("bmc", fencing.Off))
 	for _, boot := range []string{"boot2", "boot3"} {
 		w.view.Members = []membership.Member{member("a", boot, boot), member("b", boot, boot)}
 		term := w.core.term + 1

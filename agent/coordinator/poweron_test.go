@@ -63,6 +63,13 @@ func (w *world) orderEnds(f SendFence, failure string) {
 	w.step(FenceReported{Result: fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: f.Node, OK: failure == "", Detail: failure}})
 }
 
+// cutsPower reports the success of an order, and the death of its target.
+func (w *world) cutsPower(f SendFence) {
+	w.t.Helper()
+	w.status(f.Order.Target, membership.Failed)
+	w.orderEnds(f, "")
+}
+
 // loseC has c fenced with a reboot by these devices, and returns when the first "on" is due.
 func (w *world) loseC(devices ...string) {
 	w.t.Helper()
@@ -313,7 +320,7 @@ func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 	w.status("b", membership.Failed)
 	w.step(VotersAre{IDs: []string{"id-a", "id-c"}})
 	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
-	w.orderEnds(w.ordered("bmc", fencing.Reboot), "")
+	w.cutsPower(w.ordered("bmc", fencing.Reboot))
 	if _, ok := w.owed(); !ok {
 		t.Error("no power-on is recorded, although the agent may have left the power off")
 	}

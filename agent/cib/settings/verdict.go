@@ -14,12 +14,17 @@ import (
 // addressing matches the parameters besides the address and the plug that say which machine a device switches, and whether that is checked.
 var addressing = regexp.MustCompile(`^(ipport|switch|target|uuid|pcmk_host_argument|pcmk_identify)$|ur[il]$`)
 
-// AddressDigest identifies what a device switches for a node, however that is spelled.
+// defaults matches the settings of those parameters that select the same machine as no setting does.
+var defaults = regexp.MustCompile(`(?i)^(ipport=(22|23|80|161|443|623)|redfish.uri=/redfish/v1/?|pcmk_host_argument=(plug|port|ip|ipaddr)|pcmk_identify=(true|yes|on|y|1)|[^=]*=)$`)
+
+// AddressDigest identifies what a device switches for a node, whichever parameters say so. It resolves no host names.
 func AddressDigest(d fencing.Device, node string) string {
 	p := d.Params
 	d.Agent += " " + cmp.Or(p["plug"], p["port"], fencing.Plug(d, node)) + " " + p["ip"] + p["ipaddr"] + p["host"] + p["hostname"]
 	d.Params = maps.Clone(p)
-	maps.DeleteFunc(d.Params, func(name, _ string) bool { return !addressing.MatchString(name) })
+	maps.DeleteFunc(d.Params, func(name, value string) bool {
+		return !addressing.MatchString(name) || defaults.MatchString(name+"="+value)
+	})
 	return Digest(d)
 }
 

@@ -15,7 +15,9 @@ func TestAnOutletHasOneDigestInAllSpellings(t *testing.T) {
 		return AddressDigest(fencing.Device{Agent: "fence_pdu", Params: params}, "a")
 	}
 	want := digest(map[string]string{"ip": "pdu", "plug": "3"})
-	for _, params := range []map[string]string{{"ipaddr": "pdu", "port": "3"}, {"ip": "pdu", "pcmk_host_map": "a:3"}} {
+	for _, params := range []map[string]string{
+		{"ipaddr": "pdu", "port": "3"}, {"ip": "pdu", "pcmk_host_map": "a:3"}, {"ip": "pdu", "plug": "3", "ipport": "161", "pcmk_host_argument": "plug"},
+	} {
 		if digest(params) != want {
 			t.Errorf("%v counts as another outlet", params)
 		}

@@ -114,9 +114,8 @@ func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.D
 		list = slices.DeleteFunc(list, ByAccess)
 	case !x.unfences() && (wait > 0 || slices.ContainsFunc(list, isPill)) && f.Link(x.Target).Up: // with a session it would survive
 		f.Disconnect(now, x.Target, "the node must self-fence through its watchdog")
-		x.disconnected = true
 	}
-	if x.timedFrom = f.Link(x.Target).Tied; wait == 0 || x.unfences() {
+	if x.began = f.Link(x.Target); wait == 0 || x.unfences() {
 		return list
 	}
 	return append(list, fencing.Device{
@@ -124,7 +123,7 @@ func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.D
 		Actions: []string{fencing.Off, fencing.Reboot, fencing.Status, fencing.List, fencing.Monitor},
 		Params: map[string]string{
 			"pcmk_host_check": fencing.StatusCheck, // so that it follows every device that is known to reach the target
-			"pcmk_delay_base": fmt.Sprintf("%dms", max(wait-now.Sub(x.timedFrom), 0).Milliseconds()+1),
+			"pcmk_delay_base": fmt.Sprintf("%dms", max(wait-now.Sub(x.began.Tied), 0).Milliseconds()+1),
 			// After the delay, the device only has to respond.
 			"pcmk_off_timeout": "10000ms", "pcmk_reboot_timeout": "10000ms",
 		},

@@ -61,28 +61,31 @@ func Manual(now time.Time, target, origin string, reachable bool) (cib.FenceEven
 // fence is the fencing or unfencing of one target. It outlives transitions.
 type fence struct {
 	Status
-	attempt      *task
-	manual       bool          // only an operator has asked for it, so it is tried once
-	cause        string        // why the plan wants it
-	delay        time.Duration // priority-fencing-delay, as planned
-	notBefore    time.Time
-	epoch        int64 // of the configuration of the last attempt; -1 if a node has joined since
-	waited       bool  // for an order that unfences the target
-	staysOff     bool  // see keepOff
-	offAsked     int64 // facts.OffAsked, which may not be committed yet
-	obsolete     bool  // the target was given work during the attempt, possibly after it had rebooted
-	canceled     string
-	disconnected bool      // its session was ended, so that its watchdog runs out
-	timedFrom    time.Time // a session since then restarts the target's watchdog
+	attempt   *task
+	manual    bool          // only an operator has asked for it, so it is tried once
+	cause     string        // why the plan wants it
+	delay     time.Duration // priority-fencing-delay, as planned
+	notBefore time.Time
+	epoch     int64 // of the configuration of the last attempt; -1 if a node has joined since
+	waited    bool  // for an order that unfences the target
+	staysOff  bool  // see keepOff
+	offAsked  int64 // facts.OffAsked, which may not be committed yet
+	obsolete  bool  // the target was given work during the attempt, possibly after it had rebooted
+	canceled  string
 
-	relayed bool // Link.Relayed when an attempt began
+	// ordered and began are the state and the contact when the last attempt began. Its result is judged by them, whatever has changed since.
+	ordered *cib.CIB
+	began   Link
+	// doubtful says that the target's silence may have another cause than a loss of power: it has responded after a confirmation, its daemon
+	// restarts, or the device may have switched off its relay.
+	doubtful bool
 }
 
 // confirmation is a success in this term.
 type confirmation struct {
 	boot    string
 	at      time.Time
-	againBy string // its devices, if that boot had been fenced before
+	ordered *cib.CIB
 }
 
 func (x *fence) unfences() bool { return x.Action == fencing.On }
@@ -275,13 +278,14 @@ func (f *Fencer) costsQuorum(now time.Time, x *fence) bool {
 func (f *Fencer) startFence(now time.Time, x *fence) {
 	st := f.node(x.Target)
 	x.epoch = f.state().Header.Epoch
+	x.doubtful = x.doubtful || f.Link(x.Target).Relayed
 	devices := f.devices(now, x, st)
 	if until := unfencedUntil(now, f.state(), x.Target, devices); !x.unfences() && !x.waited && f.Before(now, until) {
 		x.waited, x.notBefore, x.Detail = true, until, "waiting until an earlier unfencing of the node can no longer take effect"
 		return
 	}
 	x.Attempt++
-	x.obsolete, x.relayed = false, x.relayed || f.Link(x.Target).Relayed
+	x.obsolete, x.ordered = false, f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
 	if st != nil {
@@ -301,7 +305,7 @@ func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
 		d.OK, d.Detail = false, x.canceled
 	case d.OK && x.obsolete:
 		d.OK, d.Detail = false, "confirmed, but operations were sent to the node in the meantime: its resources may have started after the fencing"
-	case d.OK && f.Link(x.Target).Tied.After(x.timedFrom) && slices.ContainsFunc(named(f.state(), d.Device), isTimed):
+	case d.OK && f.Link(x.Target).Tied.After(x.began.Tied) && slices.ContainsFunc(named(x.ordered, d.Device), isTimed):
 		d.OK, d.Detail = false, "the node had a new session, which restarted its watchdog countdown"
 	}
 	ev := x.Event(now, d)
@@ -348,18 +352,13 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent) (changes []cib.Chang
 	if action == fencing.On {
 		return changes, func() {}
 	}
-	if st != nil {
-		next := confirmation{boot: st.Boot, at: now}
-		if f.confirmed[ev.Target].boot == st.Boot {
-			next.againBy = ev.Device
-		}
-		f.confirmed[ev.Target] = next
+	if c = cmp.Or(x.ordered, c); st != nil {
+		f.confirmed[ev.Target] = confirmation{st.Boot, now, c}
 		if action == fencing.Reboot {
 			changes = append(changes, powerOnAfter(now, st, named(c, ev.Device))...)
 		}
 		if !revokesAccess(c, ev.Device) { // a node that has only lost its storage keeps its addresses
 			f.PoweredOff(now, st)
-
 		}
 	}
 	thaw := f.freezePowerOn(ev.Target)

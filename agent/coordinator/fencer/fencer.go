@@ -63,8 +63,10 @@ type Link struct {
 	Heard      time.Time
 	Spared     time.Time // until when no plan gets it fenced
 
-	// Relayed says that its session passes through another node, and Rebooted that it is with another boot than the one on record.
-	Relayed, Rebooted bool
+	Boot       string // by its session, or else by gossip, or else on record
+	Relayed    bool   // it is a remote node whose session passes through another node
+	Heartbeats bool   // gossip has it alive, and no trusted device has explained missed heartbeats
+	Restarting bool   // its daemon has announced a restart, or its machine refuses connections
 }
 
 // Fencer serves one term. It is not safe for concurrent use.

@@ -153,8 +153,10 @@ func (f *Fencer) startPowerOn(now time.Time, target string, p *powerOn) {
 		p.round, p.failures = slices.Clone(p.Devices), nil
 	}
 	id, s := p.round[0], Status{Target: target, Action: fencing.On, Origin: "coordinator", Attempt: p.attempt}
-	req := f.request(s, slices.DeleteFunc(settings.DevicesFor(f.state(), target), func(d fencing.Device) bool { return d.ID != id || ByAccess(d) }))
-	req.Levels = [][]string{{id}}
+	req := f.request(s, slices.DeleteFunc(settings.DevicesFor(f.state(), target), ByAccess))
+	if req.Levels = [][]string{{id}}; f.state().Resource(id) == nil { // it was renamed or replaced
+		req.Levels, req.Devices = nil, slices.DeleteFunc(req.Devices, func(d fencing.Device) bool { return !cutsPower(d, target) })
+	}
 	t := &task{machine: fencing.NewMachine(req), done: func(now time.Time, d fencing.Done) { f.powerOnEnded(now, s, p, d) }}
 	t.ask = func(_ time.Time, ask fencing.Ask) {
 		f.sendOn(ask, func() bool { return t.running() && settings.WantsPowerOn(f.node(target), p.PendingOn) })

@@ -1,6 +1,7 @@
 package fencer
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,52 +17,48 @@ const (
 	deadAfter = time.Second
 	// SurvivalMax is how long a node may respond after that confirmation: some agents return before the reset.
 	SurvivalMax = 5 * time.Second
-	// gossipPause is how often gossip's view of a disconnected target is read.
-	gossipPause = 100 * time.Millisecond
+	// lifePause is how often the target is checked for signs of life.
+	lifePause = 100 * time.Millisecond
 
 	// Survived is the detail of a fencing that its target has outlived.
 	Survived = "the node kept running after the fencing was confirmed, so another machine may have lost its power"
 )
 
-// death is the machine that holds a confirmation back while its target still responds in the same session. If the fencing itself has
-// ended that session, gossip has to miss the target instead.
+// death is the machine that holds a confirmation back while its target shows signs of life in the same boot: over a session, or in gossip.
 type death struct {
-	f               *Fencer
-	x               *fence
-	confirmed, next time.Time
-	done            fencing.Done
+	f                     *Fencer
+	x                     *fence
+	confirmed, seen, next time.Time
+	done                  fencing.Done
 }
 
 func (m *death) Deadline() time.Time { return m.next }
 
 func (m *death) Step(now time.Time, _ fencing.Event) []fencing.Effect {
-	l := m.f.Link(m.x.Target)
-	m.next = l.Heard.Add(deadAfter)
-	alive, overdue := l.Up && !l.Tied.After(m.done.Started) && now.Before(m.next), l.Heard.Sub(m.confirmed) >= SurvivalMax
-	if m.x.disconnected {
-		m.next, alive, overdue = now.Add(gossipPause), l.Reachable && !l.Up && l.Spared.IsZero(), now.Sub(m.confirmed) >= max(SurvivalMax, m.f.Cluster().HeardAgain/2)
-	} else if m.x.relayed { // the device may have switched off the relay, so another route gets time
-		m.next = lifecycle.Latest(m.next, m.confirmed.Add(SurvivalMax))
-		alive = !l.Rebooted && now.Before(m.next)
+	l, x := m.f.Link(m.x.Target), m.x
+	if m.next, m.seen = now.Add(lifePause), lifecycle.Latest(m.seen, l.Heard); l.Heartbeats {
+		m.seen = now
 	}
+	x.doubtful = x.doubtful || l.Heard.Sub(m.confirmed) > verdictMargin || x.began.Reachable && l.Restarting
 	switch {
-	case !alive:
-	case !overdue:
-		return nil
-	default:
+	case l.Boot != x.began.Boot:
+	case l.Heard.Sub(m.confirmed) >= SurvivalMax, l.Heartbeats && now.Sub(m.confirmed) >= SurvivalMax+m.f.Cluster().HeardAgain/2:
 		m.done.OK, m.done.Detail = false, Survived
+	case l.Heartbeats, l.Up && now.Sub(l.Heard) < deadAfter, x.doubtful && now.Sub(m.seen) < SurvivalMax:
+		return nil
 	}
 	return []fencing.Effect{m.done}
 }
 
-// awaitDeath ends an attempt, after checking a power device's confirmation against the target's session.
+// awaitDeath ends an attempt, after checking a power device's confirmation against the target's signs of life.
 func (f *Fencer) awaitDeath(now time.Time, x *fence, d fencing.Done) {
-	if !d.OK || x.unfences() || Disprove(f.state(), x.Target, d.Device) == nil {
+	wrong := Disprove(x.ordered, x.Target, d.Device)
+	if !d.OK || x.unfences() || wrong == nil {
 		f.attemptEnded(now, x, d)
 		return
 	}
-	x.attempt = f.start(now, &task{machine: &death{f: f, x: x, confirmed: now, done: d}, done: func(now time.Time, d fencing.Done) {
-		if wrong := Disprove(f.state(), x.Target, d.Device); !d.OK && wrong != nil {
+	x.attempt = f.start(now, &task{machine: &death{f: f, x: x, confirmed: now, seen: now, done: d}, done: func(now time.Time, d fencing.Done) {
+		if !d.OK {
 			f.Commit(nil, wrong...)
 		}
 		f.attemptEnded(now, x, d)
@@ -71,9 +68,9 @@ func (f *Fencer) awaitDeath(now time.Time, x *fence, d fencing.Done) {
 	}
 }
 
-// Barred returns the verdicts for a node that gossip reports alive in a boot that was fenced. Gossip may be late, so that must happen twice.
-func (f *Fencer) Barred(node string) []cib.Change {
-	return Disprove(f.state(), node, f.confirmed[node].againBy)
+// Disprove returns the verdicts on the devices of a node's last fencing, as they were configured then if that was in this term.
+func (f *Fencer) Disprove(node, ids string) []cib.Change {
+	return Disprove(cmp.Or(f.confirmed[node].ordered, f.state()), node, ids)
 }
 
 // Disprove returns the changes that mark the power devices of a confirmation as wrong, and keep it from being reused.

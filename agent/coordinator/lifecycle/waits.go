@@ -124,12 +124,15 @@ var (
 			return n.Elected.Add(n.Allowance(n.Unseen) + n.Extended), !n.Forked
 		},
 	}
-	// A node that was missed and is reachable again has certainly survived.
+	// A member that was paused can bring a dead node back into gossip, until that detects its death again.
 	Confirmation = &Wait{
-		Delays: "a second fencing", When: "It was fenced, but gossip still reports it alive.", Length: "5 s, or five detection times",
+		Delays: "a second fencing", When: "It was fenced, but gossip still reports it alive.", Length: "5 s, or five detection times; half of that after a return",
 		end: func(n *Node) (time.Time, bool) {
 			at := cmp.Or(n.FencedAt, n.Elected)
-			return at.Add(n.HeardAgain), !n.Gossip.Since.After(at)
+			if n.Gossip.Since.After(at) {
+				return n.Gossip.Since.Add(n.HeardAgain / 2), true
+			}
+			return at.Add(n.HeardAgain), true
 		},
 	}
 )

@@ -1,0 +1,88 @@
+package coordinator
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
+	"paceline/agent/network/membership"
+	"paceline/fencing"
+)
+
+// editDevice changes the only resource.
+func (w *world) editDevice(edit func(*cib.Resource)) {
+	c, r := *w.snap.CIB, *w.snap.CIB.Configuration.Resources[0]
+	edit(&r)
+	c.Configuration.Resources = []*cib.Resource{&r}
+	w.snap.CIB = &c
+	w.step(Changed{Snapshot: w.snap, Why: "a test"})
+}
+
+func rename(r *cib.Resource) { r.ID = "renamed" }
+
+func replug(r *cib.Resource) {
+	r.Params = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "pcmk_host_map", Value: "c:7"}}}}
+}
+
+// Each seed draws whether and when the target dies, when its session ends or its daemon restarts, and an edit of the device during the order.
+func TestAConfirmationCountsOnlyIfItsTargetDies(t *testing.T) {
+	const tick, never = 250 * time.Millisecond, 100
+	for seed := range uint64(300) {
+		random, w := rand.New(rand.NewPCG(seed, 1)), surveyed(t, saysOn)
+		sometime := func() int { return []int{random.IntN(16), never}[random.IntN(2)] }
+		dies, disconnects, restarts := sometime(), sometime(), sometime()
+		wrong := facts.WrongDevice.For(settings.AddressDigest(settings.Devices(w.snap.CIB)[0], "c"))
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		order := w.fences[len(w.fences)-1]
+		w.editDevice([]func(*cib.Resource){rename, replug, func(*cib.Resource) {}}[random.IntN(3)])
+		w.orderEnds(order, "")
+		for now := range 48 {
+			switch {
+			case now == dies+2: // gossip is late
+				w.status("c", membership.Failed)
+			case now >= dies:
+			case w.state("c").Fenced != "":
+				t.Fatalf("seed %d: a running node counts as fenced", seed)
+			case now == restarts:
+				w.view.Members[2].Refused = true
+				w.status("c", membership.Failed)
+			case now == restarts+8:
+				w.view.Members[2] = member("c", "boot1", "inc2")
+				w.status("c", membership.Alive)
+			case now == disconnects:
+				w.step(SessionDown{Node: "c"})
+			case now < min(disconnects, restarts):
+				w.core.Hear(map[string]time.Time{"c": w.now})
+			}
+			w.sleep(tick)
+		}
+		if st, survives := w.state("c"), dies == never; (st.Fenced == "") != survives || wrong.Has(st) != survives {
+			t.Fatalf("seed %d: survives %v, fenced %q, wrong device %v", seed, survives, st.Fenced, wrong.Has(st))
+		}
+	}
+}
+
+func TestARenamedDeviceCompletesItsReboot(t *testing.T) {
+	w := switched(t, "bmc")
+	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
+	w.editDevice(rename)
+	w.cutsPower(w.ordered("bmc", fencing.Off))
+	w.sleep(2 * powerOffMin)
+	w.ordered("renamed", fencing.On)
+}
+
+func TestStaleGossipDoesNotDisproveAFencing(t *testing.T) {
+	w := switched(t, "bmc")
+	w.loseC("bmc")
+	w.sleep(10 * time.Second)
+	w.status("c", membership.Alive)
+	if w.sleep(time.Second); w.state("c").Expected != "down" {
+		t.Error("the dead node is to be fenced again")
+	}
+	if w.sleep(2 * time.Second); w.state("c").Expected != "member" {
+		t.Error("a node that keeps sending heartbeats is not fenced again")
+	}
+}
