@@ -358,7 +358,7 @@ func (r *rsc) isPromotedAway(n *node) bool {
 	return nodes != nil && !slices.Contains(nodes, n)
 }
 
-// isBoundAway reports whether r must run with a resource that is placed, promoted or only allowed on other nodes than n, or has a dependent that is banned there.
+// isBoundAway reports whether r must run with a resource that is placed, promoted or only allowed on other nodes than n, or has a dependent that must be elsewhere.
 // A promotion does not count if a move of target would end it.
 func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 	return slices.ContainsFunc(r.withList(), func(c *colocation) bool {
@@ -367,7 +367,9 @@ func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 			!c.pri.placed && c.attr == "#uname" && (at != n && at.usable() && c.pri.at(at) >= infinity || firstLeaf(c.pri).at(n) <= banned ||
 				c.priRole == rolePromoted && c.pri.isPromotedAway(n) && !slices.Contains(w.prerequisitesOf(c.pri), target.uber())))
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
-		return c.score >= infinity && c.attr == "#uname" && c.influences() && firstLeaf(c.dep).at(n) <= banned && slices.Max(firstLeaf(c.dep).scores) >= 0
+		d := firstLeaf(c.dep)
+		return c.score >= infinity && c.attr == "#uname" && c.influences() &&
+			(d.at(n) <= banned && slices.Max(d.scores) >= 0 || d.managed && d.at(n) < infinity && w.required(d.scores) != nil)
 	})
 }
 
