@@ -116,9 +116,10 @@ func (c *Core) reconcileMember(now time.Time, m membership.Member) (settled bool
 		}
 		return c.await(now, n, other)
 	case lifecycle.Fencing:
-		if settings.Online(st) && !n.Connected && !n.FenceDue { // the order may fail, so it keeps its lease
+		if settings.InMembership(st) && !n.Connected && !n.FenceDue { // the order may fail, so it keeps its lease
 			c.approach(now, n, other)
 		}
+		c.exclude(now, n)
 	case lifecycle.Barred:
 		c.dropSession(now, m.Name, "it was fenced") // a session would renew its lease, and it would never stop its resources
 		c.bar(now, st)
@@ -165,10 +166,15 @@ func (c *Core) await(now time.Time, n *tracked, other *cib.NodeState) (settled b
 			c.dropSession(now, st.Uname, n.Reason)
 		}
 	}
-	if n.Excluded && settings.Online(st) {
+	c.exclude(now, n)
+	return n.Wait != lifecycle.Election && !n.Queued && (failed || !settings.Online(st))
+}
+
+// exclude makes a member pending if nothing is to be placed on it.
+func (c *Core) exclude(now time.Time, n *tracked) {
+	if st := n.Record; n.Excluded && settings.Online(st) {
 		c.nodeCommit(st.ID, st.Uname+" is pending: "+n.Reason, []cib.Change{{NodeStatus: &cib.NodeStatus{ID: st.ID, Join: "pending", Since: now.UnixMilli(), Cause: n.Reason}}})
 	}
-	return n.Wait != lifecycle.Election && !n.Queued && (failed || !settings.Online(st))
 }
 
 func isPresent(st *cib.NodeState) bool {

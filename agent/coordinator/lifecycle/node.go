@@ -93,7 +93,7 @@ type Verdict struct {
 	Wait     *Wait     // the row that delays its loss, or nil
 	Until    time.Time // when that row ends
 	Deadline time.Time // when the last such row ends
-	Excluded bool      // it is Unreachable, and nothing is to be placed on it
+	Excluded bool      // it is waited for, and nothing is to be placed on it
 
 	Poll    time.Time // until when its power is to be queried; zero if it is not
 	Recheck time.Time // when the verdict may change without new evidence
@@ -221,6 +221,9 @@ func (n *Node) judge(now time.Time) State {
 			return Barred
 		}
 	case n.FenceRuns:
+		if !n.FenceDue {
+			n.Excluded, n.Reason = true, "an earlier fence order may still cut its power"
+		}
 		return Fencing
 	case n.Connected:
 		return Online
