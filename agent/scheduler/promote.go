@@ -204,6 +204,9 @@ func (w *world) leaveUnpromoted(k *rsc) {
 func (w *world) promotable(r, k *rsc, n *node, perNode map[*node]int) bool {
 	able, kept := true, true
 	k.leaves(func(l *rsc) {
+		if at := l.current(); at != nil && at.pending && !at.unclean && l.role != rolePromoted {
+			able = false // it cannot be stopped there, so it does not arrive on n
+		}
 		kept = kept && !l.managed && l.role == rolePromoted
 		able = able && (l.managed || l.role == rolePromoted) && l.assigned != nil && l.next >= roleStarted && !l.unfit &&
 			l.target != roleUnpromoted && l.target != roleStopped

@@ -334,3 +334,25 @@ beside c
 reboot node a: goes
 promote db:1 on b: goes
 its end calls for a new plan
+
+# The primary is not demoted for a replica that cannot leave a pending node.
+anew
+node a b c
+primitive db
+clone cl db promotable=true
+standby a on
+score a db 10
+score b db 5
+score c db 1
+run
+pending c
+standby a off
+plan
+----
+nothing to do
+blocked: stop db:1 on c: c is still joining
+blocked: start db:1 on a: db:1 stop is blocked: c is still joining
+# no resources are placed on c: it is still joining
+# db:0 stays on b: it is the only eligible node
+# db:1 should move from c to a (c is unavailable: it is still joining) but cannot start there: db:1 stop is blocked: c is still joining
+# db:2 is not running: no node can run it (a: another instance is already placed there; b: another instance is already placed there; c: it is still joining)
