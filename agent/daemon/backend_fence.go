@@ -133,7 +133,7 @@ func (n *node) waitFence(ctx context.Context, req api.FenceRequest, action strin
 				action == fencing.Off && e.Action == fencing.Reboot && e.State == fencing.StateOK { // the coordinator's "off" follows
 				continue
 			}
-			return api.FenceReply{Schema: api.Schema, Event: status.FenceEventOf(e)}, nil
+			return api.FenceReply{Event: status.FenceEventOf(e)}, nil
 		}
 		if name, _ := n.leadership.Coordinator(); name == "" || n.leadership.Term() == term || !settings.Online(c.NodeState(target)) {
 			expected = time.Now()

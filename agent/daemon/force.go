@@ -104,7 +104,7 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 		return api.FenceReply{}, api.Errorf(api.CodeFailed, "force quorum on "+heir.Name, "%v", err).WithHint("`paceline status` shows whether it has taken effect")
 	}
 	r := confirmation.Record()
-	return api.FenceReply{Schema: api.Schema, Event: api.FenceEvent{
+	return api.FenceReply{Event: api.FenceEvent{
 		Target: r.Target, Action: fencing.Off, Device: r.Device, Origin: r.Origin, OK: true, Detail: r.Detail, Started: confirmation.At, Completed: confirmation.At,
 	}}, nil
 }

@@ -40,7 +40,7 @@ func (s *handler) inspections(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &api.InspectionsReply{Schema: api.Schema, Nodes: []api.Inspection{}}
+	out := &api.InspectionsReply{Nodes: []api.Inspection{}}
 	all := s.lookAtAll(ctx, q, live, soughtOf(q))
 	for _, node := range slices.Sorted(maps.Keys(all)) {
 		if all[node].Err == nil {

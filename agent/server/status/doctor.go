@@ -41,9 +41,7 @@ func (p DoctorInput) Run() api.Checkup {
 				c.State = api.SeverityWarning
 			}
 		}
-		if c.Findings == nil {
-			c.Findings = []api.Problem{}
-		}
+		c.Findings = append([]api.Problem{}, c.Findings...)
 		out.OK = out.OK && c.State != api.SeverityError
 		out.Checks = append(out.Checks, c)
 	}
@@ -171,8 +169,7 @@ func (p DoctorInput) nodes() api.Check {
 			add(&c, api.SeverityWarning, "node-offline", n.Name, "start it; to remove it permanently: paceline cluster leave "+cib.ShellWord(n.Name), "%s is %s%s", n.Name, n.State, because(n.Cause))
 		}
 	}
-	c.Findings = append(c.Findings, p.machines()...)
-	c.Findings = append(c.Findings, networkProblems(p.CIB, p.Status)...)
+	c.Findings = slices.Concat(c.Findings, p.machines(), networkProblems(p.CIB, p.Status))
 	return c
 }
 
@@ -225,18 +222,12 @@ func (p DoctorInput) agents() api.Check {
 		}
 	}
 	uses := map[string][]string{}
-	var order []string
 	for _, r := range p.CIB.Primitives() {
-		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
-		if agent == "" {
-			continue
+		if agent := settings.Of(&p.CIB.Configuration).Agent(r).String(); agent != "" {
+			uses[agent] = append(uses[agent], r.ID)
 		}
-		if uses[agent] == nil {
-			order = append(order, agent)
-		}
-		uses[agent] = append(uses[agent], r.ID)
 	}
-	for _, agent := range order {
+	for _, agent := range slices.Sorted(maps.Keys(uses)) {
 		var with, without []string
 		for _, name := range p.inspectedNodes() {
 			l := p.Inspections[name]

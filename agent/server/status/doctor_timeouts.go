@@ -9,19 +9,11 @@ import (
 	"paceline/agent/cib/settings"
 )
 
-// fencingTimeout is the fencer's default, for the arithmetic.
-const fencingTimeout = 60 * time.Second
-
 // timeouts checks the arithmetic of time-outs against each other, and against what agents advise.
 func (p DoctorInput) timeouts() api.Check {
 	c := api.Check{Name: "timeouts", Text: "the timeouts are consistent"}
 	cfg := &p.CIB.Configuration
-	budget := fencingTimeout
-	if v, ok := cfg.Option("fencing-timeout"); ok {
-		if d, good := span(v); good {
-			budget = d
-		}
-	}
+	budget := settings.FencingTimeout(p.CIB)
 	for _, id := range settings.DeviceIDs(cfg) {
 		params := settings.Of(cfg).Params(cfg.Resource(id))
 		for _, action := range []string{"reboot", "off"} {
@@ -33,16 +25,15 @@ func (p DoctorInput) timeouts() api.Check {
 		}
 		for _, name := range []string{"pcmk_delay_max", "pcmk_delay_base"} {
 			if d, good := span(params[name]); good && d >= budget {
-				add(&c, api.SeverityError, "device-delay", id, "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
+				add(&c, api.SeverityError, "device-delay", id, "paceline configure property fencing-timeout="+seconds(d+time.Minute),
 					"%s waits up to %v before it acts (%s), but fencing times out after %v", id, d, name, budget)
 			}
 		}
 	}
-	if v, ok := cfg.Option("priority-fencing-delay"); ok {
-		if d, good := span(v); good && d >= budget {
-			add(&c, api.SeverityError, "fencing-delay", "", "paceline configure property fencing-timeout="+seconds(d+fencingTimeout),
-				"priority-fencing-delay is %v, but fencing times out after %v", d, budget)
-		}
+	v, _ := cfg.Option("priority-fencing-delay")
+	if d, good := span(v); good && d >= budget {
+		add(&c, api.SeverityError, "fencing-delay", "", "paceline configure property fencing-timeout="+seconds(d+time.Minute),
+			"priority-fencing-delay is %v, but fencing times out after %v", d, budget)
 	}
 	checkTicketStops(p.CIB, appendTo(&c.Findings))
 	for _, r := range cfg.Primitives() {
@@ -71,7 +62,6 @@ func (p DoctorInput) operations(c *api.Check, r *cib.Resource) {
 		if d, good := span(op.Timeout); good {
 			timeout = d
 		}
-		given[op.Name+" "+op.Role] = timeout
 		given[op.Name] = timeout
 		interval, _ := span(op.Interval)
 		if v, ok := settings.Of(cfg).Value(r.Meta, "failure-timeout"); ok && op.Name == "monitor" && interval > 0 {

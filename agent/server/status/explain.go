@@ -53,12 +53,7 @@ func Explain(snap Snapshot, t Target, node string, p Plan, st *api.Status, commi
 			continue
 		}
 		x.Nodes = append(x.Nodes, x.on(n))
-		switch n.State {
-		case api.NodeStandby:
-			x.would("paceline node online " + cib.ShellWord(n.Name))
-		case api.NodeMaintenance:
-			x.would("paceline node ready " + cib.ShellWord(n.Name))
-		}
+		x.wouldActivate(n)
 	}
 	for _, c := range x.Causes {
 		if c.Node == "" || !slices.Contains(x.wanted, c.Node) {

@@ -65,17 +65,22 @@ func (x explainer) nodeFencing(n api.Node, st *api.Status) {
 			x.say(fmt.Sprintf("Fencing (%s) has been in progress since %s.", f.Action, stamp(f.Since)))
 		}
 	}
-	switch n.State {
-	case api.NodeStandby:
-		x.would("paceline node online " + cib.ShellWord(n.Name))
-	case api.NodeMaintenance:
-		x.would("paceline node ready " + cib.ShellWord(n.Name))
-	case api.NodeUnclean:
+	if x.wouldActivate(n); n.State == api.NodeUnclean {
 		for _, b := range st.Fencing.Blocked {
 			x.say(b + ".")
 		}
 		x.would("paceline node fence " + cib.ShellWord(n.Name))
 		x.would("paceline node fence " + cib.ShellWord(n.Name) + " --confirmed")
+	}
+}
+
+// wouldActivate adds the command that ends a node's standby or maintenance.
+func (x explainer) wouldActivate(n api.Node) {
+	switch n.State {
+	case api.NodeStandby:
+		x.would("paceline node online " + cib.ShellWord(n.Name))
+	case api.NodeMaintenance:
+		x.would("paceline node ready " + cib.ShellWord(n.Name))
 	}
 }
 

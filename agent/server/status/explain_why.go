@@ -171,10 +171,7 @@ func startOf(conf *cib.Configuration, id string) []string {
 	if err != nil {
 		return nil
 	}
-	if Stopped(t.Resource.Meta) {
-		return []string{"paceline resource start " + id}
-	}
-	for _, a := range t.Ancestors {
+	for _, a := range append([]*cib.Resource{t.Resource}, t.Ancestors...) {
 		if Stopped(a.Meta) {
 			return []string{"paceline resource start " + a.ID}
 		}

@@ -49,7 +49,7 @@ func recorded(c *cib.CIB) []failure {
 	for _, ns := range c.Status.Nodes {
 		var counts map[string]string
 		for _, h := range ns.Resources {
-			var newest map[string]int
+			newest := map[string]int{}
 			for _, op := range h.Ops {
 				f, ok := failed(op)
 				if !ok {
@@ -57,9 +57,6 @@ func recorded(c *cib.CIB) []failure {
 				}
 				if counts == nil {
 					counts = failCounts(ns)
-				}
-				if newest == nil {
-					newest = map[string]int{}
 				}
 				f.Resource, f.Node, f.instance = BaseID(h.ID), ns.Uname, h.ID
 				f.absent = f.absent && !instance.Of(h).Uninstalled()

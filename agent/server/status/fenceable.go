@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -59,8 +60,7 @@ func fenceTestHint(node string) string {
 // fencingGap says why no fencing level (without a topology, no single device) can fence a node; nil if one can.
 func fencingGap(c *cib.CIB, st *api.Status, e deviceState, node string) *unfenceable {
 	devices, levels := e.devices, settings.Levels(c, node)
-	topology := len(levels) > 0
-	if !topology {
+	if len(levels) == 0 {
 		for _, d := range devices {
 			if settings.Lists(d, node) {
 				levels = append(levels, []string{d.ID})
@@ -78,16 +78,12 @@ func fencingGap(c *cib.CIB, st *api.Status, e deviceState, node string) *unfence
 	for _, level := range levels {
 		var fault *unfenceable
 		for _, id := range level {
-			if fault == nil {
-				fault = deviceFault(st, e, id, node)
-			}
+			fault = cmp.Or(fault, deviceFault(st, e, id, node))
 		}
 		if fault == nil {
 			return nil
 		}
-		if first == nil {
-			first = fault
-		}
+		first = cmp.Or(first, fault)
 	}
 	return first
 }

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 )
 
 // ForgetAll returns the changes that clear the failures of the wanted resources (empty: all) and have them probed, and the number of instances.
@@ -74,10 +74,10 @@ func SetFailcount(c *cib.CIB, resource *cib.Resource, id string, r api.Failcount
 		return nil, "", api.Errorf(api.CodeUsage, "", "invalid interval %q", interval)
 	}
 	name := fmt.Sprintf("%s#%s_%d", id, op, ms)
-	value, last := cib.FormatScore(n), strconv.FormatInt(now.Unix(), 10)
+	value := cib.FormatScore(n)
 	batch := []cib.Change{
 		cib.TransientChange(ns.ID, "fail-count-"+name, &value),
-		cib.TransientChange(ns.ID, "last-failure-"+name, &last),
+		cib.TransientChange(ns.ID, "last-failure-"+name, new(fmt.Sprint(now.Unix()))),
 	}
 	return batch, fmt.Sprintf("%s: fail count of %s on %s is %s", id, op, ns.Uname, value), nil
 }
@@ -89,17 +89,13 @@ func DropFailcounts(c *cib.CIB, id string, r api.FailcountRequest) (batch []cib.
 		if r.Node != "" && ns.Uname != r.Node {
 			continue
 		}
-		hit := false
 		for _, name := range transientNames(ns) {
 			res, ok := failAttribute(name)
 			if !ok || res != id && BaseID(res) != id || r.Operation != "" && !strings.Contains(name, "#"+r.Operation+"_") {
 				continue
 			}
-			hit = true
+			where = lists.AppendNew(where, ns.Uname)
 			batch = append(batch, cib.TransientChange(ns.ID, name, nil))
-		}
-		if hit {
-			where = append(where, ns.Uname)
 		}
 	}
 	if len(batch) == 0 {

@@ -22,10 +22,5 @@ func Hazards(c *cib.CIB, live Live) []api.Problem {
 
 // NewHazards lists the hazards that a change introduces. Existing ones block no change, so that they can be fixed.
 func NewHazards(old, next *cib.CIB, live Live) []api.Problem {
-	found := Hazards(next, live)
-	if len(found) == 0 {
-		return nil
-	}
-	before := Hazards(old, live)
-	return lists.Without(found, before...)
+	return lists.Without(Hazards(next, live), Hazards(old, live)...)
 }

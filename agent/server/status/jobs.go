@@ -67,7 +67,7 @@ func JobHistory(c *cib.CIB, st *api.Status, id string) (*api.JobReply, bool) {
 			continue
 		}
 		s := jobs.StateOf(c, id)
-		out := &api.JobReply{Schema: api.Schema, Job: j, Runs: []api.JobRun{}}
+		out := &api.JobReply{Job: j, Runs: []api.JobRun{}}
 		if s.Open != nil {
 			out.Runs = append(out.Runs, RunOf(s.Open))
 		}
