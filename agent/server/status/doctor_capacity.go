@@ -17,7 +17,7 @@ func (p DoctorInput) capacity() api.Check {
 	}
 	active := scheduler.Plan(p.CIB, p.Now).Initial
 	for _, n := range p.Status.Nodes {
-		if !n.Online || n.Role != api.RoleMember {
+		if !n.Online || !n.IsFullMember() {
 			continue
 		}
 		if without := p.strandedWithout(n.Name, active); len(without) > 0 {

@@ -27,7 +27,7 @@ func TestCapacityCheck(t *testing.T) {
 		for i, n := range []string{"a", "b", "c"} {
 			fmt.Fprintf(&nodes, `<node id="%d" uname="%s"><utilization id="u%d"><nvpair id="v%d" name="memory" value="8"/></utilization></node>`, i, n, i, i)
 			fmt.Fprintf(&states, `<node_state id="%d" uname="%s" in_ccm="true" crmd="online" join="member" expected="member"/>`, i, n)
-			st.Nodes = append(st.Nodes, api.Node{Name: n, Online: true, Role: api.RoleMember})
+			st.Nodes = append(st.Nodes, api.Node{Name: n, Online: true, Role: api.RoleVoter})
 		}
 		for i, needs := range x.machines {
 			fmt.Fprintf(&machines, `<primitive id="vm%d" class="ocf" provider="test" type="Dummy"><utilization id="m%d"><nvpair id="n%d" name="memory" value="%d"/></utilization></primitive>`, i, i, i, needs)
