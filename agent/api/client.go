@@ -399,7 +399,8 @@ func (c *Client) unreachable(err error) *Error {
 	case c.bearer != "":
 		e.Hint = "the token contains the addresses that the cluster had when it was created; to use another node, pass --host HOST or set PACELINE_HOST; after a key rotation or a revocation, create a new token"
 		if u := (*url.Error)(nil); errors.As(err, &u) {
-			e.Why = u.Err.Error() // without the method and the URL
+			// Without the method and the URL. A node refuses the handshake while it knows no token.
+			e.Why = strings.ReplaceAll(u.Err.Error(), "remote error: tls: internal error", "the node accepts no access token at present")
 		}
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		e.Hint = "start the daemon: systemctl start pacelined (to use another socket, set PACELINE_SOCKET)"

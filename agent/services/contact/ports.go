@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 )
 
 const (
@@ -98,7 +99,7 @@ func (f *Finder) probePorts(ctx context.Context, addrs []string) {
 			results = append(results, at+" does not respond")
 		}
 	}
-	text := strings.Join(results, "; ")
+	text := strings.Join(lists.SortUnique(results), "; ")
 	f.mu.Lock()
 	changed := f.silent != text
 	f.silent = text
