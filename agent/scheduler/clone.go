@@ -155,11 +155,13 @@ func (r *rsc) standIns() int {
 
 // placeInstance places one instance on a node that is not full, and that it does not dislike: no liking of others makes up for that.
 func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perNode int) *node {
-	held := k.isGroup() && k.exchangeable() && currentOf(k) != nil && currentOf(k).maintenance // its stopped members belong there too
+	// It cannot leave a pending node, and the stopped members of a group belong on its node in maintenance too.
+	at := currentOf(k)
+	held := at != nil && k.exchangeable() && (at.pending && !at.unclean || k.isGroup() && at.maintenance)
 	for _, n := range w.nodes {
 		if count[n] >= perNode {
 			k.excludeFor(n, occupied)
-		} else if r.at(n) < 0 || firstLeaf(k).at(n) < 0 || held && n != currentOf(k) {
+		} else if r.at(n) < 0 || firstLeaf(k).at(n) < 0 || held && n != at {
 			k.exclude(n)
 		}
 	}

@@ -187,7 +187,7 @@ func (o *overlap) holdNode(h hold, n *node) {
 	}
 	h.addFrom(o.onNode[n], anyAction)
 	for _, r := range n.running {
-		if !n.pending || !r.isSpare() {
+		if !r.isSpare() {
 			o.holdTied(h, r)
 		}
 	}

@@ -335,7 +335,7 @@ reboot node a: goes
 promote db:1 on b: goes
 its end calls for a new plan
 
-# The primary is not demoted for a replica that cannot leave a pending node.
+# A node that returns gets a new instance, and not the one that cannot leave a pending node.
 anew
 node a b c
 primitive db
@@ -349,10 +349,14 @@ pending c
 standby a off
 plan
 ----
-nothing to do
+demote db:0 on b: it does not keep this role here
+start db:2 on a: it is the only eligible node
+    after demote db:0 on b
+promote db:2 on a: it was chosen for promotion here
+    after demote db:0 on b
+    after start db:2 on a
 blocked: stop db:1 on c: c is still joining
-blocked: start db:1 on a: db:1 stop is blocked: c is still joining
 # no resources are placed on c: it is still joining
-# db:0 stays on b: it is the only eligible node
-# db:1 should move from c to a (c is unavailable: it is still joining) but cannot start there: db:1 stop is blocked: c is still joining
-# db:2 is not running: no node can run it (a: another instance is already placed there; b: another instance is already placed there; c: it is still joining)
+# db:0 is demoted on b
+# db:1 stops on c: no node can run it (a: constraints give it a score of -INFINITY; b: another instance is already placed there; c: it is still joining)
+# db:2 starts on a: it is the only eligible node
