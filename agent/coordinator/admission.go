@@ -62,8 +62,10 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 			ID: m.ID, Uname: m.Name, InCCM: "true", CRMD: "online", Join: "member", Expected: "member",
 			Boot: s.Boot, Incarnation: s.Incarnation, Since: now.UnixMilli(), Cause: cause, Fenced: "-",
 		}},
-		facts.Shutdown.Clear(m.ID),
 	)
+	if !settings.InMembership(st) || st.Incarnation != s.Incarnation { // a daemon that was only pending does not repeat its request
+		batch = append(batch, facts.Shutdown.Clear(m.ID))
+	}
 	batch = slices.Concat(batch, c.rejoined(st, s), announcements(s, cmp.Or(st, &cib.NodeState{ID: m.ID})), s.takeAttributes(m.ID),
 		settings.InheritVerdicts(c.snap.CIB, m.Name, m.ID))
 	if facts.Restart.Has(st) && st.Incarnation != s.Incarnation {

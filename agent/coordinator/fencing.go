@@ -46,10 +46,9 @@ func (c *Core) link(node string) fencer.Link {
 	l := fencer.Link{Up: c.isUp(node), Tied: lifecycle.Latest(c.cluster.Elected, c.tied[node]), Heard: c.heard[node]}
 	l.Reachable = heard(c.view, c.snap.CIB, node) || l.Up && c.isRemote(node)
 	if st := c.stateByName(node); st != nil {
-		n := &c.member(st.ID).Node
 		m, _ := c.view.ByID(st.ID)
-		l.Committing, l.Spared, l.Boot = c.isChanging(st.ID), lifecycle.Reboot.End(n), cmp.Or(m.Boot, st.Boot)
-		l.Heartbeats, l.Restarting = m.Status == membership.Alive && !n.IsOff(), m.Refused || lifecycle.Restarting(st)
+		l.Committing, l.Spared, l.Boot = c.isChanging(st.ID), lifecycle.Reboot.End(&c.member(st.ID).Node), cmp.Or(m.Boot, st.Boot)
+		l.Heartbeats, l.Restarting = m.Status == membership.Alive, m.Refused || lifecycle.Restarting(st)
 		if s := c.sessions[node]; l.Up {
 			l.Relayed, l.Boot = s.Via != "", s.Boot
 		}

@@ -34,6 +34,14 @@ func TestAConfirmationCountsOnlyIfItsTargetDies(t *testing.T) {
 		random, w := rand.New(rand.NewPCG(seed, 1)), surveyed(t, saysOn)
 		sometime := func() int { return []int{random.IntN(16), never}[random.IntN(2)] }
 		dies, disconnects, restarts := sometime(), sometime(), sometime()
+		exit := func() {
+			w.view.Members[2].Refused = true
+			w.status("c", membership.Failed)
+		}
+		if random.IntN(4) == 0 { // before the order
+			restarts = -1
+			exit()
+		}
 		wrong := facts.WrongDevice.For(settings.AddressDigest(settings.Devices(w.snap.CIB)[0], "c"))
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 		order := w.fences[len(w.fences)-1]
@@ -47,8 +55,7 @@ func TestAConfirmationCountsOnlyIfItsTargetDies(t *testing.T) {
 			case w.state("c").Fenced != "":
 				t.Fatalf("seed %d: a running node counts as fenced", seed)
 			case now == restarts:
-				w.view.Members[2].Refused = true
-				w.status("c", membership.Failed)
+				exit()
 			case now == restarts+8:
 				w.view.Members[2] = member("c", "boot1", "inc2")
 				w.status("c", membership.Alive)
@@ -72,6 +79,23 @@ func TestARenamedDeviceCompletesItsReboot(t *testing.T) {
 	w.cutsPower(w.ordered("bmc", fencing.Off))
 	w.sleep(2 * powerOffMin)
 	w.ordered("renamed", fencing.On)
+}
+
+func TestAShutdownRequestOutlastsAnOpenFenceOrder(t *testing.T) {
+	w := newWorld(t, "a", "b", "c")
+	up := w.core.sessions["b"].SessionUp
+	up.FenceOrders = []fencing.Order{{Fence: 7, Step: 1, Action: fencing.Off, Target: "c", Budget: time.Minute}}
+	if w.step(up); w.state("c").Join != "pending" {
+		t.Fatal("resources can be placed on a node that gets no work")
+	}
+	var err error
+	if w.snap.CIB, err = cib.Apply(w.snap.CIB, facts.Shutdown.Set("id-c", "1")); err != nil {
+		t.Fatal(err)
+	}
+	w.step(Changed{Snapshot: w.snap, Why: "a test"})
+	if w.step(FenceReported{Result: fencing.Result{Fence: 7, Step: 1, Node: "b"}}); !w.isOnline("c") || !facts.Shutdown.Has(w.state("c")) {
+		t.Errorf("want it admitted with its request: %+v", w.state("c"))
+	}
 }
 
 func TestStaleGossipDoesNotDisproveAFencing(t *testing.T) {

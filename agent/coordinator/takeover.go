@@ -29,10 +29,9 @@ type Takeover struct {
 	outbox
 	replica
 
-	gossip   membership.View
-	view     membership.View // gossip, with a peer that has no power as failed
-	together bool            // this incarnation was in live quorum with the present voters
-	partner  string          // ID of the other one of exactly two voters, committed and with no third on its way; kept while the store is down
+	view     membership.View
+	together bool   // this incarnation was in live quorum with the present voters
+	partner  string // ID of the other one of exactly two voters, committed and with no third on its way; kept while the store is down
 	peer     lifecycle.Node
 	poll     fencer.Poll
 	tasks    fencer.Tasks
@@ -193,7 +192,7 @@ func (t *Takeover) nodeByID(id string) string {
 func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 	switch e := ev.(type) {
 	case Viewed:
-		t.gossip, t.view, t.tasks.View = e.View, e.View, e.View.Seq
+		t.view, t.tasks.View = e.View, e.View.Seq
 	case LeaderIs:
 		if !slices.Equal(t.voters, e.Voters) && !maps.Equal(lists.Set(t.voters), lists.Set(e.Voters)) {
 			t.together = false // with whom it was together is not with whom it votes now

@@ -2,13 +2,11 @@ package coordinator
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
-	"paceline/agent/network/membership"
 )
 
 // alone returns the nodes that can run a device.
@@ -16,29 +14,25 @@ func (t *Takeover) alone() []string { return []string{t.self} }
 
 // judgePeer steps the life cycle of the other one of two voters.
 func (t *Takeover) judgePeer(now time.Time) {
-	t.view, t.peer.Verdict = t.gossip, lifecycle.Verdict{}
+	t.peer.Verdict = lifecycle.Verdict{}
 	id := partnerOf(t.selfID, LeaderIs{Voters: t.voters, Committed: true})
 	name, n := t.nodeByID(id), &t.peer
 	if name == "" {
 		return
 	}
 	n.Read(t.snap)
-	n.CanFence, n.PollsEarly = t.together && t.fault == "" && t.forbidden(name) == "", n.PollsEarly && t.MayFence() != ""
+	n.CanFence = t.together && t.fault == "" && t.forbidden(name) == ""
 
 	// Whatever is committed, a voter may fence this node, so it counts as a member.
 	record := *cmp.Or(t.snap.NodeState(id), &cib.NodeState{})
 	record.Uname, record.InCCM, record.Expected, record.Fenced = name, "true", "member", ""
-	m, _ := t.gossip.ByID(id)
+	m, _ := t.view.ByID(id)
 	n.Step(now, lifecycle.Evidence{Record: &record, Gossip: m, Connected: t.leader != "", Switching: switchingWait(t.snap, t.self, m)})
 	if t.leader != "" || t.fence != nil || !n.CanFence || t.taking || t.adopting() {
 		n.Poll = time.Time{}
 	}
 	t.wakeAt(t.tasks.Poll(now, n.Poll, &t.poll, t.snap, n, t.alone))
 	t.wakeAt(n.Recheck)
-	if n.State == lifecycle.Lost && m.Status == membership.Alive {
-		t.view.Members = slices.Clone(t.gossip.Members)
-		t.view.Members[slices.Index(t.view.Members, m)].Status = membership.Failed
-	}
 }
 
 // awaitPeer reports whether the fencing of the peer is not due yet.

@@ -251,7 +251,7 @@ func fieldsOf(typ reflect.Type, path string) []string {
 func waitsTable() []string {
 	out := tableOf("Situation", "Delays", "For", "Ended by *off*")
 	for _, w := range lifecycle.Waits {
-		out = append(out, row(w.When, w.Delays, w.Length, map[bool]string{true: "yes", false: "no"}[w.Polls]))
+		out = append(out, row(w.When, w.Delays, w.Length, map[bool]string{true: "yes", false: "no"}[w.EndsIfOff()]))
 	}
 	return out
 }

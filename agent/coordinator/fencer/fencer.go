@@ -65,7 +65,7 @@ type Link struct {
 
 	Boot       string // by its session, or else by gossip, or else on record
 	Relayed    bool   // it is a remote node whose session passes through another node
-	Heartbeats bool   // gossip has it alive, and no trusted device has explained missed heartbeats
+	Heartbeats bool   // gossip has it alive
 	Restarting bool   // its daemon has announced a restart, or its machine refuses connections
 }
 

@@ -39,7 +39,8 @@ func (m *death) Step(now time.Time, _ fencing.Event) []fencing.Effect {
 	if m.next, m.seen = now.Add(lifePause), lifecycle.Latest(m.seen, l.Heard); l.Heartbeats {
 		m.seen = now
 	}
-	x.doubtful = x.doubtful || l.Heard.Sub(m.confirmed) > verdictMargin || x.began.Reachable && l.Restarting
+	unawaited := x.began.Reachable || x.manual // the life cycle has not given its daemon the time to restart
+	x.doubtful = x.doubtful || l.Heard.Sub(m.confirmed) > verdictMargin || unawaited && (l.Restarting || x.began.Restarting)
 	switch {
 	case l.Boot != x.began.Boot:
 	case l.Heard.Sub(m.confirmed) >= SurvivalMax, l.Heartbeats && now.Sub(m.confirmed) >= SurvivalMax+m.f.Cluster().HeardAgain/2:

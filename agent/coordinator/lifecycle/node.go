@@ -36,7 +36,6 @@ type Cluster struct {
 	CanFence    bool
 	NodeTimeout time.Duration
 	Grace       time.Duration // the longest grace period that any member may be using
-	PollsEarly  bool          // devices are queried at the first missed heartbeats, and their "off" counts like gossip's failure report
 	Responsive  time.Duration // for how long a response over a session outweighs gossip
 	Queue       time.Duration // how long a session may wait for its turn to open
 	Recovering  bool          // a lost node has not been fenced yet
@@ -51,7 +50,6 @@ type Cluster struct {
 // Read takes in the committed state.
 func (c *Cluster) Read(state *cib.CIB) {
 	c.CanFence, c.NodeTimeout, c.Grace, c.Recovering = settings.FencingEnabled(state), settings.NodeTimeout(state), 0, false
-	c.PollsEarly = c.CanFence && c.NodeTimeout > 0 && c.Silence() == 0 && !Large(state) // many nodes of a large cluster may be late at once
 	_, c.Queue = c.Pace(state)
 	for _, st := range state.Status.Nodes {
 		if settings.InMembership(st) {
@@ -186,25 +184,11 @@ func (n *Node) Step(now time.Time, e Evidence) {
 		n.silentSince = n.reported()
 	}
 	if n.alive() {
-		n.suspect(now)
+		n.offAt = time.Time{} // heartbeats outweigh a device, which may address another machine
 	}
 	n.State = n.judge(now)
 	if n.State == Unreachable || n.State == Lost || n.State == Offline {
 		n.Reason = n.explain()
-	}
-}
-
-// suspect has the power of a node queried that misses heartbeats. An "off" outweighs gossip until gossip must have caught up.
-func (n *Node) suspect(now time.Time) {
-	early := n.PollsEarly && n.sameDaemon() && n.Record.Fenced == ""
-	if !early || !n.before(now, n.offAt.Add(n.HeardAgain)) {
-		n.offAt = time.Time{}
-	}
-	if !early || n.IsOff() || !settings.Online(n.Record) || !facts.Trusted.Has(n.Record) {
-		return
-	}
-	if !n.Connected || !n.Heard.IsZero() && !n.before(now, n.Heard.Add(n.Suspected/2)) {
-		n.Poll = now.Add(n.Noticed)
 	}
 }
 
@@ -215,7 +199,6 @@ func (n *Node) judge(now time.Time) State {
 		if n.Gossip.Status != membership.Left && n.await(now) {
 			return cmp.Or(n.Wait.state, Unreachable)
 		}
-	case n.IsOff():
 	case st.Fenced != "" && st.Boot != "" && st.Boot == n.Gossip.Boot:
 		if !n.before(now, Confirmation.End(n)) {
 			return Barred
@@ -246,7 +229,7 @@ func (n *Node) await(now time.Time) bool {
 		return false
 	}
 	for _, w := range slices.Backward(Waits) {
-		if end := w.End(n); w.Delays == loss && now.Before(end) && (!w.Polls || !n.IsOff()) {
+		if end := w.End(n); w.Delays == loss && now.Before(end) && (!w.EndsIfOff() || !n.IsOff()) {
 			n.Wait, n.Until, n.Deadline = w, end, Latest(n.Deadline, end)
 		}
 	}
@@ -261,7 +244,7 @@ func (n *Node) await(now time.Time) bool {
 }
 
 func (n *Node) explain() string {
-	const silent, off = "it stopped sending heartbeats", "its fence device reports that its power is off"
+	const silent = "it stopped sending heartbeats"
 	switch {
 	case n.Wait != nil && n.Wait.reason != "":
 		return n.Wait.reason
@@ -269,12 +252,10 @@ func (n *Node) explain() string {
 		return "it has been unreachable since the cluster started"
 	case n.Gossip.Status == membership.Left:
 		return "it left the cluster"
-	case n.alive() && n.IsOff():
-		return off
 	case n.alive():
 		return n.Trouble
 	case n.IsOff():
-		return silent + ", and " + off
+		return silent + ", and its fence device reports that its power is off"
 	case !Reload.End(n).IsZero():
 		return silent + ": its daemon announced a restart, but did not return in time"
 	}

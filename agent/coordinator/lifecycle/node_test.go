@@ -93,6 +93,10 @@ func (w *walk) check(t *testing.T) {
 		t.Fatalf("lost before it can have stopped its resources: %+v", n)
 	case n.State == Lost && w.e.Gossip.Status == "" && IsMember(n.Record) && !n.CanFence && w.now.Sub(w.e.Gossip.Since) < 2*n.NodeLease:
 		t.Fatalf("lost early, because it has lost its name: %+v", n)
+	case n.alive() && n.IsOff():
+		t.Fatalf("a device outweighs heartbeats: %+v", n)
+	case n.State == Lost && w.now.Before(Refusal.End(n)):
+		t.Fatalf("lost while its daemon may be restarting: %+v", n)
 	case n.State != Unreachable:
 		return
 	case n.Reason == "" || !n.Recheck.After(w.now) || n.Recheck.After(n.Deadline):

@@ -8,7 +8,7 @@ import (
 // Wait is one reason to give a node time. Delays, When and Length are its row in the manual.
 type Wait struct {
 	Delays, When, Length string
-	// Polls says that the node's power is queried meanwhile, and that a trusted device's "off" ends the wait.
+	// Polls says that the node's power is queried meanwhile.
 	Polls bool
 
 	end      func(n *Node) (end time.Time, applies bool)
@@ -24,6 +24,9 @@ func (w *Wait) End(n *Node) time.Time {
 	}
 	return time.Time{}
 }
+
+// EndsIfOff reports whether a trusted device's "off" ends the wait. A machine that has just refused a connection contradicts it.
+func (w *Wait) EndsIfOff() bool { return w.Polls && w != Refusal }
 
 const loss = "its loss"
 
