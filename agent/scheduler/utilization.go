@@ -77,7 +77,7 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 		own = append(own, n)
 		crowds := r.parent.isGroup() && !r.isRunningOn(n) &&
 			r.parent.anyLeaf(func(l *rsc) bool { return w.crowding[[2]string{l.base, n.name}] }) && !fitsBeside(n, all, n.running)
-		if (fitsOn(n, all) && !crowds || w.pinned[r.id] != "" && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
+		if (fitsOn(n, all) && !crowds || (w.pinned[r.id] != "" || r.at(n) >= infinity) && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
 		}
 	}
