@@ -95,7 +95,7 @@ func (w *walk) check(t *testing.T) {
 		t.Fatalf("lost early, because it has lost its name: %+v", n)
 	case n.alive() && n.IsOff():
 		t.Fatalf("a device outweighs heartbeats: %+v", n)
-	case n.State == Lost && w.now.Before(Refusal.End(n)):
+	case n.State == Lost && w.now.Before(Refusal.End(&n)):
 		t.Fatalf("lost while its daemon may be restarting: %+v", n)
 	case n.State != Unreachable:
 		return
