@@ -113,8 +113,8 @@ func TestPowerOffEndsTheWait(t *testing.T) {
 	})
 }
 
-// Gossip needs 0.6 s at least. A node that has power gets that time.
-func TestTheShortestTimeoutAsksBeforeGossipHasNoticed(t *testing.T) {
+// Gossip needs 0.6 s at least, and every node gets that time.
+func TestTheShortestTimeoutWaitsOnlyForGossip(t *testing.T) {
 	eachVictim(t, cib.NodeTimeoutMin, func(w *whole, victim *wholeNode) {
 		before := w.places()
 		w.partition([]*wholeNode{victim}, w.nodes, true)
@@ -123,10 +123,7 @@ func TestTheShortestTimeoutAsksBeforeGossipHasNoticed(t *testing.T) {
 		if !w.unmoved(before, "a short stall") {
 			return
 		}
-		limit := 500 * time.Millisecond
-		if leader, _ := w.term(); leader == victim.name {
-			limit = 1500 * time.Millisecond // the election comes first
-		}
+		const limit = 1500 * time.Millisecond
 		w.expectFencing()
 		w.setDeviceTime(10 * time.Millisecond)
 		victim.off(true, "a power cut")

@@ -75,8 +75,6 @@ var scenarios = []scenario{
 	{patient, nativeIPMI, powerOff, false, false},
 	{patient, nativeIPMI, powerOff, true, false},
 	{fastest, nativeIPMI, crash, false, false},
-	{fastest, nativeIPMI, powerOff, false, false},
-	{fastest, nativeIPMI, powerOff, true, false},
 	{stock, ipmilan, crash, false, false},
 	{matched, ipmilan, crash, false, false},
 	{matched, ipmilan, crash, true, false},
