@@ -93,6 +93,7 @@ func remainder(r *rsc, n *node) string {
 func (w *world) mustRestart(r *rsc, n *node, multi bool) bool {
 	switch {
 	case multi && r.recovery == multiStopUnexpected && !r.restart && !w.forced[r.id] && !n.unclean && !r.failedOn[n] && !r.earlierMemberStops(n) && !guestIsNew(n) &&
+		!slices.ContainsFunc(r.fills, r.failedUnder) && // only the stop of all copies ends its guest
 		!r.hasFormerName(n) && slices.ContainsFunc(sinceStop(r, n), (*record).started): // not one that a failed migration may have left
 		return false // the expected copy goes on, whatever failed elsewhere
 	case r.failed && !r.demoteOnly:
