@@ -201,9 +201,9 @@ func (o *overlap) holdNode(h hold, n *node) {
 	}
 }
 
-// isSpare reports whether nothing on other nodes relies on a clone's instance: it is idle and not promoted, and another one stays active.
+// isSpare reports whether nothing on other nodes relies on a clone's instance: it is idle, neither is nor becomes a primary, and another one stays active.
 func (r *rsc) isSpare() bool {
-	return r.exchangeable() && r.role != rolePromoted && r.pendingT == "" &&
+	return r.exchangeable() && max(r.role, r.next) != rolePromoted && r.pendingT == "" &&
 		slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l.current().usable() && !needsAny(l, taskStop, nil) })
 }
 

@@ -360,3 +360,19 @@ blocked: stop db:1 on c: c is still joining
 # db:0 is demoted on b
 # db:1 stops on c: no node can run it (a: constraints give it a score of -INFINITY; b: another instance is already placed there; c: it is still joining)
 # db:2 starts on a: it is the only eligible node
+
+# A primary is not demoted while its successor cannot be asked.
+anew
+node a b c
+primitive db
+clone cl db promotable=true
+score a db 10
+score b db 5
+score c db 1
+run
+score c db 20
+beside c
+----
+demote db:0 on a: waits
+promote db:2 on c: waits
+its end calls for a new plan
