@@ -78,7 +78,8 @@ func (c *Core) join(now time.Time, m membership.Member, s *session, st *cib.Node
 	c.nodeCommitOn(base, m.ID, why, batch)
 }
 
-// bar keeps out a node that is reachable in the boot that was fenced. Unless it was only to lose its storage, it is fenced again (safety rule 9).
+// bar keeps out a node that is reachable in the boot that was fenced. Unless it was only to lose its storage, its devices are wrong,
+// and it has to be fenced again (safety rule 9).
 func (c *Core) bar(now time.Time, st *cib.NodeState) {
 	devices, byAccess := fencer.FencedByAccess(c.snap.CIB, st.Uname)
 	cause := "it was fenced by " + strings.ReplaceAll(devices, "+", " and ") + " and has no access to the shared storage it uses: " + cib.MustRestart
@@ -86,7 +87,7 @@ func (c *Core) bar(now time.Time, st *cib.NodeState) {
 		c.nodeCommit(st.ID, st.Uname+" is not admitted: "+cause, []cib.Change{departure(now, st.ID, "down", cause)})
 	} else if !byAccess && st.Expected != "member" {
 		why, record := falseFencing(now, st.Uname)
-		c.nodeCommit(st.ID, why, []cib.Change{record, departure(now, st.ID, "member", why)})
+		c.nodeCommit(st.ID, why, append(c.fencer.Disprove(st.Uname, devices), record, departure(now, st.ID, "member", why)))
 	}
 }
 

@@ -416,7 +416,7 @@ func TestAFencedNodeHeardAgainInTheSameBootIsALie(t *testing.T) {
 	w.now = w.now.Add(time.Second)
 	w.log = nil
 	w.status("c", membership.Alive)
-	w.sleep(3 * time.Second)
+	w.sleep(5 * time.Second)
 	if st := w.state("c"); st.Expected != "member" || settings.InMembership(st) {
 		t.Fatalf("the lie was believed: %+v", st)
 	}

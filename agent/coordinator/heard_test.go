@@ -105,7 +105,7 @@ func TestOrdersNameTheBootThatIsToEnd(t *testing.T) {
 	w.status("c", membership.Failed)
 	n := len(w.fences)
 	w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: "reboot", Node: "c"})
-	if len(w.fences) != n+1 || w.fences[n].Order.Boot != "" {
-		t.Errorf("a device that lied is believed again: %+v", w.fences[n:])
+	if len(w.fences) != n {
+		t.Errorf("a device that lied is used again: %+v", w.fences[n:])
 	}
 }

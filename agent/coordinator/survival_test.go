@@ -106,7 +106,7 @@ func TestStaleGossipDoesNotDisproveAFencing(t *testing.T) {
 	if w.sleep(time.Second); w.state("c").Expected != "down" {
 		t.Error("the dead node is to be fenced again")
 	}
-	if w.sleep(2 * time.Second); w.state("c").Expected != "member" {
-		t.Error("a node that keeps sending heartbeats is not fenced again")
+	if w.sleep(2 * time.Second); w.state("c").Expected != "member" || settings.MayReach(settings.Devices(w.snap.CIB)[0], "c") {
+		t.Error("a node that keeps sending heartbeats has not disproved its fencing and its device")
 	}
 }

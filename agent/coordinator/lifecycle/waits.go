@@ -129,13 +129,9 @@ var (
 	}
 	// A member that was paused can bring a dead node back into gossip, until that detects its death again.
 	Confirmation = &Wait{
-		Delays: "a second fencing", When: "It was fenced, but gossip still reports it alive.", Length: "5 s, or five detection times; half of that after a return",
+		Delays: "a second fencing", When: "It was fenced, but gossip still reports it alive.", Length: "5 s, or five detection times; at least half of that after a return",
 		end: func(n *Node) (time.Time, bool) {
-			at := cmp.Or(n.FencedAt, n.Elected)
-			if n.Gossip.Since.After(at) {
-				return n.Gossip.Since.Add(n.HeardAgain / 2), true
-			}
-			return at.Add(n.HeardAgain), true
+			return Latest(cmp.Or(n.FencedAt, n.Elected).Add(n.HeardAgain), n.Gossip.Since.Add(n.HeardAgain/2)), true
 		},
 	}
 )
