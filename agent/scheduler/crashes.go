@@ -20,7 +20,7 @@ func (w *world) crashes(r *rsc, n *node) int {
 }
 
 // avoidCrashes keeps a resource off a node where it has failed failure-move-after times, if another node has done better. The node is avoided for
-// the length of its pause, and after that only while the resource runs elsewhere: unlike migration-threshold, this never leaves it without a node.
+// the length of its pause, and while the resource runs elsewhere; see also moveWindow. Unlike migration-threshold, this never leaves it without a node.
 func (w *world) avoidCrashes(r *rsc, n *node) {
 	if r.moveAfter <= 0 || r.backoff <= 0 || r.removed || r.isRemote || r.inClone() != nil || r.ignoresFailure(n) || r.isRunningOn(n) && !r.failedOn[n] {
 		return
