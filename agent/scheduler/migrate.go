@@ -369,7 +369,7 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 		if f.task == taskStopped && f.isOfMigratingGroup() {
 			continue // its members migrate too, and wait for this one
 		}
-		w.order(f, first, e.flags&yields)
+		w.order(f, first, yields)
 	}
 }
 
