@@ -7,7 +7,6 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
-	"paceline/agent/scheduler"
 	"paceline/resources"
 	"paceline/resources/extension"
 )
@@ -24,6 +23,7 @@ type change struct {
 	number    string   // of a globally unique instance
 	healthy   bool     // the instance was, and had its configured parameters, when the operation began
 	input     *cib.CIB // what the operation was planned from
+	revision  uint64   // of input
 	failure   *string  // its injected outcome, or ""
 }
 
@@ -40,7 +40,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	healthy := c.x.healthy() && (c.leaf == nil || c.x.place == c.old.Params(c.leaf.Resource)["place"])
-	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, &c.failure})
+	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, c.Revision, &c.failure})
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0
 	} // a blocked start counts as load only while it is managed
@@ -103,15 +103,6 @@ func (w *world) checkEpisode(step Step) {
 		affected = affected || slices.ContainsFunc(l.list, func(k *leaf) bool { // its promotion scores may call off a move that has begun
 			return (k.service.disturbed || slices.Contains(restarted, k)) && k.Agent.Type == promotableAgent && slices.Contains(l.dependents(k), x)
 		})
-		affected = affected || slices.ContainsFunc(w.episode, func(c change) bool { // so may a failed start that keeps a dependent down, or a failed stop that holds a prerequisite
-			moved := map[string][]*leaf{resources.Start: l.constrained(x.ID), resources.Stop: l.needs[x.service]}
-			return *c.failure != "" && slices.ContainsFunc(moved[c.operation], func(k *leaf) bool {
-				failed := l.leafOf(c.service)
-				return c.operation == resources.Start && l.isColocated(failed, k) || slices.ContainsFunc(l.dependents(k), func(d *leaf) bool {
-					return d == failed || c.operation == resources.Start && slices.Contains(l.needs[d.service], failed)
-				})
-			})
-		})
 		fences := w.faulted && (l.fencesOnFailure || w.stopFailedInGuest) || l.ticketFences && w.ticketLost
 		if _, isContainer := l.Meta(x.Resource, nil, "remote-node"); isContainer && fences {
 			continue // its restart is the fencing of its guest
@@ -163,20 +154,16 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		for _, down := range w.episode[:i] {
 			same := up.service == x.service && down.service == x.service && up.on == down.on && up.number == down.number && down.operation == opposite[up.operation]
 			rescored := up.operation == resources.Promote && l.othersRescored(x, down.input, up.input)
-			if same && !rescored && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) && !w.lostItsTarget(x, down) {
+			if same && !rescored && down.healthy && up.on.member && up.boot == down.boot && (step.Verb != "reboot" || up.on.name != w.lastNode) && !w.failedBetween(down, up) {
 				w.violate(RuleBounce, down.input, "%s causes a %s and a %s of %s on %s", step.Verb, down.operation, up.operation, x.ID, up.on.name)
 			}
 		}
 	}
 }
 
-// lostItsTarget reports whether the plan of a stop had an instance on a node that was then fenced, because an operation had failed there.
-func (w *world) lostItsTarget(x *leaf, stop change) bool {
-	return w.fenced && slices.ContainsFunc(scheduler.Plan(stop.input, time.Now()).Placements, func(p scheduler.Placement) bool {
-		return cib.BaseID(p.Resource) == x.ID && slices.ContainsFunc(w.episode, func(c change) bool {
-			return c.on.name == p.Node && *c.failure != "" && (c.on.boots != c.boot || !c.on.powered)
-		})
-	})
+// failedBetween reports whether an operation has failed after one change was planned, and before another was. No plan can foresee that.
+func (w *world) failedBetween(first, then change) bool {
+	return slices.ContainsFunc(w.failures, func(revision uint64) bool { return first.revision <= revision && revision < then.revision })
 }
 
 // othersRescored reports whether another member of x's cloned group has set a promotion score between two states. The scores of a group add up.

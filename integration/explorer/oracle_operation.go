@@ -35,6 +35,7 @@ type observed struct {
 	lastCauseAt       time.Time // of the last command or fault
 	powerCutAt        time.Time // the last one
 	soundAtCut        bool      // all other members were online then, and all devices worked
+	failures          []uint64  // the revisions after which the coordinator has recorded one
 	episode           []change  // since the cluster was last at rest
 	stepBegins        int       // the index in episode of the current step's first change
 	neutral           bool      // the current step must change nothing
@@ -245,6 +246,7 @@ func (w *world) repels(member, remote *machine) bool {
 // checkFailure is called when the coordinator records a failure.
 func (w *world) checkFailure(e coordinator.Happened) {
 	w.logf("  failure: %s", e.Text)
+	w.failures = append(w.failures, w.revision())
 	name := serviceOf(e.Resource)
 	s := w.services[name]
 	// A fault spreads to other services through a remote node, a guest, or an interrupted migration.
