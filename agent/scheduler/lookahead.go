@@ -36,16 +36,15 @@ func (w *world) voluntary(r *rsc) bool {
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.
-// Demotions and bundles are judged when the plan has no lesson beyond the known ones: a move that is called off may be what stops the next primary.
-func (w *world) learnFromOutlooks(known int) {
-	promotions, outdated := map[string]string{}, w.count() > known
+// Demotions are judged last: a move that is called off may be what stops the next primary.
+func (w *world) learnFromOutlooks() {
+	promotions, known := map[string]string{}, w.count()
 	followsPromotion := func(c *colocation) bool { return c.priRole == rolePromoted && c.depRole != rolePromoted } // it has other scores once the plan has run
 	for o := allManaged; o <= finished && slices.ContainsFunc(w.all, w.voluntary); o++ {
 		next := w.settledIn(o)
 		for i, r := range w.all {
 			switch then := next.all[i]; {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
-			case outdated && r.uber().bundle != nil: // with another replica pinned, it may get a better target
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
 			case r.assigned == r.current() && then.next == rolePromoted && (o != finished || !slices.ContainsFunc(r.dependentList(), followsPromotion)):

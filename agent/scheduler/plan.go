@@ -92,7 +92,8 @@ func planFrom(l lessons, c *cib.CIB, now time.Time) *Result {
 	}
 }
 
-// planWith plans with the lessons, and adds to them. If it does, the result may be nil, and must be discarded.
+// planWith plans with the lessons, and adds to them. If it does, the result may be nil, and must be discarded. It stops at the first kind of
+// lesson that it finds: the rest of an outdated plan would teach false ones.
 func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w := l.unpack(c, now)
 	initial, inside := w.active(false), w.inside(false)
@@ -100,7 +101,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	w.placeAllButWaiting()
 	known := l.count()
 	if w.learnFromEvictions(); l.count() > known {
-		return nil // the evictions would block other actions, and teach false lessons
+		return nil
 	}
 	w.checkParameters()
 	w.findDependencies()
@@ -123,14 +124,11 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	for w.holdForDisks() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
-	if w.learnFromRestarts(); l.count() > known {
-		return nil // so would the stop of what waits instead
+	for _, learn := range []func(){w.learnFromRestarts, w.learnFromGuests, w.learnFromBlocks, w.learnFromRepulsions, w.learnFromOutlooks} {
+		if learn(); l.count() > known {
+			return nil
+		}
 	}
-	w.learnFromGuests()
-	if w.learnFromBlocks(); l.count() == known { // otherwise the next round may lift the blocks that it would learn from
-		w.learnFromRepulsions()
-	}
-	w.learnFromOutlooks(known)
 	w.keepMonitors()
 	w.actMigrations()
 	w.actNotifications()
