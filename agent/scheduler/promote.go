@@ -267,6 +267,16 @@ func (w *world) meets(n *node, c *colocation) bool {
 	return slices.ContainsFunc(w.nodesInRole(c.pri, c.priRole), func(m *node) bool { return w.colocationValue(m, c) == w.colocationValue(n, c) })
 }
 
+// promotionSite returns the node that a starting instance prefers among equals: one without an instance, on which the promoted role has to be.
+func (w *world) promotionSite(r, k *rsc, count map[*node]int) *node {
+	for _, c := range r.with {
+		if n := c.pri.assigned; c.depRole == rolePromoted && c.score >= infinity && count[n] == 0 && currentOf(k) == nil {
+			return n
+		}
+	}
+	return nil
+}
+
 // besidePromoted tells whether something is promoted on a node that a clone must be with.
 func (w *world) besidePromoted(r *rsc, n *node) bool {
 	return slices.ContainsFunc(r.with, func(c *colocation) bool {
