@@ -29,9 +29,11 @@ func (p *post) deliver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.to, err = address(p.header, raw, &p.m.To, &p.m.Boot); err != nil {
+	to, owner, err := address(p.header, raw, p.m.To, p.m.Boot)
+	if err != nil {
 		return err
 	}
+	p.to, p.m.To, p.m.Boot = to, owner.Node, owner.Boot
 	at := messageBlock(p.to, p.from)
 	if raw, err = p.medium.Read(at, 1); err != nil {
 		return err
@@ -55,26 +57,24 @@ func (p *post) deliver(ctx context.Context) error {
 	return nil
 }
 
-// address finds the slot of a node. Without a boot the node's present one is taken; with one, its present name.
-func address(h Header, owners []byte, name, boot *string) (int, error) {
-	node := *name
+// address finds the slot of a node, and its owner. Without a boot, any boot matches. With one, the owner may have another name by now.
+func address(h Header, owners []byte, node, boot string) (int, Owner, error) {
 	why := fmt.Errorf("%s has no slot there", node)
 	for n := 1; n < SlotsMax; n++ {
 		o, err := parseOwner(h.Device, n, blockOf(owners, n))
-		if err != nil || o.Node != node && (*boot == "" || o.Boot != *boot) || o.State == Free {
+		if err != nil || o.Node != node && (boot == "" || o.Boot != boot) || o.State == Free {
 			continue
 		}
 		switch {
-		case *boot != "" && o.Boot != *boot:
+		case boot != "" && o.Boot != boot:
 			why = fmt.Errorf("%s has rebooted since the cluster last saw it, or has not read it since it booted", node)
 		case o.State == Closed:
 			why = fmt.Errorf("the daemon on %s is not running, and its watchdog is off", node)
 		default:
-			*name, *boot = o.Node, o.Boot
-			return n, nil
+			return n, o, nil
 		}
 	}
-	return 0, why
+	return 0, Owner{}, why
 }
 
 func (p *post) write() error {

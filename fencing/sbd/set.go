@@ -265,8 +265,7 @@ func clearRow(s source, node string) error {
 	if err != nil {
 		return err
 	}
-	boot := ""
-	to, err := address(s.header, raw, &node, &boot)
+	to, _, err := address(s.header, raw, node, "")
 	if err != nil {
 		return err
 	}

@@ -465,8 +465,8 @@ func (s *Station) Reaches(ctx context.Context, node, boot string) error {
 			if err != nil {
 				return 0, err
 			}
-			b := boot
-			return address(h, raw, new(node), &b)
+			slot, _, err := address(h, raw, node, boot)
+			return slot, err
 		})
 		if err == nil {
 			n++
