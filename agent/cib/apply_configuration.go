@@ -144,19 +144,14 @@ func (c draft) putNode(ch *PutNode) error {
 	if ch.ID == "" || ch.Uname == "" {
 		return fmt.Errorf("add node %q with ID %q: both the name and the ID are required", ch.Uname, ch.ID)
 	}
-	at := -1
-	for i, n := range c.Configuration.Nodes {
-		if n.ID == ch.ID {
-			at = i
-		} else if n.Uname == ch.Uname {
-			if !ch.Replace {
-				return fmt.Errorf("add node %q with ID %q: the node with ID %q already has that name", ch.Uname, ch.ID, n.ID)
-			}
-			// The machine has come back under its name with an empty disk.
-			c.Status.Nodes = without(c.Status.Nodes, func(st *NodeState) bool { return st.ID == n.ID })
-			at = i
-			break
+	at := slices.IndexFunc(c.Configuration.Nodes, func(n *Node) bool { return n.ID == ch.ID })
+	if holder := c.Configuration.NodeByName(ch.Uname); holder != nil && holder.ID != ch.ID {
+		if !ch.Replace || at >= 0 {
+			return fmt.Errorf("add node %q with ID %q: the node with ID %q already has that name", ch.Uname, ch.ID, holder.ID)
 		}
+		// The machine has come back under its name with an empty disk.
+		c.Status.Nodes = without(c.Status.Nodes, func(st *NodeState) bool { return st.ID == holder.ID })
+		at = slices.Index(c.Configuration.Nodes, holder)
 	}
 	var next Node
 	if at >= 0 {

@@ -180,6 +180,7 @@ func TestApplyRefuses(t *testing.T) {
 		{Change{SetMeta: &SetMeta{"wbe", "target-role", ptr("Stopped")}}, `set meta attribute "target-role": there is no resource "wbe"; did you mean "web"?`},
 		{Change{SetNodeAttr: &SetNodeAttr{"betta", "standby", ptr("on")}}, `set attribute "standby": there is no node "betta"; did you mean "beta"?`},
 		{Change{PutNode: &PutNode{ID: "3", Uname: "beta"}}, `add node "beta" with ID "3": the node with ID "2" already has that name`},
+		{Change{PutNode: &PutNode{ID: "1", Uname: "beta", Replace: true}}, `add node "beta" with ID "1": the node with ID "2" already has that name`},
 		{Change{DropNode: &DropNode{"delta"}}, `remove node "delta": there is no such node`},
 		{Change{PutConstraint: &PutConstraint{Constraint{Order: &Order{ID: "web"}}}}, `put order constraint "web": a primitive already has that ID`},
 		{Change{PutConstraint: &PutConstraint{}}, "put a constraint: it must be of exactly one kind"},
@@ -337,6 +338,11 @@ func TestApplyProperties(t *testing.T) {
 			if o := ch.SetOption; err == nil && o != nil && o.Value != nil && o.Set == "" {
 				if v, ok := after.Option(o.Name); !ok || v != *o.Value {
 					t.Fatalf("option %s is %q after it was set to %q", o.Name, v, *o.Value)
+				}
+			}
+			for _, n := range after.Configuration.Nodes {
+				if after.NodeByID(n.ID) != n || after.NodeByName(n.Uname) != n {
+					t.Fatalf("%+v duplicates the ID or the name of %+v", ch, n)
 				}
 			}
 			chain, texts = append(chain, after), append(texts, image2(t, after))

@@ -66,7 +66,7 @@ type PutNode struct {
 	ID    string `json:"id"`
 	Uname string `json:"uname"`
 	Type  string `json:"type,omitempty"`
-	// Replace lets the node take the name over from another ID, whose state is forgotten; its attributes stay.
+	// Replace lets a new node take the name over from another ID, whose state is forgotten; its attributes stay.
 	Replace bool `json:"replace,omitempty"`
 }
 
