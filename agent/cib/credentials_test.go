@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -62,5 +63,18 @@ func TestOnlyASeparateWordWithTwoDashesIsAFlag(t *testing.T) {
 		if got := MaskText(text); got != want {
 			t.Errorf("%s becomes %s", text, got)
 		}
+	}
+}
+
+func TestSecretsAreWhatIsMasked(t *testing.T) {
+	set := func(id, password string) NVSet {
+		return NVSet{ID: id, Pairs: []NVPair{{Name: "password", Value: password}}}
+	}
+	c := &CIB{Configuration: Configuration{
+		Resources: []*Resource{{ID: "db", Params: []NVSet{set("", "one"), set("twice", "two"), set("twice", "three")}}},
+		Alerts:    []Alert{{Recipients: []AlertRecipient{{Value: "https://example.org/a-very-long-path", Params: []NVSet{set("", "four")}}}}},
+	}}
+	if got, want := c.Secrets(), []string{"a-very-long-path", "three", "four", "one", "two"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

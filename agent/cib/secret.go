@@ -28,38 +28,44 @@ func SecretName(name string) bool {
 }
 
 // Masked returns the state with all credentials replaced by Mask: see MaskValue and MaskRecipient. The receiver is not changed.
-func (c *CIB) Masked() *CIB {
+func (c *CIB) Masked() *CIB { return c.rewritten(MaskValue, MaskRecipient) }
+
+// rewritten returns a copy in which every value that may hold a credential has passed through one of the functions.
+func (c *CIB) rewritten(value valueRewriter, recipient func(address string) string) *CIB {
 	out := c.clone()
 	conf := &out.Configuration
-	maskSets(&conf.Options, &conf.RscDefaults, &conf.OpDefaults)
-	changeTargets(&conf.Resources, maskResource)
-	changeTargets(&conf.Templates, maskResource)
-	changeTargets(&conf.Nodes, func(n *Node) { maskSets(&n.Attributes, &n.Utilization) })
+	value.sets(&conf.Options, &conf.RscDefaults, &conf.OpDefaults)
+	changeTargets(&conf.Resources, value.resource)
+	changeTargets(&conf.Templates, value.resource)
+	changeTargets(&conf.Nodes, func(n *Node) { value.sets(&n.Attributes, &n.Utilization) })
 	changeEach(&conf.Alerts, func(a *Alert) {
-		maskSets(&a.Params, &a.Meta)
+		value.sets(&a.Params, &a.Meta)
 		changeEach(&a.Recipients, func(r *AlertRecipient) {
-			r.Value = MaskRecipient(r.Value)
-			maskSets(&r.Params, &r.Meta)
+			r.Value = recipient(r.Value)
+			value.sets(&r.Params, &r.Meta)
 		})
 	})
-	changeTargets(&out.Status.Nodes, func(st *NodeState) { maskSets(&st.Attributes) })
+	changeTargets(&out.Status.Nodes, func(st *NodeState) { value.sets(&st.Attributes) })
 	return out
 }
 
-func maskResource(r *Resource) {
-	maskSets(&r.Params, &r.Meta)
-	changeTargets(&r.Children, maskResource)
-	changeTargets(&r.Operations.Ops, func(op *Op) { maskSets(&op.Params, &op.Meta) })
+// valueRewriter returns the new value of a pair.
+type valueRewriter func(name, value string) string
+
+func (f valueRewriter) resource(r *Resource) {
+	f.sets(&r.Params, &r.Meta)
+	changeTargets(&r.Children, f.resource)
+	changeTargets(&r.Operations.Ops, func(op *Op) { f.sets(&op.Params, &op.Meta) })
 	if r.Bundle != nil {
 		r.Bundle = new(*r.Bundle)
-		changeEach(&r.Bundle.Options, func(o *Attr) { o.Value = MaskValue(o.Name, o.Value) })
+		changeEach(&r.Bundle.Options, func(o *Attr) { o.Value = f(o.Name, o.Value) })
 	}
 }
 
-func maskSets(lists ...*[]NVSet) {
+func (f valueRewriter) sets(lists ...*[]NVSet) {
 	for _, sets := range lists {
 		changeEach(sets, func(s *NVSet) {
-			changeEach(&s.Pairs, func(p *NVPair) { p.Value = MaskValue(p.Name, p.Value) })
+			changeEach(&s.Pairs, func(p *NVPair) { p.Value = f(p.Name, p.Value) })
 		})
 	}
 }
@@ -83,38 +89,17 @@ func changeTargets[T any](list *[]*T, change func(*T)) {
 // Secrets lists the credentials that Masked hides, each once, the longest first.
 func (c *CIB) Secrets() []string {
 	var out []string
-	note := func(text string, spans []span) {
-		for _, s := range spans {
-			out = append(out, text[s.from:s.to])
+	c.rewritten(func(name, value string) string {
+		out = append(out, Credentials(name, value)...)
+		return value
+	}, func(address string) string {
+		// A short path such as /alert is masked in its URL alone: elsewhere it is an ordinary word.
+		long := slices.DeleteFunc(recipientCredentials(address), func(s span) bool { return s.to-s.from < secretPathMin })
+		for _, s := range append(long, embeddedCredentials(address)...) {
+			out = append(out, address[s.from:s.to])
 		}
-	}
-	add := func(s NVSet) {
-		for _, p := range s.Pairs {
-			out = append(out, Credentials(p.Name, p.Value)...)
-		}
-	}
-	for _, a := range c.Configuration.Alerts {
-		for _, r := range a.Recipients {
-			// A short path such as /alert is masked in its URL alone: elsewhere it is an ordinary word.
-			note(r.Value, slices.DeleteFunc(recipientCredentials(r.Value), func(s span) bool { return s.to-s.from < secretPathMin }))
-			note(r.Value, embeddedCredentials(r.Value))
-		}
-	}
-	for r := range c.Configuration.Walk() {
-		if r.Bundle != nil {
-			for _, o := range r.Bundle.Options {
-				out = append(out, Credentials(o.Name, o.Value)...)
-			}
-		}
-	}
-	for _, s := range NewIndex(&c.Configuration).Sets {
-		add(*s)
-	}
-	for _, ns := range c.Status.Nodes {
-		for _, s := range ns.Attributes {
-			add(s)
-		}
-	}
+		return address
+	})
 	slices.SortFunc(out, func(a, b string) int {
 		return cmp.Or(len(b)-len(a), strings.Compare(a, b))
 	})
