@@ -8,7 +8,6 @@ import (
 
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/peer"
-	"paceline/agent/sys/beat"
 )
 
 // serveAccess answers people and programs outside the cluster, while there is a token with which they may ask: without one
@@ -21,6 +20,7 @@ func (n *node) serveAccess(web chan<- string) {
 	defer running.Wait()
 	var stop context.CancelFunc
 	for {
+		informed := n.exec.NextPolicy() // from which a node without a log learns of tokens
 		p := n.exec.Policy()
 		if s := n.Snapshot(); s.Revision >= p.Revision {
 			p.WebListen, p.Tokens = settings.RemoteAccess(s.CIB)
@@ -52,7 +52,7 @@ func (n *node) serveAccess(web chan<- string) {
 			if !ok {
 				states = nil
 			}
-		case <-beat.Tick(time.Second):
+		case <-informed:
 		case <-n.ctx.Done():
 			if stop != nil {
 				stop()

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http/httptest"
 	"slices"
@@ -166,4 +167,21 @@ func TestSelfFencingFollowsTheOptions(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestEveryMemberAcceptsTheFirstTokenAtOnce(t *testing.T) {
+	tell(t, 4, 1, func(w *whole) {
+		w.accessToken("first")
+		time.Sleep(20 * time.Millisecond) // the latency of the network
+		for _, n := range w.nodes {
+			raw, err := w.nodes[0].socket().Dial(context.Background(), n.daemon().current().file.PeerAddress())
+			if err == nil {
+				err = tls.Client(raw, &tls.Config{NextProtos: []string{peer.ALPNAccess}, InsecureSkipVerify: true}).Handshake()
+				_ = raw.Close()
+			}
+			if err != nil {
+				w.violate("%s refuses remote access: %v", n.name, err)
+			}
+		}
+	})
 }

@@ -57,6 +57,7 @@ func (e *Executor) stepLease(ev leaseEvent) {
 	switch ev.(type) {
 	case leaseHello, leasePolicy:
 		watch.Wake(e.kick)
+		e.informed.Notify()
 	}
 }
 

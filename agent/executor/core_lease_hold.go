@@ -25,3 +25,6 @@ func (e *Executor) Policy() Policy {
 	defer e.mu.Unlock()
 	return e.lease.policy
 }
+
+// NextPolicy returns a channel that is closed when the next policy arrives.
+func (e *Executor) NextPolicy() <-chan struct{} { return e.informed.Next() }

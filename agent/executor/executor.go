@@ -25,6 +25,7 @@ import (
 	"paceline/resources/host/clock"
 	"paceline/resources/host/output"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/watch"
 )
 
 // Config is what an Executor needs. Node, Incarnation, Boot, Registry and Dir are required.
@@ -90,6 +91,7 @@ type Executor struct {
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
 	kick      chan struct{} // capacity 1: the lease's next tick may be earlier
+	informed  watch.Signal  // a policy has arrived
 	admission chan struct{} // capacity 1: held while a session is admitted
 	probed    chan struct{} // closed when all that New wanted to know was asked
 
