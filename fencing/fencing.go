@@ -83,6 +83,9 @@ const (
 // LoginRejected is part of a driver's error when the device has rejected the credentials.
 const LoginRejected = "the login was rejected"
 
+// CertificateUntrusted is part of a driver's error when the device's certificate cannot be verified.
+const CertificateUntrusted = "its certificate is not trusted"
+
 // NotListed begins a driver's answer to List when the device answered, and does not have the target.
 const NotListed = "the device does not list"
 

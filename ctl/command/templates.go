@@ -188,7 +188,7 @@ func (in *invocation) commitTemplate(t *templates.Template, r *templates.Result,
 				return err
 			}
 			// A script may create the BMC accounts afterwards.
-			notes = append(notes, api.AsError(err, "", "").Why+"; the device fails until that is corrected, which may lock the account")
+			notes = append(notes, api.AsError(err, "", "").Why+"; the device fails until that is corrected, and rejected logins may lock the account")
 		}
 		in.printNotes(notes)
 		if err := r.StoreSecrets(in.ctx, in.api); err != nil {

@@ -8,7 +8,7 @@ import (
 	"paceline/agent/cib"
 )
 
-func TestOnlyARejectedLoginPreventsTheCommit(t *testing.T) {
+func TestOnlyARejectedLoginOrCertificatePreventsTheCommit(t *testing.T) {
 	base := &cib.Configuration{Nodes: []*cib.Node{{ID: "1", Uname: "a"}, {ID: "2", Uname: "b"}, {ID: "3", Uname: "c"}}}
 	r, err := fenceIPMI.Render(Values{"bmcs": "a=192.0.2.1 b=192.0.2.2 c=192.0.2.3", "username": "admin", "password": "guess"}, base)
 	if err != nil {
@@ -21,6 +21,7 @@ func TestOnlyARejectedLoginPreventsTheCommit(t *testing.T) {
 		"":                                      {3, 0, false},
 		"no response":                           {2, 2, false},
 		"BMC 192.0.2.1: the login was rejected": {1, 0, true},
+		"BMC 192.0.2.1: its certificate is not trusted (x509: unknown authority)": {1, 0, true},
 	} {
 		logins := 0
 		notes, err := r.TestLogins(t.Context(), func(_ context.Context, req api.FenceRequest) (*api.FenceReply, error) {

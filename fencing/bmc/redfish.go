@@ -16,6 +16,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"paceline/fencing"
 )
 
 // redfish is a controller that speaks Redfish (DMTF DSP0266). By default it uses basic authentication, which leaves no session behind.
@@ -198,7 +200,7 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 	}
 	resp, err := c.client.Do(req)
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return nil, fmt.Errorf("its certificate is not trusted (%w): set ssl_ca_file to a file with that certificate or its CA", untrusted.Err)
+		return nil, fmt.Errorf("%s (%w): set ssl_ca_file to a file with that certificate or its CA", fencing.CertificateUntrusted, untrusted.Err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -267,7 +269,7 @@ func (s settings) tlsConfig() (*tls.Config, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("ssl_ca_file: %s has no PEM certificate", s.caFile)
+		return nil, fmt.Errorf("%s: ssl_ca_file %s has no PEM certificate", fencing.CertificateUntrusted, s.caFile)
 	}
 	verify := func(conn tls.ConnectionState) error {
 		leaf := conn.PeerCertificates[0]

@@ -159,6 +159,8 @@ func TestRedfishVerifiesTLS(t *testing.T) {
 	fails(t, do(t, dev, fencing.Off), "certificate is not trusted")
 	dev.Params["ssl_ca_file"] = write(ca)
 	fails(t, do(t, dev, fencing.Off), "certificate is not trusted")
+	dev.Params["ssl_ca_file"] = os.DevNull
+	fails(t, do(t, dev, fencing.Off), fencing.CertificateUntrusted)
 	m.expect(t, false)
 	dev.Params["ssl_ca_file"], dev.Params["ssl_insecure"] = "", "1"
 	must(t, do(t, dev, fencing.Off))

@@ -41,7 +41,7 @@ func (a answering) Do(context.Context, fencing.Device, string, string) error {
 }
 
 func TestNoSecretChangesTheVerdictOnADevice(t *testing.T) {
-	for _, phrase := range []string{fencing.ErrPowerOff.Error(), fencing.ErrUnidentified.Error(), fencing.OtherMachine, fencing.NotListed, fencing.LoginRejected} {
+	for _, phrase := range []string{fencing.ErrPowerOff.Error(), fencing.ErrUnidentified.Error(), fencing.OtherMachine, fencing.NotListed, fencing.LoginRejected, fencing.CertificateUntrusted} {
 		f := New(Config{Driver: answering{text: "planted: " + phrase}, Logger: slog.New(slog.DiscardHandler)})
 		for from := range len(phrase) {
 			for to := from + 1; to <= len(phrase); to++ {
