@@ -9,7 +9,9 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
+	"paceline/fencing"
 )
 
 // A node's identity is its ID. Its name is used by operators and the configuration, and may change between daemon starts. A node that
@@ -89,7 +91,9 @@ func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []ci
 	next := settings.WithNodeRenamed(conf, m.ID, m.Name)
 	message = fmt.Sprintf("%s was renamed to %s: constraints, rules, fencing levels and fence device host lists were updated; the devices keep their plugs",
 		known.Uname, m.Name)
+	batch = carryFailedTest(c.snap.CIB, known.Uname, m.Name)
 	if holder != nil {
+		batch = append(batch, carryFailedTest(c.snap.CIB, m.Name, known.Uname)...)
 		message += "; the machine that had this name is now " + known.Uname
 		if other := c.snap.CIB.NodeState(holder.ID); other != nil {
 			batch = append(batch, cib.Change{NodeStatus: &cib.NodeStatus{ID: other.ID, Uname: known.Uname}})
@@ -100,6 +104,18 @@ func (c *Core) namingChanges(m membership.Member, st *cib.NodeState) (batch []ci
 		batch = append(batch, renameInMigrations(c.snap.CIB, known.Uname, m.Name)...)
 	}
 	return batch, message, c.snap.ConfigRevision
+}
+
+// carryFailedTest repeats a node's failed fence test under its new name, because the history knows nodes only by name. A success is not
+// repeated: a device may select the machine by that name.
+func carryFailedTest(c *cib.CIB, old, name string) []cib.Change {
+	last := settings.LastFenceTest(c, old)
+	if last == nil || last.State == fencing.StateOK {
+		return nil
+	}
+	test := *last
+	test.Target = name
+	return []cib.Change{fencer.Record(test)}
 }
 
 // retirePredecessor marks the node as removed whose name a new member takes, so that it cannot take the name back. If both are known to be the

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/services/config"
 	"paceline/agent/sys/durable"
@@ -371,6 +372,34 @@ func TestAMemberReturnsAsAWitness(t *testing.T) {
 			n.on()
 			time.Sleep(time.Minute)
 			w.names("n1", "n2", "n3")
+		})
+	}
+}
+
+// A device keeps its plug when a node is renamed, so its failed test still applies, also if two nodes exchange their names.
+func TestAFailedFenceTestFollowsARenamedNode(t *testing.T) {
+	for _, c := range []struct{ failed, renamed, want string }{{"n3", "db", "db"}, {"n3", "n4", "n4"}, {"n4", "n4", "n3"}} {
+		tell(t, 4, 1, func(w *whole) {
+			w.apply("a failed test", cib.Change{RecordFence: &cib.RecordFence{Event: cib.FenceEvent{
+				Target: c.failed, Action: "test", State: "failed", Detail: "power on n1: no response",
+			}}})
+			a, b := w.nodes[2], w.nodes[3]
+			a.leave()
+			b.leave()
+			time.Sleep(2 * time.Second)
+			if c.renamed == b.name {
+				a.swap(b)
+			} else {
+				a.rename(c.renamed)
+			}
+			a.on()
+			time.Sleep(10 * time.Second)
+			b.on()
+			w.settle(time.Minute, false, "rejoin")
+			st, err := w.coordinator().server.Status(context.Background())
+			if err != nil || !slices.ContainsFunc(st.Fencing.Tested, func(x api.FenceTest) bool { return x.Node == c.want && !x.OK }) {
+				w.violate("%s has no failed test: %+v, %v", c.want, st.Fencing.Tested, err)
+			}
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"paceline/agent/cib"
@@ -76,4 +77,28 @@ func ToVerify(c *cib.CIB, devices []fencing.Device) []fencing.Device {
 		}
 	})
 	return devices
+}
+
+// LastFenceTest returns the newest proof that a node can be fenced, or the failed test that followed it; nil if there is neither. A manual
+// confirmation proves nothing, and a failed real fencing is reported separately.
+func LastFenceTest(c *cib.CIB, node string) *cib.FenceEvent {
+	for _, e := range slices.Backward(c.Status.Fencing) {
+		if e.Target != node || e.State == fencing.StatePending || e.Device == "manual" || e.Action == fencing.On {
+			continue
+		}
+		if e.State == fencing.StateOK || e.Action == fencing.Test && !failedDevicesDeleted(c, e.Detail) {
+			return e
+		}
+	}
+	return nil
+}
+
+// failedDevice finds the devices that the detail of a failed test blames. The event has no field for them, and older releases accept no new one.
+// Stored events may have the wording of an older release.
+var failedDevice = regexp.MustCompile(`(?:^|; |cannot be used: )(?:([\w.-]+) (?:on \S+: |\(fence_sbd\) needs )|no (?:online node other than|live node but) the target may run ([\w.-]+))`)
+
+// failedDevicesDeleted reports whether a test failed only because of devices that are no longer configured.
+func failedDevicesDeleted(c *cib.CIB, detail string) bool {
+	blamed := failedDevice.FindAllStringSubmatch(detail, -1)
+	return len(blamed) > 0 && !slices.ContainsFunc(blamed, func(m []string) bool { return c.Resource(m[1]+m[2]) != nil })
 }
