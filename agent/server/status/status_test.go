@@ -205,3 +205,11 @@ func TestPromotingIsNotPromoted(t *testing.T) {
 		t.Errorf("the clone is %s, its instances are %+v", st.Resources[0].Role, in)
 	}
 }
+
+func TestANodeIsListedOnceUntilItsRenameIsCommitted(t *testing.T) {
+	snap, p, _ := explained{}.seen(t)
+	st := Summarize(snap, Live{Members: []Member{{Name: "db", ID: "2", State: MemberAlive}}}, p, explainedAt)
+	if len(st.Nodes) != 3 || !st.Nodes[1].Online {
+		t.Errorf("got %+v", st.Nodes)
+	}
+}

@@ -72,6 +72,9 @@ func nodes(c *cib.CIB, live Live, p Plan) []api.Node {
 	s, seen := settings.Of(&c.Configuration), map[string]bool{}
 	members := map[string]Member{}
 	for _, m := range live.Members {
+		if n := c.NodeByID(m.ID); n != nil { // its rename may not be committed yet
+			seen[m.Name], m.Name = true, n.Uname
+		}
 		members[m.Name] = m
 	}
 	lost := map[string]bool{}
