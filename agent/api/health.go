@@ -9,7 +9,7 @@ const (
 	HealthDegraded HealthState = "degraded" // running, but an instance is missing or an agent reports a problem
 	HealthOutage   HealthState = "outage"   // should be running, and is not
 	HealthStopped  HealthState = "stopped"  // stopped on purpose; never the state of a cluster
-	HealthUnknown  HealthState = "unknown"  // the status is stale
+	HealthUnknown  HealthState = "unknown"  // the status is stale, or the cluster waits for all nodes
 )
 
 // ServiceHealth summarizes whether the services are running. A service is a top-level resource other than a fence device.

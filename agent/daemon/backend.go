@@ -130,7 +130,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	p, coordinates := n.leadership.Progress(ctx)
 	if coordinates {
 		if len(p.Awaits) > 0 {
-			l.Quorum.Quorate = false
+			l.Quorum.Quorate, l.Unheard = false, true
 			l.Quorum.Reason = "the cluster is starting and waits for " + strings.Join(p.Awaits, ", ") + " (wait-for-all), or for confirmation that it is powered off (paceline node fence --confirmed)"
 		}
 		fences, awaited = p.Fences, p.Awaited

@@ -160,3 +160,26 @@ func TestColdStartWithoutTheLastTwoOfFive(t *testing.T) {
 		w.startsService(time.Minute)
 	})
 }
+
+// After a power cut, the log still records the services as running.
+func TestNoServiceIsHealthyDuringAColdStart(t *testing.T) {
+	for _, waitForAll := range []string{"false", "true"} {
+		tell(t, 3, 1, func(w *whole) {
+			w.setClusterOption("wait-for-all", waitForAll)
+			w.addService("last", w.nodes[2])
+			w.settle(time.Minute, false, "start the service")
+			w.powerOff()
+			time.Sleep(time.Second)
+			w.nodes[0].on()
+			w.nodes[1].on()
+			time.Sleep(10 * time.Second)
+			if st, err := w.coordinator().server.Status(context.Background()); err != nil {
+				w.violate("status: %v", err)
+			} else if st.Health.Running > 0 {
+				w.violate("wait-for-all=%s: %+v", waitForAll, st.Health)
+			}
+			w.nodes[2].on()
+			w.settle(time.Minute, false, "start")
+		})
+	}
+}

@@ -42,7 +42,7 @@ type healthInput struct {
 	status   *api.Status
 	all      map[string]*api.Resource // every resource, by ID
 	top      map[string]*api.Resource // the top-level resource of every resource
-	lost     map[string]bool          // by node: unclean and unreachable
+	lost     map[string]bool          // by node: unclean and unreachable, or missing since the cluster started
 	failedOn map[string][]string
 	stopping map[[2]string]bool // by primitive and node: the plan stops or demotes it
 	wanted   map[string]int     // number of instances in the plan
@@ -110,7 +110,7 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		h.problems[[2]string{x.Name, x.Object}] = true
 	}
 	for _, n := range st.Nodes {
-		h.lost[n.Name] = n.State == api.NodeUnclean && !n.Online
+		h.lost[n.Name] = n.State == api.NodeUnclean && !n.Online || h.hasProblem("node-missing", n.Name)
 	}
 	for _, f := range st.Failures {
 		h.failedOn[f.Resource] = lists.AppendNew(h.failedOn[f.Resource], f.Node)
@@ -176,7 +176,7 @@ func (h *healthInput) ofBareBundle(r *api.Resource) verdict {
 
 func (h *healthInput) ofPrimitive(r *api.Resource) verdict {
 	var serving, primaries int
-	var lost, failed []string
+	var lost, failed, staying []string
 	for _, i := range r.Instances {
 		switch {
 		case h.lost[i.Node]:
@@ -187,6 +187,9 @@ func (h *healthInput) ofPrimitive(r *api.Resource) verdict {
 			serving++
 			if i.Role == "Promoted" {
 				primaries++
+			}
+			if !h.stopping[[2]string{r.ID, i.Node}] { // unlike the source of a migration
+				staying = append(staying, i.Node)
 			}
 		}
 	}
@@ -199,6 +202,8 @@ func (h *healthInput) ofPrimitive(r *api.Resource) verdict {
 	slices.Sort(failed)
 	cause := ""
 	switch {
+	case len(lost) > 0 && h.hasProblem("node-missing", lost[0]):
+		cause = "waiting for " + List(lost) + " to join"
 	case len(lost) > 0:
 		cause = "waiting for " + List(lost) + " to be fenced"
 	case len(failed) > 0:
@@ -218,6 +223,8 @@ func (h *healthInput) ofPrimitive(r *api.Resource) verdict {
 	}
 	switch {
 	case len(lost) > 0, cause != "" && (serving < h.wanted[r.ID] || serving < h.cloneMax(r)):
+	case !cloned && len(staying) > 1:
+		cause = r.ID + " is active on " + List(staying)
 	case serving < h.wanted[r.ID]:
 		cause = "more instances are about to start"
 	case slices.ContainsFunc(h.status.Data, func(d api.Data) bool { return d.WritesWait && d.Resource == h.top[r.ID].ID }):

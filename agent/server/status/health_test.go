@@ -15,12 +15,14 @@ const failedAndStopped = `<lrm id="x"><lrm_resources><lrm_resource id="web" clas
 
 func TestHealth(t *testing.T) {
 	const (
-		stopped  = `<nvpair id="s" name="target-role" value="Stopped"/>`
-		afterWeb = `<rsc_order id="o" first="web" then="shop"/>`
-		ticket   = `<rsc_ticket id="t" rsc="web" ticket="main"/>`
-		device   = `<primitive id="power" class="stonith" type="fence_test"/>`
+		stopped     = `<nvpair id="s" name="target-role" value="Stopped"/>`
+		afterWeb    = `<rsc_order id="o" first="web" then="shop"/>`
+		ticket      = `<rsc_ticket id="t" rsc="web" ticket="main"/>`
+		maintenance = `<nvpair id="mm" name="maintenance-mode" value="true"/>`
+		device      = `<primitive id="power" class="stonith" type="fence_test"/>`
 	)
 	running, failed := ran("web", "start", 0, 1), ran("web", "start", 6, 1)
+	migrated := strings.Replace(ran("web", "migrate_to", 0, 2), "interval=", `migrate_source="n1" migrate_target="n2" interval=`, 1)
 	shop, promotable := dummy("shop", ""), `<clone id="db"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
 <nvpair id="x" name="clone-max" value="1"/></meta_attributes>`+plainWeb+`</clone>`
 	for want, e := range map[string]explained{
@@ -37,6 +39,9 @@ func TestHealth(t *testing.T) {
 		"healthy 1/1 (primary)":                                     {resources: promotable, n1: ran("web", "promote", 0, 1) + transient("master-web", "5")},
 		"healthy 1/1 (primary elsewhere)":                           {resources: promotable, n1: running, constraints: `<rsc_ticket id="t" rsc="db" rsc-role="Promoted" ticket="main"/>`},
 		"healthy 1/1 (failed over)":                                 {n1: failedAndStopped, n2: running},
+		"degraded 1/1, web: web is active on n1 and n2":             {options: maintenance, n1: running, n2: running},
+		"healthy 1/1 (clone)":                                       {resources: `<clone id="farm">` + plainWeb + `</clone>`, options: maintenance, n1: running, n2: running},
+		"healthy 1/1 (migrating)":                                   {resources: dummy("web", `<nvpair id="a" name="allow-migrate" value="true"/>`), n1: migrated, n2: ran("web", "monitor", 7, 1)},
 		"degraded 1/1, farm: web failed on n1":                      {resources: `<clone id="farm">` + plainWeb + `</clone>`, n1: ran("web", "start", 5, 1), n2: running},
 	} {
 		if !strings.Contains(e.resources, device) {
@@ -54,6 +59,10 @@ func TestHealth(t *testing.T) {
 	snap, p, _ := explained{n1: running}.seen(t)
 	if st := Summarize(snap, Live{Stale: "no coordinator"}, p, explainedAt); st.Health.State != api.HealthUnknown {
 		t.Errorf("a stale status has %+v", st.Health)
+	}
+	cold := Live{Quorum: api.Quorum{Quorate: true}, Missing: []Missing{{Node: "n1", Holds: true}}}
+	if st := Summarize(snap, cold, p, explainedAt); st.Health.State != api.HealthOutage {
+		t.Errorf("a service on a node that is missing since a cold start has %+v", st.Health)
 	}
 }
 

@@ -45,7 +45,7 @@ type Live struct {
 	Unchecked map[string][]string
 	// Kept are the resources that the coordinator leaves as they are, because plans kept interrupting them.
 	Kept []string
-	// Unheard is set until the daemon first reaches a coordinator. Until then, its copy of the resource state is obsolete.
+	// Unheard is set until the daemon first reaches a coordinator, and during wait-for-all. Until then, its copy of the resource state is obsolete.
 	Unheard bool
 	// StillActive lists what is active on this node after it has applied no-quorum-policy, which no coordinator has recorded yet. It is
 	// nil while the node has a coordinator or its lease.
