@@ -239,15 +239,15 @@ func (w *world) actReload(r *rsc, n *node, start *action) {
 	a.unless = start
 }
 
-// beforeAll lists what must be over before one can rely on a resource having stopped: its stops, and the probes that
+// stopsAndProbes lists what must be over before one can rely on a resource having stopped: its stops, and the probes that
 // tell whether there is anything to stop.
-func (w *world) beforeAll(r *rsc) []*action {
+func (r *rsc) stopsAndProbes() []*action {
 	return append(r.acting(taskStop), r.acting(taskMonitor)...)
 }
 
 // orderStop puts the stop of first (and its probes) before then.
 func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
-	for _, a := range w.beforeAll(first) {
+	for _, a := range first.stopsAndProbes() {
 		if a.task == taskMonitor {
 			kept := flags & sameNode
 			local := first.exchangeable() && then.rsc != nil && then.rsc.parent == first.parent // on another node, it would be in another instance

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
-	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -156,45 +156,30 @@ func (w *world) judgeRunnable(a *action) {
 		// It was left running, so it needs neither, and its dependents can stay.
 	case !n.online:
 		a.block(n.name + " is offline")
-		if a.task == taskStop && r.managed && !n.unclean && w.canFenceFor(n) {
+		if a.task == taskStop && r.managed && !n.unclean && w.opts.fencing && !n.remote() {
 			w.mark(n, r.id+" cannot be stopped there: the node is offline")
 		}
 	case n.pending:
 		a.block(n.name + " is joining or unreachable")
-	case (a.task == taskStart || a.task == taskPromote) && !w.quorumAllows(a):
+	case a.task == taskStart || a.task == taskPromote:
+		a.blockFor(w.quorumForbids(a))
 	}
 }
 
-// quorumAllows tells whether a start may happen in a partition like this one.
-func (w *world) quorumAllows(a *action) bool {
-	if w.quorum || w.opts.noQuorum == quorumIgnore || a.rsc.requires == requireNothing {
-		return true
-	}
-	switch w.opts.noQuorum {
-	case quorumFreeze:
-		if a.rsc.active(false) && (a.rsc.next <= a.rsc.role || a.rsc.next == roleStarted || a.task == taskStart && a.rsc.isRunningOn(a.node)) {
-			return true
+// quorumForbids returns why a start or promotion may not happen in a partition like this one, or "".
+func (w *world) quorumForbids(a *action) string {
+	switch r, policy := a.rsc, w.opts.noQuorum; {
+	case w.quorum, policy == quorumIgnore, r.requires == requireNothing:
+	case policy == quorumFreeze:
+		if !r.active(false) || r.next > r.role && r.next != roleStarted && (a.task != taskStart || !r.isRunningOn(a.node)) {
+			return "there is no quorum, and no-quorum-policy is freeze"
 		}
-		a.block("there is no quorum, and no-quorum-policy is freeze")
-		return false
-	case quorumDemote:
-		if a.rsc.promotable() {
-			if a.task == taskPromote {
-				a.block("there is no quorum, and no-quorum-policy is demote")
-				return false
-			}
-			if a.rsc.isRunningOn(a.node) {
-				return true
-			}
-		}
+	case policy == quorumDemote && r.promotable() && a.task == taskPromote:
+		return "there is no quorum, and no-quorum-policy is demote"
+	case policy != quorumDemote || !r.promotable() || !r.isRunningOn(a.node):
+		return "there is no quorum"
 	}
-	a.block("there is no quorum")
-	return false
-}
-
-// canFenceFor tells whether a node that cannot be reached can be fenced instead.
-func (w *world) canFenceFor(n *node) bool {
-	return w.opts.fencing && !n.remote()
+	return ""
 }
 
 // block makes an action one that cannot be done.
@@ -274,16 +259,8 @@ func (w *world) orderEach(firsts, thens []*action, flags edgeFlag) {
 
 // acting lists the actions of a resource of one task, on every node.
 func (r *rsc) acting(task string) []*action {
-	var out []*action
-	for _, a := range r.acts {
-		if a.task == task && a.interval == 0 && a.notify == "" && !a.dead {
-			out = append(out, a)
-		}
-	}
-	return out
+	return lists.Filter(r.acts, func(a *action) bool { return a.task == task && a.interval == 0 && a.notify == "" && !a.dead })
 }
 
 // done tells whether the action will be in the transition.
 func (a *action) done() bool { return a.need && a.runnable && !a.dead }
-
-func collective(r *rsc) bool { return r.kind != cib.KindPrimitive }

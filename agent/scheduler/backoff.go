@@ -3,11 +3,13 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/sys/lists"
 )
 
 // pauses tells why an instance that failed on a node is not tried there again yet, and asks for a plan when it may be; empty
@@ -15,15 +17,13 @@ import (
 // pause between two attempts doubles, from failure-backoff to failure-backoff-max; what ran for longer than its pause before it failed has
 // served it.
 func (w *world) pauses(r *rsc, n *node) string {
-	if calls, due := w.unanswered(r); w.now.Before(due) {
-		w.recheckAt(due)
+	if calls, due := w.unanswered(r); w.awaits(due) {
 		return fmt.Sprintf("the remote node did not respond to %d attempts: next attempt at %s (failure-backoff)", calls, w.clock(due))
 	}
 	f, due := w.pauseOn(r, n)
-	if !w.now.Before(due) {
+	if !w.awaits(due) {
 		return ""
 	}
-	w.recheckAt(due)
 	times := "once"
 	if f.count > 1 {
 		times = fmt.Sprintf("%d times", f.count)
@@ -133,10 +133,9 @@ func (w *world) avoidFailedStart(r *rsc, n *node) {
 		}
 	}
 	_, due := w.pauseOn(r, n)
-	if least < 0 || !w.now.Before(due) || w.follows(r, n) && fails < 2*least {
+	if least < 0 || w.follows(r, n) && fails < 2*least || !w.awaits(due) {
 		return
 	}
-	w.recheckAt(due)
 	w.banFailed(r, n, fmt.Sprintf("its start failed there: next attempt on that node at %s (failure-backoff)", w.clock(due)))
 }
 
@@ -166,29 +165,14 @@ func (w *world) neededOn(r *rsc, n *node, fails int) bool {
 // runsElsewhere tells whether as many instances as there shall be run well on other nodes, and may stay there.
 func (w *world) runsElsewhere(r *rsc, n *node) bool {
 	well := func(l *rsc) bool {
-		for _, m := range l.running {
-			if m != n && m.usable() && !l.failedOn[m] && l.scores[m.idx] > banned {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(l.running, func(m *node) bool { return m != n && m.usable() && !l.failedOn[m] && l.at(m) > banned })
 	}
 	c := r.inClone()
 	if c == nil || c.clone.unique {
 		return well(r) && !w.duplicable(r) // a move costs it little, so only the pause keeps it off a node
 	}
-	count := 0
-	for _, kid := range c.kids {
-		if l := leafOf(kid, r.base); l != nil && well(l) {
-			count++
-		}
-	}
-	for _, m := range w.nodes {
-		if m != n && !m.instances[instanceOf{c, r.base}] && w.isRestartingOn(r, m) {
-			count++
-		}
-	}
-	return count >= c.clone.max
+	restarts := func(m *node) bool { return m != n && !m.instances[instanceOf{c, r.base}] && w.isRestartingOn(r, m) }
+	return lists.Count(r.likes(), well)+lists.Count(w.nodes, restarts) >= c.clone.max
 }
 
 // restartWindow is how long a cleanly stopped instance is expected to start again where it was.
@@ -201,11 +185,7 @@ func (w *world) isRestartingOn(r *rsc, n *node) bool {
 	if !n.usable() || r.at(n) <= banned || f.State != instance.Stopped || f.Failure != nil || f.Last == nil || f.Last.Operation != taskStop {
 		return false
 	}
-	until := unixTime((&record{op: f.Last}).changed()).Add(restartWindow)
-	if w.now.Before(until) {
-		w.recheckAt(until)
-	}
-	return w.now.Before(until)
+	return w.awaits(unixTime((&record{op: f.Last}).changed()).Add(restartWindow))
 }
 
 // follows tells whether something is active on a node that an instance must be placed with.

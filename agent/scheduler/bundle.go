@@ -3,7 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 
@@ -123,20 +122,14 @@ func (w *world) bundleClone(r *rsc, count, promoted, perHost int) *rsc {
 
 func (w *world) bundleIP(r *rsc, i int) *cib.Resource {
 	opt := networkOptions(r.conf.Bundle)
-	start := opt["ip-range-start"]
-	if start == "" {
+	addr := replicaAddress(opt, i)
+	if addr == "" {
+		if start := opt["ip-range-start"]; start != "" {
+			w.problemf("bundle %s: invalid ip-range-start %q", r.id, start)
+		}
 		return nil
 	}
-	addr, err := netip.ParseAddr(start)
-	if err != nil {
-		w.problemf("bundle %s: invalid ip-range-start %q", r.id, start)
-		return nil
-	}
-	for j := 0; j < i; j++ {
-		addr = addr.Next()
-	}
-	id := r.id + "-ip-" + addr.String()
-	pairs := []string{"ip", addr.String()}
+	id, pairs := r.id+"-ip-"+addr, []string{"ip", addr}
 	if v := opt["host-interface"]; v != "" {
 		pairs = append(pairs, "nic", v)
 	}
@@ -193,7 +186,7 @@ func (w *world) bundleInstance(r *rsc, p *replica) {
 // bindBundles orders and colocates what belongs to one replica.
 func (w *world) bindBundles() {
 	for _, r := range w.all {
-		if r.kind != cib.KindBundle || r.bundle == nil {
+		if r.bundle == nil {
 			continue
 		}
 		for _, p := range r.bundle.replicas {
@@ -215,11 +208,6 @@ func (w *world) bindBundles() {
 
 // placeBundle places the containers, then what follows them.
 func (w *world) placeBundle(r *rsc) {
-	if r.placed || r.placing || r.bundle == nil {
-		return
-	}
-	r.placing = true
-	defer func() { r.placing = false }()
 	for _, c := range r.with {
 		w.place(c.pri, nil)
 	}
@@ -243,7 +231,6 @@ func (w *world) placeBundle(r *rsc) {
 	if inner := r.bundle.inner; inner != nil {
 		w.placeInner(r, inner)
 	}
-	r.placed = true
 }
 
 // nearRemote keeps the connection to a container on a remote node where that node itself is connected to.

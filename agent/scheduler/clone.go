@@ -7,16 +7,12 @@ import (
 	"sort"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // placeClone gives the instances of a clone their nodes: those that run somewhere keep their place where they may, the
 // others go where there is room.
 func (w *world) placeClone(r *rsc) {
-	if r.placed || r.placing {
-		return
-	}
-	r.placing = true
-	defer func() { r.placing = false }()
 	if r.clone.promotable {
 		w.addPromotionScores(r)
 	}
@@ -144,13 +140,7 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 
 // standIns counts the replicas of a bundle that could take a better host in the place of one that runs: those that run nowhere.
 func (r *rsc) standIns() int {
-	count := 0
-	for _, k := range r.kids {
-		if currentOf(k) == nil {
-			count++
-		}
-	}
-	return count
+	return lists.Count(r.kids, func(k *rsc) bool { return currentOf(k) == nil })
 }
 
 // placeInstance places one instance on a node that is not full, and that it does not dislike: no liking of others makes up for that.
@@ -350,7 +340,7 @@ func (w *world) applyEach(r *rsc, at []*node, c *colocation) {
 	for _, n := range at {
 		count := slices.Clone(r.scores)
 		for _, m := range w.nodes {
-			if count[m.idx] != absent && w.colocationValue(m, c) == w.colocationValue(n, c) {
+			if count[m.idx] != absent && c.valueOn(m) == c.valueOn(n) {
 				count[m.idx] = add(count[m.idx], c.score)
 			}
 		}
@@ -371,10 +361,10 @@ const occupied = "another instance is already placed there"
 func (w *world) keepOnly(r *rsc, at []*node, c *colocation) {
 	values := map[string]bool{}
 	for _, n := range at {
-		values[w.colocationValue(n, c)] = true
+		values[c.valueOn(n)] = true
 	}
 	for _, n := range w.nodes {
-		if r.scores[n.idx] != absent && !values[w.colocationValue(n, c)] {
+		if r.scores[n.idx] != absent && !values[c.valueOn(n)] {
 			r.excludeFor(n, "constraint "+c.id+" colocates it with "+primaryOf(c))
 		}
 	}
@@ -456,21 +446,20 @@ func (w *world) orderInTurn(kids []*rsc, task string) {
 
 // endsOfInstance are the actions that end a task of an instance.
 func endsOfInstance(k *rsc, task string) []*action {
-	if collective(k) {
+	if !k.primitive() {
 		return k.acting(ending(task))
 	}
 	return k.acting(task)
 }
 
 // interleave orders two clones instance by instance: each waits for the one that it shares its node with.
-func (w *world) interleave(o *ordering) bool {
+func (w *world) interleave(o *ordering) {
 	for _, t := range o.then.instances() {
 		for _, b := range t.acting(o.thenTask) {
 			w.interleaveOne(o, t, b)
 		}
 	}
 	w.orderEach(w.endsOf(o.first, o.firstTask), w.beginsOf(o.then, o.thenTask), 0)
-	return true
 }
 
 func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {

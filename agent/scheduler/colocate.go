@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -215,14 +216,14 @@ func (w *world) applyNodes(r *rsc, at []*node, c *colocation) {
 	work := slices.Clone(r.scores)
 	values := map[string]bool{}
 	for _, n := range at {
-		values[w.colocationValue(n, c)] = true
+		values[c.valueOn(n)] = true
 	}
 	for _, n := range w.nodes {
 		s := work[n.idx]
 		if s == absent {
 			continue
 		}
-		if values[w.colocationValue(n, c)] {
+		if values[c.valueOn(n)] {
 			if c.score < infinity {
 				work[n.idx] = add(s, c.score)
 			}
@@ -239,8 +240,8 @@ func (w *world) adopt(r *rsc, work []int, c *colocation) {
 	}
 }
 
-// colocationValue is the node attribute by which a colocation tells places apart.
-func (w *world) colocationValue(n *node, c *colocation) string {
+// valueOn is the node attribute by which a colocation tells places apart.
+func (c *colocation) valueOn(n *node) string {
 	n = hostOf(n)
 	if c.attr == "#uname" {
 		return n.name
@@ -335,13 +336,13 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
 		if !c.pri.placed {
 			if nodes = w.required(firstLeaf(c.pri).scores); nodes == nil {
-				nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool {
+				nodes = lists.WithoutFunc(w.nodes, func(n *node) bool {
 					return firstLeaf(c.pri).at(n) <= banned || c.pri.anyLeaf(func(l *rsc) bool { return w.isBoundAway(l, target, n) })
 				})
 			}
 		}
 		if first := firstLeaf(c.pri); first.target == roleStopped { // it may be restarting
-			nodes = slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return first.bannedWhy(n) != "" })
+			nodes = lists.WithoutFunc(w.nodes, func(n *node) bool { return first.bannedWhy(n) != "" })
 		}
 		if w.applyNodes(r, nodes, c); !w.anyAvailable(r.scores) {
 			r.scores = own
@@ -391,13 +392,8 @@ func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 }
 
 // required returns the usable nodes that have a score of INFINITY.
-func (w *world) required(scores []int) (nodes []*node) {
-	for _, n := range w.nodes {
-		if scores[n.idx] >= infinity && n.usable() {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (w *world) required(scores []int) []*node {
+	return lists.Filter(w.nodes, func(n *node) bool { return scores[n.idx] >= infinity && n.usable() })
 }
 
 // givenUp tells whether r is left stopped until somebody looks at it: then what it prefers is no reason for others to stay or to move.
@@ -487,13 +483,7 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 
 // allowedOnOne tells whether there is just one node that a resource may use.
 func (w *world) allowedOnOne(r *rsc) bool {
-	count := 0
-	for _, n := range w.nodes {
-		if r.at(n) >= 0 {
-			count++
-		}
-	}
-	return count == 1
+	return lists.Count(w.nodes, func(n *node) bool { return r.at(n) >= 0 }) == 1
 }
 
 // scale multiplies a score. A small product does not vanish, and has the sign of the factor: what is disliked a little is not forbidden.

@@ -162,7 +162,7 @@ func (w *world) locate(l *cib.Location, r *rsc, setRole string, match []string) 
 		if n.bundle && !inside(n.conn, r) { // as with a rule
 			return
 		}
-		loc := &location{id: l.ID, rsc: r, role: ro, discover: l.Discovery, scores: map[*node]int{n: score}, order: []*node{n}}
+		loc := &location{id: l.ID, rsc: r, role: ro, discover: l.Discovery, scores: map[*node]int{n: score}}
 		w.locations = append(w.locations, loc)
 		return
 	}
@@ -209,9 +209,8 @@ func (w *world) locateRule(l *cib.Location, rule *cib.Rule, r *rsc, ro role, mat
 			}
 		}
 		loc.scores[n] = score
-		loc.order = append(loc.order, n)
 	}
-	if len(loc.order) > 0 {
+	if len(loc.scores) > 0 {
 		w.locations = append(w.locations, loc)
 	}
 }
@@ -238,8 +237,7 @@ func (w *world) applyLocations() {
 }
 
 func (w *world) applyLocation(r *rsc, l *location) {
-	for _, n := range l.order {
-		s := l.scores[n]
+	for n, s := range l.scores {
 		if r.scores[n.idx] == absent {
 			if n.kind == kindPing {
 				continue
@@ -270,7 +268,7 @@ func (w *world) applyLocation(r *rsc, l *location) {
 }
 
 func (w *world) discoverOnly(r *rsc, l *location) {
-	for _, n := range l.order {
+	for n := range l.scores {
 		if r.scores[n.idx] == absent && n.kind != kindPing {
 			r.scores[n.idx] = 0
 		}

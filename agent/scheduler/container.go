@@ -98,7 +98,7 @@ func (o *runOptions) ports(control string) {
 		return // the container has the ports of its host
 	}
 	at := ""
-	if ip := o.address(o.number); ip != "" {
+	if ip := replicaAddress(o.network, o.number); ip != "" {
 		at = ip + ":"
 		for _, p := range b.Network.Ports {
 			if p.Range != "" {
@@ -119,15 +119,15 @@ func (o *runOptions) hosts() {
 		return
 	}
 	for i := 0; i < o.count; i++ {
-		if ip := o.address(i); ip != "" {
+		if ip := replicaAddress(o.network, i); ip != "" {
 			o.add(" --add-host=%s-%d:%s", o.rsc.id, i, ip)
 		}
 	}
 }
 
-// address is the address of a replica; "" when replicas have none of their own.
-func (o *runOptions) address(number int) string {
-	a, err := netip.ParseAddr(o.network["ip-range-start"])
+// replicaAddress is the address of a replica; "" when replicas have none of their own.
+func replicaAddress(network map[string]string, number int) string {
+	a, err := netip.ParseAddr(network["ip-range-start"])
 	if err != nil {
 		return ""
 	}

@@ -39,8 +39,7 @@ func (w *world) avoidCrashes(r *rsc, n *node) {
 	for _, m := range w.nodes {
 		switch {
 		case !m.usable() || r.at(m) <= banned || w.crashes(r, m)/r.moveAfter >= count/r.moveAfter:
-		case w.now.Before(due):
-			w.recheckAt(due)
+		case w.awaits(due):
 			w.banFailed(r, n, fmt.Sprintf("it failed there %d times (failure-move-after %d): it can run there again at %s", count, r.moveAfter, w.clock(due)))
 			return
 		case w.now.Sub(due) < moveWindow && r.at(m) >= 0 && w.failedStarts(r, m) == 0:
@@ -59,9 +58,8 @@ func (w *world) promotionPauses(r *rsc, n *node) string {
 		return ""
 	}
 	due := unixTime(f.last).Add(backoffAfter(f.count, promotionPause, r.backoffMax))
-	if !w.now.Before(due) {
+	if !w.awaits(due) {
 		return ""
 	}
-	w.recheckAt(due)
 	return fmt.Sprintf("its promotion failed on %s %d times: next attempt at %s", n.name, f.count, w.clock(due))
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -27,13 +28,10 @@ func (w *world) emit() *transition.Graph {
 
 // wanted lists the actions of the transition, in a stable order.
 func (w *world) wanted() []*action {
-	var list []*action
-	for _, a := range w.actions {
-		if a.done() && !(a.beforeStop != nil && a.beforeStop.done()) && !(a.unless != nil && a.unless.need) {
-			list = append(list, a)
-		}
-	}
-	if !anyDoing(list) {
+	list := lists.Filter(w.actions, func(a *action) bool {
+		return a.done() && (a.beforeStop == nil || !a.beforeStop.done()) && (a.unless == nil || !a.unless.need)
+	})
+	if !slices.ContainsFunc(list, func(a *action) bool { return !a.pseudo }) {
 		return nil // marks alone do nothing: the cluster is at rest
 	}
 	kindRank := func(a *action) int {
@@ -52,20 +50,9 @@ func (w *world) wanted() []*action {
 	return list
 }
 
-// anyDoing tells whether some action is more than a mark.
-func anyDoing(list []*action) bool {
-	return slices.ContainsFunc(list, func(a *action) bool { return !a.pseudo && a.kind != transition.KindPseudo })
-}
-
 // inputs are the edges into an action whose first action is in the transition too.
 func inputs(a *action) []*edge {
-	var out []*edge
-	for _, e := range a.in {
-		if counts(e) {
-			out = append(out, e)
-		}
-	}
-	return out
+	return lists.Filter(a.in, counts)
 }
 
 // counts tells whether an edge orders two actions of the transition.
@@ -78,12 +65,7 @@ func counts(e *edge) bool {
 func (w *world) cutLoops(list []*action) {
 	for rest := waiting(list); len(rest) > 0; rest = waiting(rest) {
 		loop := findLoop(rest)
-		weakest := loop[0]
-		for _, e := range loop {
-			if w.weight(e, loop) < w.weight(weakest, loop) {
-				weakest = e
-			}
-		}
+		weakest := slices.MinFunc(loop, func(a, b *edge) int { return w.weight(a, loop) - w.weight(b, loop) })
 		if weakest.cut = true; weakest.flags == forcesFirst|upward || weakest.first.node == nil && w.awaitsUnreachable(weakest, loop) { // the member keeps the other orderings of its group or clone
 			for _, e := range inputs(weakest.first) {
 				w.order(e.first, weakest.then, yields)
@@ -129,22 +111,12 @@ func waiting(list []*action) []*action {
 			}
 		}
 	}
-	var rest []*action
-	for _, a := range list {
-		if left[a.id] > 1 {
-			rest = append(rest, a)
-		}
-	}
-	return rest
+	return lists.Filter(list, func(a *action) bool { return left[a.id] > 1 })
 }
 
 // findLoop walks back from an action that waits in vain until it meets itself.
 func findLoop(rest []*action) []*edge {
-	in := map[*action]bool{}
-	for _, a := range rest {
-		in[a] = true
-	}
-	at := map[*action]int{}
+	in, at := lists.Set(rest), map[*action]int{}
 	var path []*edge
 	for a := rest[0]; ; {
 		if i, seen := at[a]; seen {

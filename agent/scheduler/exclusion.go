@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // This file applies safety rule 1 to all types of resources. holdExcess blocks what cannot become safe in this transition, and
@@ -92,7 +93,7 @@ func (w *world) excess(a *action) (why string) {
 // The members that do stop, while others cannot, are ordered through them.
 func (w *world) keepEndMarks() {
 	for _, a := range w.actions {
-		if task := beginning(a.task); a.rsc != nil && collective(a.rsc) && (task == taskStop || task == taskDemote) {
+		if task := beginning(a.task); a.rsc != nil && !a.rsc.primitive() && (task == taskStop || task == taskDemote) {
 			a.runnable = true
 		}
 	}
@@ -100,7 +101,7 @@ func (w *world) keepEndMarks() {
 
 // orderExclusion makes each start, promotion and migration wait for the probes, stops and demotions of its rivals.
 func (w *world) orderExclusion() {
-	remotes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.conn == nil })
+	remotes := lists.WithoutFunc(w.nodes, func(n *node) bool { return n.conn == nil })
 	for _, a := range w.actions {
 		if !a.activates() {
 			continue
@@ -138,7 +139,7 @@ func (w *world) awaitUnprobed(r *rsc, n *node, then *action) {
 		flags = guards
 	}
 	if c := n.conn.container; c != nil {
-		w.orderBefore(w.beforeAll(c), then, flags)
+		w.orderBefore(c.stopsAndProbes(), then, flags)
 		flags = yields // the connection is probed after the container's start
 	}
 	if !n.online {

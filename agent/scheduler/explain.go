@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
-	"paceline/agent/transition"
 )
 
 // explain fills in the result what people want to know: the state of the nodes, why every instance is where it is or is
@@ -194,14 +193,8 @@ func (w *world) explainStay(r *rsc, n *node) {
 
 // whyThere tells why a node was chosen.
 func (w *world) whyThere(r *rsc, n *node) string {
-	best, others := r.at(n), 0
-	for _, m := range w.nodes {
-		if m != n && r.at(m) >= 0 && m.usable() {
-			others++
-		}
-	}
-	switch {
-	case others == 0:
+	switch best := r.at(n); {
+	case !slices.ContainsFunc(w.nodes, func(m *node) bool { return m != n && r.at(m) >= 0 && m.usable() }):
 		return "it is the only eligible node"
 	case best > 0:
 		return fmt.Sprintf("the node has the highest score, %s", cib.FormatScore(best))
@@ -323,7 +316,7 @@ func (w *world) whyNoFence() string {
 
 // reasonOf is the reason of an action, in words.
 func (w *world) reasonOf(a *action) string {
-	if a.why != "" || a.kind == transition.KindPseudo || a.pseudo || a.rsc == nil {
+	if a.why != "" || a.pseudo || a.rsc == nil {
 		return a.why
 	}
 	switch a.task {

@@ -77,12 +77,9 @@ func (r *rsc) expiryOf(failed int64) time.Time {
 
 // blockingFailure tells whether the history holds a failure that never expires: its on-fail is block, or it lasts.
 func (w *world) blockingFailure(r *rsc, n *node) bool {
-	for _, k := range r.hist.on(n) {
-		if k.failed && (w.lasts(k) || !w.maskedProbe(k) && w.onFailText(r, k.task, k.interval) == "block") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.hist.on(n), func(k *record) bool {
+		return k.failed && (w.lasts(k) || !k.isMaskedProbe() && w.onFailText(r, k.task, k.interval) == "block")
+	})
 }
 
 // lasts tells whether a failed stop outlives failure-timeout. What is to be stopped gets another attempt then. Anything else would be taken for
@@ -239,10 +236,5 @@ func (w *world) clearWhy(r *rsc, n *node) string {
 // failedOtherwise tells whether an instance failed on a node with other parameters than it has now: such a failure does
 // not count, while one of an instance that was only redefined later does until it is cleared.
 func (w *world) failedOtherwise(r *rsc, n *node) bool {
-	for _, k := range r.hist.failures {
-		if k.node == n && !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.hist.failures, func(k *record) bool { return k.node == n && !r.ranWith(w.digestParams(r, n, k.task, k.interval), k.op) })
 }

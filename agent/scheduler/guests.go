@@ -15,14 +15,13 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 		ID: n.name, Kind: cib.KindPrimitive,
 		Agent: settings.RemoteAgent,
 	}
-	set := cib.NVSet{ID: n.name + "-params"}
-	// Without an address of its own a guest is reached by its name.
-	for _, p := range [][2]string{{"addr", m["remote-addr"]}, {"port", m["remote-port"]}} {
-		if p[1] != "" {
-			set.Pairs = append(set.Pairs, cib.NVPair{Name: p[0], Value: p[1]})
+	var params []string
+	for _, name := range []string{"addr", "port"} { // without an address of its own, a guest is reached by its name
+		if v := m["remote-"+name]; v != "" {
+			params = append(params, name, v)
 		}
 	}
-	conf.Params = []cib.NVSet{set}
+	conf.Params = setOf(n.name+"-params", params...)
 	meta := []string{"internal-resource", "true", "container", container.id}
 	if v, ok := m["remote-allow-migrate"]; ok {
 		meta = append(meta, "allow-migrate", v)

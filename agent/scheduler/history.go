@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/sys/lists"
 )
 
 // record is one entry of the history of an instance on a node, interpreted.
@@ -424,7 +425,7 @@ func (w *world) removed(h *cib.ResourceHistory) *rsc {
 // redefined, if they are of the same agent. It may be the same thing under another name, or take over what the other had until now:
 // that would be found running, run twice, or lose to the stop what its start has just made.
 func (w *world) orderFormer() {
-	configured := slices.DeleteFunc(slices.Clone(w.all), func(r *rsc) bool { return r.removed || !r.primitive() || isRemoteAgent(r.agent) })
+	configured := lists.WithoutFunc(w.all, func(r *rsc) bool { return r.removed || !r.primitive() || isRemoteAgent(r.agent) })
 	for _, old := range w.all {
 		agent := old.agent
 		if len(old.otherAgent) > 0 {

@@ -4,7 +4,7 @@ package scheduler
 // and waiting for them would close a loop. Resources that swap nodes share one briefly, because the alternative is a restart.
 func (w *world) awaitVacatedTarget(r, other *rsc, migration *action) {
 	other.leaves(func(l *rsc) {
-		for _, a := range w.beforeAll(l) {
+		for _, a := range l.stopsAndProbes() {
 			switch {
 			case a.node != r.assigned:
 			case a.task == taskStop && l.migrating:

@@ -81,6 +81,14 @@ func (w *world) isAhead(due time.Time) bool {
 	return w.now.Before(due)
 }
 
+// awaits reports whether a time is still to come, and if so asks for a plan then.
+func (w *world) awaits(due time.Time) bool {
+	if w.now.Before(due) {
+		w.recheckAt(due)
+	}
+	return w.now.Before(due)
+}
+
 // recheckAt asks for a new plan at that time, if no earlier one was asked for.
 func (w *world) recheckAt(t time.Time) {
 	if w.recheck.IsZero() || t.Before(w.recheck) {
@@ -453,7 +461,6 @@ type location struct {
 	rsc      *rsc
 	role     role // roleUnknown: any
 	scores   map[*node]int
-	order    []*node
 	discover string
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // Names of operations, in the words of resource agents.
@@ -87,7 +88,7 @@ func (w *world) opMeta(r *rsc, task string, interval int64) map[string]string {
 // probeTimeout returns the timeout of a probe without one of its own: that of the most frequent monitor. A promotable instance that is probed
 // again may be in either role, so it gets the longest.
 func (w *world) probeTimeout(r *rsc) string {
-	monitors := slices.DeleteFunc(slices.Clone(r.ops), func(op *cib.Op) bool { return op.Name != taskMonitor || !opEnabled(op) || opInterval(op) == 0 })
+	monitors := lists.WithoutFunc(r.ops, func(op *cib.Op) bool { return op.Name != taskMonitor || !opEnabled(op) || opInterval(op) == 0 })
 	if len(monitors) == 0 {
 		return ""
 	}

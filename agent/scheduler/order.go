@@ -198,15 +198,8 @@ func (w *world) orderBetween(s orderSpec, a, b *setMembers) {
 		w.orderSome(s, a, b)
 		return
 	}
-	firsts, thens := a.rscs, b.rscs
-	if a.sequential {
-		firsts = firsts[len(firsts)-1:]
-	}
-	if b.sequential {
-		thens = thens[:1]
-	}
-	for _, f := range firsts {
-		for _, t := range thens {
+	for _, f := range a.last() {
+		for _, t := range b.first() {
 			w.orderPair(s, f, t, "")
 		}
 	}
@@ -226,12 +219,8 @@ func (w *world) orderSome(s orderSpec, a, b *setMembers) {
 	if !s.symmetric {
 		return
 	}
-	firsts, thens := a.rscs, b.rscs
-	if b.sequential {
-		thens = thens[:1]
-	}
-	for _, f := range firsts {
-		for _, t := range thens {
+	for _, f := range a.rscs {
+		for _, t := range b.first() {
 			back := &ordering{id: s.id, first: t, then: f, firstTask: inverse(s.thenTask), thenTask: inverse(s.firstTask),
 				inverse: true, loose: true}
 			if back.firstTask != "" && back.thenTask != "" {

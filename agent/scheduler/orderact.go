@@ -57,7 +57,8 @@ func (w *world) expandOrdering(o *ordering) {
 			return
 		}
 	}
-	if !o.loose && w.interleaved(o) {
+	if o.isInterleaved() {
+		w.interleave(o)
 		return
 	}
 	firsts := w.endsOf(o.first, o.firstTask)
@@ -78,7 +79,7 @@ func (w *world) expandOrdering(o *ordering) {
 
 // endsOf are the actions whose completion means that the task of a resource is complete.
 func (w *world) endsOf(r *rsc, task string) []*action {
-	if collective(r) {
+	if !r.primitive() {
 		task = ending(task)
 	}
 	return w.beginsOf(r, task)
@@ -86,7 +87,7 @@ func (w *world) endsOf(r *rsc, task string) []*action {
 
 // beginsOf are the actions with which the task of a resource begins.
 func (w *world) beginsOf(r *rsc, task string) []*action {
-	if !collective(r) {
+	if r.primitive() {
 		return r.acting(task)
 	}
 	if a := w.existing(r, task, nil); a != nil {
@@ -268,7 +269,7 @@ func collectForcedStops(r *rsc, start *action, seen map[*action]bool, stops *[]*
 	seen[start] = true
 	for _, e := range start.out {
 		t := e.then
-		if e.flags&upward != 0 && t.rsc != nil && collective(t.rsc) {
+		if e.flags&upward != 0 && t.rsc != nil && !t.rsc.primitive() {
 			collectForcedStops(r, t, seen, stops)
 			continue
 		}
@@ -289,11 +290,11 @@ func collectForcedStops(r *rsc, start *action, seen map[*action]bool, stops *[]*
 	}
 }
 
-// interleaved orders clones instance by instance, where the later one asks for it.
-func (w *world) interleaved(o *ordering) bool {
+// isInterleaved reports whether two clones are ordered instance by instance, because the later one asks for it.
+func (o *ordering) isInterleaved() bool {
 	inter := o.then
 	if o.inverse && (o.firstTask == taskStop || o.firstTask == taskDemote) {
 		inter = o.first
 	}
-	return o.first.hasInstances() && o.then.hasInstances() && inter.clone != nil && inter.clone.interleave && w.interleave(o)
+	return !o.loose && o.first.hasInstances() && o.then.hasInstances() && inter.clone != nil && inter.clone.interleave
 }

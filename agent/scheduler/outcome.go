@@ -114,10 +114,10 @@ func (w *world) settle(k *record) {
 	k.failed = k.status != cib.OpDone
 }
 
-// maskedProbe tells whether a failed probe means no more than that the resource cannot be there: nothing is
+// isMaskedProbe reports whether a failed probe means no more than that the resource cannot be there: nothing is
 // installed that could run, or it makes no sense on this node.
-func (w *world) maskedProbe(k *record) bool {
-	return k.probe() && (k.rc == rcNotInstalled || k.rc == rcInvalidParam)
+func (h *record) isMaskedProbe() bool {
+	return h.probe() && (h.rc == rcNotInstalled || h.rc == rcInvalidParam)
 }
 
 // answerTo is what a failure calls for. A stop that failed blocks its resource where the node is not to be fenced for it.

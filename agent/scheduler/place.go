@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // placeAll gives every resource its node: connections to remote nodes first, because others may run behind them.
@@ -14,7 +15,7 @@ func (w *world) placeAll() {
 	if w.opts.placement != "default" {
 		w.sortForPlacement(order)
 		for _, n := range w.nodes {
-			n.unmanaged = slices.DeleteFunc(slices.Clone(n.running), func(r *rsc) bool { return r.managed && !w.stuck[r.id] || !r.isRunningOn(n) })
+			n.unmanaged = lists.WithoutFunc(n.running, func(r *rsc) bool { return r.managed && !w.stuck[r.id] || !r.isRunningOn(n) })
 		}
 	}
 	for _, r := range order {
@@ -38,28 +39,28 @@ func (w *world) placeAll() {
 // place gives r (and everything in it) a node, unless it has one. prefer is taken when nothing is better.
 func (w *world) place(r *rsc, prefer *node) *node {
 	w.placePrerequisites(r)
-	switch r.kind {
-	case cib.KindGroup:
-		return w.placeGroup(r, prefer)
-	case cib.KindClone:
-		w.placeClone(r)
-		return nil
-	case cib.KindBundle:
-		w.placeBundle(r)
-		return nil
-	}
-	return w.placePrimitive(r, prefer)
-}
-
-func (w *world) placePrimitive(r *rsc, prefer *node) *node {
-	if p := r.parent; p != nil && !p.placing && !p.placed && !r.placed {
+	if p := r.parent; p != nil && !p.placing && !p.placed && !r.placed && !r.hasInstances() {
 		w.place(p, nil)
 	}
 	if r.placed || r.placing {
 		return r.assigned
 	}
 	r.placing = true
-	defer func() { r.placing = false }()
+	switch r.kind {
+	case cib.KindGroup:
+		w.placeGroup(r, prefer)
+	case cib.KindClone:
+		w.placeClone(r)
+	case cib.KindBundle:
+		w.placeBundle(r)
+	default:
+		w.placePrimitive(r, prefer)
+	}
+	r.placing, r.placed = false, true
+	return r.assigned
+}
+
+func (w *world) placePrimitive(r *rsc, prefer *node) {
 	w.avoidUnready(r)
 	r.content = r.current() != nil && r.at(r.current()) >= 0
 	for _, must := range []bool{true, false} {
@@ -93,23 +94,15 @@ func (w *world) placePrimitive(r *rsc, prefer *node) *node {
 			w.connectAnyway(r)
 		}
 	}
-	r.placed = true
 	if r.isRemote || r.guest != nil {
 		w.connectionPlaced(r)
 	}
-	return r.assigned
 }
 
 // activeTwice tells whether r is active on several nodes, and not because it migrates. Of a fencing device, which nothing else depends on,
 // the copies on nodes that are fenced do not count.
 func (r *rsc) activeTwice() bool {
-	count := 0
-	for _, n := range r.running {
-		if !r.isDevice() || !n.unclean {
-			count++
-		}
-	}
-	return count > 1 && r.partialTo == nil
+	return lists.Count(r.running, func(n *node) bool { return !r.isDevice() || !n.unclean }) > 1 && r.partialTo == nil
 }
 
 // keepUnmanaged leaves an unmanaged resource where it is.
@@ -235,51 +228,26 @@ func (w *world) sortNodes(list []*node, scores []int, current *node) {
 
 // anyAvailable tells whether some node could be chosen with these scores.
 func (w *world) anyAvailable(scores []int) bool {
-	for _, n := range w.nodes {
-		if scores[n.idx] >= 0 && n.usable() && w.guestReady(n) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.nodes, func(n *node) bool { return scores[n.idx] >= 0 && n.usable() && w.guestReady(n) })
 }
 
 // leavesNode tells whether r could still go somewhere with these scores: a wish is no reason to stay down where no other node has room.
 func (w *world) leavesNode(r *rsc, scores []int) bool {
-	if w.opts.placement == "default" || len(r.util) == 0 {
-		return w.anyAvailable(scores)
-	}
-	open := slices.Clone(scores)
-	for _, n := range w.nodes {
-		if !w.hasRoom(n, r) {
-			open[n.idx] = absent
-		}
-	}
-	return w.anyAvailable(open)
+	unlimited := w.opts.placement == "default" || len(r.util) == 0
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return scores[n.idx] >= 0 && n.usable() && w.guestReady(n) && (unlimited || w.hasRoom(n, r))
+	})
 }
 
 // placeGroup places the members one after the other: each but the first stays with the one before it.
-func (w *world) placeGroup(r *rsc, prefer *node) *node {
-	if p := r.parent; p != nil && !p.placing && !p.placed && !r.placed {
-		w.place(p, nil)
-	}
-	if r.placed || r.placing {
-		return r.assigned
-	}
+func (w *world) placeGroup(r *rsc, prefer *node) {
 	if len(r.kids) == 0 {
-		r.placed = true
-		return nil
+		return
 	}
-	r.placing = true
-	defer func() { r.placing = false }()
 	w.noteScores(r)
 	r.next = max(r.kids[0].next, roleStopped)
 	for _, k := range r.kids {
 		n := w.place(k, prefer)
-		if r.assigned == nil {
-			r.assigned = n
-		}
-		r.next = max(r.next, k.next)
+		r.assigned, r.next = cmp.Or(r.assigned, n), max(r.next, k.next)
 	}
-	r.placed = true
-	return r.assigned
 }

@@ -1,6 +1,10 @@
 package scheduler
 
-import "slices"
+import (
+	"slices"
+
+	"paceline/agent/sys/lists"
+)
 
 // joinTriesMax bounds the additional plans of joinPrimaries.
 const joinTriesMax = 6
@@ -13,7 +17,7 @@ func joinPrimaries(plan *Result) *Result {
 		if !r.primitive() || r.assigned != nil || r.inClone() != nil || r.target == roleStopped || w.opts.placement != "default" {
 			continue
 		}
-		with := slices.DeleteFunc(slices.Clone(r.withListOfGroup()), func(c *colocation) bool { return c.score < infinity || !goesOn(c.pri, false) })
+		with := lists.WithoutFunc(r.withListOfGroup(), func(c *colocation) bool { return c.score < infinity || !goesOn(c.pri, false) })
 		for _, c := range with {
 			if len(with) > 1 && plan.world.all[i].assigned == nil && tries < joinTriesMax {
 				tries++

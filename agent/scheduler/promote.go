@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // promotionOn is the promotion score of a primitive on a node, which its agent keeps in a node attribute; ok is false
@@ -138,21 +139,15 @@ func (w *world) failedPromotions(k *rsc) int {
 // They can not be demoted, so nothing may be promoted in their place; a node that does not come back is fenced, and holds
 // nothing any more.
 func outOfReach(r *rsc) int {
-	count := 0
-	for _, k := range r.kids {
-		held := false
-		k.leaves(func(l *rsc) {
-			for _, n := range l.running {
+	return lists.Count(r.kids, func(k *rsc) bool {
+		return k.anyLeaf(func(l *rsc) bool {
+			return slices.ContainsFunc(l.running, func(n *node) bool {
 				promoted := l.role == rolePromoted || l.failedOn[n] && l.failedTask == taskDemote
 				partial := n.maintenance && firstLeaf(k).role < l.role // nothing would block the promotion of the first member elsewhere
-				held = held || promoted && !n.unclean && (n.online && n.pending && l.assigned != n || partial)
-			}
+				return promoted && !n.unclean && (n.online && n.pending && l.assigned != n || partial)
+			})
 		})
-		if held {
-			count++
-		}
-	}
-	return count
+	})
 }
 
 // unknown counts the nodes that are alive and take no orders now, and of which nobody knows whether an instance is promoted there:
@@ -160,19 +155,9 @@ func outOfReach(r *rsc) int {
 // is promoted elsewhere stays so, and nothing else is promoted meanwhile. A node that tells nothing of anything has only booted.
 // A node in maintenance counts too if its instance was promoted there (see holdFor).
 func (w *world) unknown(r *rsc) int {
-	count := 0
-	for _, n := range w.nodes {
-		if r.clone.reserved.has(n) {
-			count++
-		}
-		if !n.online || !n.pending || n.unclean || n.stat == nil || len(n.stat.Resources) == 0 {
-			continue
-		}
-		if !r.anyLeaf(func(l *rsc) bool { return l.known.has(n) }) {
-			count++
-		}
-	}
-	return count
+	return lists.Count(w.nodes, r.clone.reserved.has) + lists.Count(w.nodes, func(n *node) bool {
+		return n.online && n.pending && !n.unclean && n.stat != nil && len(n.stat.Resources) > 0 && !r.anyLeaf(func(l *rsc) bool { return l.known.has(n) })
+	})
 }
 
 func instanceRole(k *rsc) role {
@@ -264,7 +249,7 @@ func (w *world) rate(r, k *rsc) {
 // meets tells whether the primary of a colocation will be, in its role, where n is.
 func (w *world) meets(n *node, c *colocation) bool {
 	w.place(c.pri, nil)
-	return slices.ContainsFunc(w.nodesInRole(c.pri, c.priRole), func(m *node) bool { return w.colocationValue(m, c) == w.colocationValue(n, c) })
+	return slices.ContainsFunc(w.nodesInRole(c.pri, c.priRole), func(m *node) bool { return c.valueOn(m) == c.valueOn(n) })
 }
 
 // promotionSite returns the node that a starting instance prefers among equals: one without an instance, on which the promoted role has to be.

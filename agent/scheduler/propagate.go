@@ -109,7 +109,7 @@ func (w *world) update(e *edge) {
 			if !f.runnable && (t.task == taskStopped || t.task == taskDemoted) && t.runnable {
 				w.blockAction(t, f.blockedText())
 			}
-		} else if (!t.need || t.again || t.rsc != nil && collective(t.rsc) && !t.imposed) && e.flags&restarts == 0 {
+		} else if (!t.need || t.again || t.rsc != nil && !t.rsc.primitive() && !t.imposed) && e.flags&restarts == 0 {
 			if b := f.arrivalFor(t); b != nil && b.runnable {
 				b.restartsOthers = true
 			}
@@ -269,7 +269,7 @@ func (w *world) requireAction(a *action, why string, because *action) {
 		a.again, a.why = false, why
 		changed = true
 	}
-	if a.rsc != nil && collective(a.rsc) && !a.imposed {
+	if a.rsc != nil && !a.rsc.primitive() && !a.imposed {
 		a.imposed = true
 		changed = true
 		w.impose(a, a.rsc, beginning(a.task), why)
@@ -284,7 +284,7 @@ func (w *world) impose(a *action, r *rsc, task, why string) {
 	for _, k := range r.kids {
 		for _, b := range k.acting(task) {
 			w.requireAction(b, why, nil)
-			if b.stuck() || b.isBlocked() && (task == taskStop || task == taskDemote && collective(k)) {
+			if b.stuck() || b.isBlocked() && (task == taskStop || task == taskDemote && !k.primitive()) {
 				w.blockAction(a, b.blockedText())
 			}
 		}
@@ -298,7 +298,7 @@ func (w *world) blockAction(a *action, why string) {
 	}
 	a.block(why)
 	w.revisit(a)
-	if a.rsc == nil || !collective(a.rsc) || a.task != taskStart && a.task != taskPromote {
+	if a.rsc == nil || a.rsc.primitive() || a.task != taskStart && a.task != taskPromote {
 		return
 	}
 	for _, k := range a.rsc.kids {

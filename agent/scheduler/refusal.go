@@ -41,10 +41,9 @@ func (w *world) applyRefusals() {
 		}
 		for i, x := range r.refused.op.Refusals() {
 			n, due := w.byName[x.Node], w.refusalEnds(r, x)
-			if n == nil || !w.now.Before(due) {
+			if n == nil || !w.awaits(due) {
 				continue
 			}
-			w.recheckAt(due)
 			why := ""
 			if i == 0 {
 				why = " (" + r.refused.words() + ")"

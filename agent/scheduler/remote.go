@@ -327,7 +327,7 @@ func (w *world) orderGuestProbes() {
 
 // orderRemotes orders the actions on remote nodes after (or before) what happens to their connections and containers.
 func (w *world) orderRemotes() {
-	for _, a := range append([]*action(nil), w.actions...) {
+	for _, a := range w.actions {
 		if a.rsc == nil || a.node == nil || !a.node.remote() || a.node.conn == nil || a.node.draining || !a.rsc.primitive() {
 			continue
 		}
@@ -514,7 +514,7 @@ func (w *world) actGuestFences() {
 			continue
 		}
 		a := w.fence(n, "reboot", n.uncleanWhy)
-		for _, s := range w.beforeAll(n.conn.container) {
+		for _, s := range n.conn.container.stopsAndProbes() {
 			if s.task == taskStop && w.fences[s.node] == nil {
 				w.order(s, a, forcesFirst) // an unmanaged container does not stop, so its guest does not end
 			}

@@ -85,7 +85,7 @@ func (s *replayed) step(k *record) {
 		s.inFlight(k)
 	case !k.failed:
 		s.succeeded(k)
-	case k.expired && s.w.maskedProbe(k):
+	case k.expired && k.isMaskedProbe():
 		s.unknown()
 	case k.expired && k.refused(): // the instance stayed, and this record has replaced that of its start
 		s.r.markKnown(s.n)
@@ -212,7 +212,7 @@ func (s *replayed) awaitsContainer() bool {
 
 func (s *replayed) failedStep(k *record) {
 	w, r := s.w, s.r
-	if w.maskedProbe(k) { // it cannot be here, whatever was done before
+	if k.isMaskedProbe() { // it cannot be here, whatever was done before
 		w.banInstance(r, s.n, "a probe reported: "+k.words())
 		s.role = roleStopped
 		return

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // unpackResources builds the tree of resources and instances.
@@ -19,7 +20,7 @@ func (w *world) unpackResources() {
 			w.top = append(w.top, r)
 		}
 	}
-	for _, r := range append([]*rsc(nil), w.all...) {
+	for _, r := range w.all {
 		if r.container == nil && r.primitive() {
 			w.linkContainer(r)
 		}
@@ -398,13 +399,7 @@ func (w *world) canBeUnique(r *rsc) bool {
 // nodesSoFar counts the nodes that a clone has one instance for by default: those of the bundles that come later in the
 // document are not among them.
 func (w *world) nodesSoFar() int {
-	count := 0
-	for _, n := range w.nodes {
-		if !n.bundle || n.conn != nil {
-			count++
-		}
-	}
-	return max(1, count)
+	return max(1, lists.Count(w.nodes, func(n *node) bool { return !n.bundle || n.conn != nil }))
 }
 
 // addInstance gives a clone one more instance.

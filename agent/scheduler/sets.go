@@ -101,6 +101,17 @@ type setMembers struct {
 	action     string
 }
 
+// first returns the resources with which a set begins: all of them, unless it is sequential.
+func (m *setMembers) first() []*rsc {
+	if m.sequential && len(m.rscs) > 0 {
+		return m.rscs[:1]
+	}
+	return m.rscs
+}
+
+// last returns those with which it ends.
+func (m *setMembers) last() []*rsc { return m.rscs[len(m.rscs)-len(m.first()):] }
+
 func (w *world) members(sets []cib.ResourceSet, where string) []setMembers {
 	var out []setMembers
 	for i := range sets {
@@ -121,7 +132,11 @@ func (w *world) colocateSets(c *cib.Colocation, score int) {
 	}
 	for i := 0; i+1 < len(sets); i++ {
 		// Each set is placed with the one after it.
-		w.colocateBetween(c, &sets[i], &sets[i+1], score)
+		for _, dep := range sets[i].first() {
+			for _, pri := range sets[i+1].last() {
+				w.colocate(c, score, dep, pri, sets[i].role, sets[i+1].role)
+			}
+		}
 	}
 }
 
@@ -145,24 +160,6 @@ func (w *world) colocateWithin(c *cib.Colocation, s *setMembers, score int) {
 			for _, other := range earlier {
 				w.colocate(c, local, r, other, s.role, s.role)
 			}
-		}
-	}
-}
-
-func (w *world) colocateBetween(c *cib.Colocation, dep, pri *setMembers, score int) {
-	if len(dep.rscs) == 0 || len(pri.rscs) == 0 {
-		return
-	}
-	deps, pris := dep.rscs, pri.rscs
-	if dep.sequential {
-		deps = deps[:1]
-	}
-	if pri.sequential {
-		pris = pris[len(pris)-1:]
-	}
-	for _, d := range deps {
-		for _, p := range pris {
-			w.colocate(c, score, d, p, dep.role, pri.role)
 		}
 	}
 }

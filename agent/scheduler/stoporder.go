@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -14,7 +15,7 @@ func StopOrder(c *cib.CIB, now time.Time) *transition.StopOrder {
 	// Nodes, status and placement do not affect it, and are most of the work in a large cluster.
 	conf := c.Configuration
 	conf.Nodes = nil
-	conf.Constraints = slices.DeleteFunc(slices.Clone(conf.Constraints), func(k *cib.Constraint) bool { return k.Location != nil })
+	conf.Constraints = lists.WithoutFunc(conf.Constraints, func(k *cib.Constraint) bool { return k.Location != nil })
 	w := unpack(&cib.CIB{Header: c.Header, Configuration: conf}, now)
 	w.unpackConstraints()
 	w.bindContainers()

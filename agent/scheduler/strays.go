@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // ownsUnit reports whether the cluster has taken a unit over from its package, which may have started it on any node. Its probes precede
@@ -22,7 +23,7 @@ func (w *world) separateStrays() {
 		monitored := func(n *node) bool {
 			return slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.interval > 0 && k.rc == rcOK })
 		}
-		strays := slices.DeleteFunc(slices.Clone(r.running), monitored)
+		strays := lists.WithoutFunc(r.running, monitored)
 		if len(strays) != len(r.running)-1 || slices.ContainsFunc(r.running, func(n *node) bool { return !n.online || n.unclean || n.maintenance }) {
 			continue
 		}

@@ -133,7 +133,7 @@ func (w *world) unfenceNode(n *node, changed *rsc) {
 		on.require("it started without access to the shared storage")
 	}
 	failed := w.unfencingFailed(n) != ""
-	for _, a := range append([]*action(nil), w.actions...) {
+	for _, a := range w.actions {
 		r := a.rsc
 		if a.node != n || r == nil || !r.primitive() || a.task != taskStart && !a.isProbe() {
 			continue

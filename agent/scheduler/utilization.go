@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sort"
+
+	"paceline/agent/sys/lists"
 )
 
 // consume takes what r needs from the capacity of its node.
@@ -132,7 +134,7 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 
 // sortForPlacement orders resources where capacity is short: by priority, then those that hold their place firmest.
 func (w *world) sortForPlacement(list []*rsc) {
-	nodes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.kind == kindGuest }) // a move may restart those
+	nodes := lists.WithoutFunc(w.nodes, func(n *node) bool { return n.kind == kindGuest }) // a move may restart those
 	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
 	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/scheduler/verify"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -16,7 +17,7 @@ func (o *overlap) waive(e *edge) {
 	}
 	o.waived[e] = true
 	t := o.edit(e.then)
-	t.After = slices.DeleteFunc(slices.Clone(t.After), func(id int) bool { return id == e.first.id })
+	t.After = lists.WithoutFunc(t.After, func(id int) bool { return id == e.first.id })
 }
 
 // verifyWaivers restores the orderings of the plan if the graph is unsafe without those that were waived.

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // The kinds of a Why.
@@ -403,8 +404,8 @@ func apartText(n *node, c *colocation) string {
 func spread(r *rsc) []*node {
 	var out []*node
 	r.leaves(func(l *rsc) {
-		if l.assigned != nil && !slices.Contains(out, l.assigned) {
-			out = append(out, l.assigned)
+		if l.assigned != nil {
+			out = lists.AppendNew(out, l.assigned)
 		}
 	})
 	return out

@@ -16,6 +16,16 @@ func Filter[T any](list []T, keep func(T) bool) (out []T) {
 	return out
 }
 
+// Count returns how many items pass a test.
+func Count[T any](list []T, test func(T) bool) (n int) {
+	for _, x := range list {
+		if test(x) {
+			n++
+		}
+	}
+	return n
+}
+
 // WithoutFunc is slices.DeleteFunc on a copy. The result is nil only if list is.
 func WithoutFunc[T any](list []T, drop func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(list), drop)
