@@ -66,9 +66,10 @@ func stoppedAfter(after []*record) bool {
 	return slices.ContainsFunc(after, func(k *record) bool { return k.task == taskStop && k.status == cib.OpDone && k.rc == rcOK })
 }
 
-// mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection.
-func (w *world) mayKeep(n *node) bool {
-	return n != nil && (n.online || n.kind == kindRemote && !n.fencedOnce && !w.silent(n))
+// mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection,
+// and a member that has left in maintenance has stopped nothing.
+func (w *world) mayKeep(r *rsc, n *node) bool {
+	return n != nil && (n.online || n.kind == kindRemote && !n.fencedOnce && !w.silent(n) || n.hasJoined() && !n.unclean && !n.expectedUp && n.leftRunning(r))
 }
 
 // migrateToPending decides where a resource is that was on its way when its source was last heard. Where the source is
@@ -76,7 +77,7 @@ func (w *world) mayKeep(n *node) bool {
 // started on a third node.
 func (w *world) migrateToPending(s *replayed, k *record) {
 	s.role = max(s.role, roleStarted)
-	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
+	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(s.r, target) && !w.newerOn(s.r, target, k) &&
 		(s.n.unclean || !s.n.online && heardOf(s.r, target)) {
 		if target.maintenance || !target.online {
 			s.also = target
@@ -122,7 +123,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 		s.dangling = true
 	case from != nil && from.status != cib.OpPending:
 		s.fail, s.failure = max(s.fail, failRestart), k
-		if w.mayKeep(target) && !stoppedAfter(after) {
+		if w.mayKeep(s.r, target) && !stoppedAfter(after) {
 			s.also = target
 		}
 	case r.isRemote && (target == nil || !target.online): // the remote node has not failed, and is connected to again
@@ -156,7 +157,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && !k.follows(from) && stoppedAfter(after) || w.newerOn(s.r, target, k) {
 		return
 	}
-	if w.mayKeep(target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
+	if w.mayKeep(s.r, target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
 		s.also = target
 	}
 }
@@ -189,7 +190,7 @@ func (w *world) migrateFromFailed(s *replayed, k *record) {
 		return
 	}
 	to, after := w.latest(s.r, source, taskMigrateTo)
-	if to != nil && !stoppedAfter(after) && !stoppedOn(s.r, source) && w.mayKeep(source) {
+	if to != nil && !stoppedAfter(after) && !stoppedOn(s.r, source) && w.mayKeep(s.r, source) {
 		s.also = source
 	}
 }
