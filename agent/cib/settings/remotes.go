@@ -123,14 +123,20 @@ func isObsolete(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) bool {
 	return !InMembership(st) && !FencingEnabled(c) && !IsLeftAlone(facts.LeftAlone.Of(st), h.ID)
 }
 
-// stoppedOnTarget reports whether a connection has migrated away, and was then stopped. A source in maintenance keeps its record.
+// stoppedOnTarget reports whether a connection has migrated away, and was then stopped, or has ended with a reboot. A source in maintenance keeps
+// its record.
 func stoppedOnTarget(c *cib.CIB, h *cib.ResourceHistory) bool {
 	f := instance.Of(h)
 	if !f.MigratedAway() {
 		return false
 	}
-	last := instance.On(c.NodeState(f.Last.MigrateTarget), h.ID).Last
-	return last != nil && last.Operation == "stop" && slices.Compare(instance.Transition(last), instance.Transition(f.Last)) > 0
+	target := c.NodeState(f.Last.MigrateTarget)
+	last := instance.On(target, h.ID).Last
+	if last == nil {
+		migrated, _ := strconv.ParseInt(f.Last.LastRCChange, 10, 64)
+		return target != nil && target.Since/1000 > migrated
+	}
+	return last.Operation == "stop" && slices.Compare(instance.Transition(last), instance.Transition(f.Last)) > 0
 }
 
 // hostPort is net.JoinHostPort, without importing net.
