@@ -72,7 +72,7 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 		switch n := k.then.node; {
 		case t.node != nil && t.node.kind == kindRemote && k.first.node == t.node && k.then.rsc == t.node.conn: // a clone instance stops before it
 			return f.node != t.node && w.isNeededToReach(t.node, t.rsc)
-		case n == nil || n.kind != kindRemote || k.first.rsc != n.conn || endsRole(k.first) || t.node == n:
+		case n == nil || n.bundle || n.kind == kindGuest && k.then.task != taskStart || !n.hangsOn(k.first.rsc) || endsRole(k.first) || t.node == n:
 			return false
 		case k.then.task != taskStart && w.isNeededToReach(n, k.then.rsc):
 			return t.rsc == n.conn && w.isNeededToReach(n, f.rsc)
@@ -106,7 +106,7 @@ func (r *rsc) unansweredText() string {
 
 // roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none is known to have.
 func (r *rsc) roleIsVacant(task string) bool {
-	return task == taskStart && (len(r.running) == 0 || r.failed && !r.hasStarted()) && !r.exchangeable() || task == taskPromote && instanceRole(r.uber()) != rolePromoted
+	return task == taskStart && (!r.hasStarted() || r.activeTwice()) && !r.exchangeable() || task == taskPromote && instanceRole(r.uber()) != rolePromoted
 }
 
 func (h *record) inconclusive() bool { return h.probe() && instance.IsInconclusive(h.op) }
