@@ -254,7 +254,7 @@ func (c *Core) elected(now time.Time, e Elected) {
 		changes, committed := c.fencer.Conclude(now, f)
 		batch, afterwards = append(batch, changes...), append(afterwards, committed)
 	}
-	c.commitAll(func(time.Time, error) {
+	c.commit(func(time.Time, error) {
 		for _, f := range afterwards {
 			f()
 		}
@@ -273,27 +273,32 @@ func (c *Core) adopt(s Snapshot) {
 	c.snap = s
 }
 
-// commit asks for a change; then is called when it is committed or refused.
-func (c *Core) commit(ch cib.Change, then func(now time.Time, err error)) { c.commitOn(0, ch, then) }
+// commit asks for changes to be committed together. then, which may be nil, is called when they are committed or refused.
+func (c *Core) commit(then func(time.Time, error), changes ...cib.Change) {
+	c.commitOn(0, then, changes)
+}
 
-// commitAll commits changes together.
-func (c *Core) commitAll(then func(time.Time, error), changes ...cib.Change) {
-	c.commit(cib.Change{Batch: changes}, then)
+// commitOn is commit for changes that hold for the configuration of a revision only; 0 is any.
+func (c *Core) commitOn(base uint64, then func(time.Time, error), changes []cib.Change) {
+	c.seq++
+	c.commits[c.seq] = then
+	c.emit(Commit{Seq: c.seq, Change: cib.Change{Batch: changes}, Base: base})
 }
 
 // commitOnce commits changes, if there are any, unless a commit with that key is in flight.
 func (c *Core) commitOnce(key string, changes ...cib.Change) {
 	if len(changes) > 0 && !c.busy[key] {
-		c.busy[key] = true
-		c.commitAll(func(time.Time, error) { delete(c.busy, key) }, changes...)
+		c.commit(c.occupy(key, func(time.Time, error) {}), changes...)
 	}
 }
 
-// commitOn asks for a change that holds for the configuration of a revision only; 0 is any.
-func (c *Core) commitOn(base uint64, ch cib.Change, then func(now time.Time, err error)) {
-	c.seq++
-	c.commits[c.seq] = then
-	c.emit(Commit{Seq: c.seq, Change: ch, Base: base})
+// occupy marks a key as busy, and returns the callback for a commit that frees the key before it calls then.
+func (c *Core) occupy(key string, then func(time.Time, error)) func(time.Time, error) {
+	c.busy[key] = true
+	return func(now time.Time, err error) {
+		delete(c.busy, key)
+		then(now, err)
+	}
 }
 
 func (c *Core) committed(now time.Time, e Committed) {

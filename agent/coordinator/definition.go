@@ -20,11 +20,11 @@ func (c *Core) updateDefinitions(plan *scheduler.Result) {
 	if len(batch) == 0 {
 		return
 	}
-	c.commit(cib.Change{Batch: batch[:min(len(batch), definitionsMax)]}, func(time.Time, error) {
+	c.commit(func(time.Time, error) {
 		if c.machine == nil { // a transition is followed by a plan anyway
 			c.replan("the definitions of running resources were updated")
 		}
-	})
+	}, batch[:min(len(batch), definitionsMax)]...)
 }
 
 // noteRemovals remembers the current configuration if next lacks one of its resources. It may have been replaced before any plan was made for it.
@@ -44,7 +44,7 @@ func (c *Core) catchUpDefinitions(now time.Time) {
 		state := *c.snap.CIB
 		state.Configuration = *c.skipped[0]
 		for batch := range slices.Chunk(scheduler.DefinitionUpdates(&state, now), definitionsMax) {
-			c.commitAll(nil, batch...)
+			c.commit(nil, batch...)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (c *Core) newFencer() *fencer.Fencer {
 				Ready: c.ready, Replanning: c.dirty != "", Transition: c.machine != nil, Committing: len(c.commits) > 0, Waiting: c.polling, Regrouping: c.changingVoters,
 			}
 		},
-		Link: c.link, Live: c.live, Commit: c.commitAll, Say: c.say, WakeAt: c.wakeAt, Before: c.before, Replan: c.replan, Disconnect: c.dropSession,
+		Link: c.link, Live: c.live, Commit: c.commit, Say: c.say, WakeAt: c.wakeAt, Before: c.before, Replan: c.replan, Disconnect: c.dropSession,
 		PoweredOff: c.poweredOff, Fenced: c.fenced, QuorateWithout: c.quorateWithout,
 	}, c.orderFence)
 }

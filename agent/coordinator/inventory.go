@@ -52,7 +52,7 @@ func (c *Core) reconcileInventories(now time.Time) {
 		s.Inventory = nil
 	}
 	if len(batch) > 0 {
-		c.commitAll(nil, batch...)
+		c.commit(nil, batch...)
 	}
 }
 

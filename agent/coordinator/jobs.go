@@ -90,7 +90,7 @@ func (c *Core) stepJobs(now time.Time) {
 func (c *Core) pruneJobs() {
 	for _, t := range c.snap.CIB.Status.Tickets {
 		if id, ok := strings.CutPrefix(t.ID, cib.JobTicket); ok && c.snap.CIB.Configuration.Resource(id) == nil {
-			c.commit(cib.Change{SetTicket: &cib.SetTicket{ID: t.ID}}, nil)
+			c.commit(nil, cib.Change{SetTicket: &cib.SetTicket{ID: t.ID}})
 		}
 	}
 }
@@ -208,11 +208,7 @@ func (c *Core) jobAsked(now time.Time, e JobAsked) {
 		answer(jobs.Run{}, err)
 		return
 	}
-	c.busy["job:"+j.ID] = true
-	c.commit(next.Change(j.ID), func(_ time.Time, err error) {
-		delete(c.busy, "job:"+j.ID)
-		answer(*next.Open, err)
-	})
+	c.commit(c.occupy("job:"+j.ID, func(_ time.Time, err error) { answer(*next.Open, err) }), next.Change(j.ID))
 }
 
 func (c *Core) logJob(now time.Time, id string, was, is jobs.State) {

@@ -213,19 +213,16 @@ func (c *Core) isChanging(id string) bool {
 
 // nodeCommitOn does so if the configuration is that of a revision still; 0 is any.
 func (c *Core) nodeCommitOn(base uint64, id, why string, batch []cib.Change) {
-	key := "node:" + id
 	if c.isChanging(id) {
 		return
 	}
-	c.busy[key] = true
-	c.commitOn(base, cib.Change{Batch: batch}, func(now time.Time, err error) {
-		delete(c.busy, key)
+	c.commitOn(base, c.occupy("node:"+id, func(now time.Time, err error) {
 		if err == nil {
 			c.afresh()
 			c.replan(why)
 			c.tell("info", now, c.nodeName(id), why)
 		}
-	})
+	}), batch)
 }
 
 // nodeName is the name of the node of that ID, which may carry what the commit is about after a colon.

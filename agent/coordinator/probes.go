@@ -114,15 +114,10 @@ func (c *Core) recordCompact(node string, results []transition.Result) (rest []t
 	}
 	for _, r := range compact {
 		c.session(node).unsettle(r.Resource)
-		c.recording[recordingKey(r)] = nil
 	}
 	m, _ := c.findInFlight(compact[0].Numbers)
-	c.commit(cib.Change{Batch: changes}, func(now time.Time, err error) {
-		var waiting []func(time.Time)
+	c.commitResults(compact, changes, func(_ time.Time, err error) {
 		for _, r := range compact {
-			key := recordingKey(r)
-			waiting = append(waiting, c.recording[key]...)
-			delete(c.recording, key)
 			if err == nil {
 				m.Confirm(r.Numbers.Action)
 			} else {
@@ -131,9 +126,6 @@ func (c *Core) recordCompact(node string, results []transition.Result) (rest []t
 		}
 		if err == nil {
 			c.say("debug", "probes found resources not running", "node", node, "count", len(compact))
-		}
-		for _, then := range waiting {
-			then(now)
 		}
 	})
 	return rest
@@ -145,6 +137,6 @@ func (c *Core) convertProbes(st *cib.NodeState, inv *outcome.Inventory) {
 		return
 	}
 	if change := c.currentCompaction().Convert(st, inv); change != nil {
-		c.commit(*change, nil)
+		c.commit(nil, *change)
 	}
 }

@@ -220,14 +220,11 @@ func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *sess
 
 // commitExpected commits a remote node's change that the current transition expects, without aborting it.
 func (c *Core) commitExpected(r settings.RemoteNode, why string, batch []cib.Change) {
-	key := "node:" + r.ID
-	c.busy[key] = true
-	c.commit(cib.Change{Batch: batch}, func(now time.Time, err error) {
-		delete(c.busy, key)
+	c.commit(c.occupy("node:"+r.ID, func(now time.Time, err error) {
 		if err == nil {
 			c.tell("info", now, r.Name, why)
 		}
-	})
+	}), batch...)
 }
 
 // reportFalseFencing handles a remote node that is reachable in the boot that was confirmed fenced (safety rule 9). Its devices

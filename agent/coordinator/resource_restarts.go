@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
@@ -20,7 +19,7 @@ func (c *Core) finishRestarts() {
 	}
 	changes := settings.FinishRestarts(&c.snap.CIB.Configuration, c.cluster.Elected)
 	if c.restarts = len(changes) > 0; c.restarts {
-		c.commitOn(c.snap.ConfigRevision, cib.Change{Batch: changes}, func(_ time.Time, err error) { c.restarts = err != nil })
+		c.commitOn(c.snap.ConfigRevision, func(_ time.Time, err error) { c.restarts = err != nil }, changes)
 		c.replan("an interrupted restart continues")
 	}
 }

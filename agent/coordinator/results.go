@@ -79,7 +79,7 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 		c.replan(text)
 	}
 	if batch := outcome.Abandon(c.snap.CIB, st, instance.History(st, r.Resource), r.Stays); len(batch) > 0 {
-		c.commitAll(done, batch...)
+		c.commit(done, batch...)
 		return
 	}
 	done(time.Time{}, nil)
@@ -200,16 +200,26 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 		recorded(now, nil)
 		return
 	}
-	key := recordingKey(r)
-	c.recording[key] = nil
-	c.commit(cib.Change{Batch: changes}, func(now time.Time, err error) {
-		waiting := c.recording[key]
-		delete(c.recording, key)
-		recorded(now, err)
-		for _, then := range waiting {
-			then(now)
+	c.commitResults([]transition.Result{r}, changes, recorded)
+}
+
+// commitResults commits the changes for some results. What arrives for their resources meanwhile is handled after then; see later.
+func (c *Core) commitResults(results []transition.Result, changes []cib.Change, then func(time.Time, error)) {
+	for _, r := range results {
+		c.recording[recordingKey(r)] = nil
+	}
+	c.commit(func(now time.Time, err error) {
+		var waiting []func(time.Time)
+		for _, r := range results {
+			key := recordingKey(r)
+			waiting = append(waiting, c.recording[key]...)
+			delete(c.recording, key)
 		}
-	})
+		then(now, err)
+		for _, next := range waiting {
+			next(now)
+		}
+	}, changes...)
 }
 
 // describe says in a sentence part what happened.

@@ -90,7 +90,7 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 			c.resumed = c.snap.Revision
 		}
 		if len(batch) > 0 { // one entry for each node keeps entries small
-			c.commitAll(nil, batch...)
+			c.commit(nil, batch...)
 		}
 	}
 	if len(c.commits) == 0 { // until then, a commit that fails is repeated

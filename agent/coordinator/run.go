@@ -211,7 +211,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 			}
 		}
 		if len(intents) > 0 {
-			c.commit(cib.Change{Batch: intents}, func(_ time.Time, err error) {
+			c.commit(func(_ time.Time, err error) {
 				for _, o := range after {
 					if node := o.Action.Node; err == nil && c.isUp(node) && c.sessions[node].Boot == boots[node] {
 						c.send(o)
@@ -219,7 +219,7 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 						m.Fail(o.Action.ID)
 					}
 				}
-			})
+			}, intents...)
 		}
 	}
 }
@@ -311,7 +311,7 @@ func (c *Core) clusterAction(now time.Time, a *transition.Action) {
 	case a.Operation == outcome.Shutdown:
 		c.say("info", a.Node+" may leave: it no longer runs any resources")
 	}
-	c.commitAll(done, changes...)
+	c.commit(done, changes...)
 }
 
 // expire gives up on operations whose result did not come in time: the executor should have ended them long before.
