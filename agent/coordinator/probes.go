@@ -75,12 +75,10 @@ func (c *Core) probed(now time.Time, e Probed) {
 	results := make([]transition.Result, 0, len(e.Answer.Stopped))
 	for _, p := range e.Answer.Stopped {
 		if n, _, a := inFlight(p.Action); a != nil {
-			results = append(results, transition.Result{
-				Numbers: n, Node: e.Node, Incarnation: c.session(e.Node).Incarnation, Resource: outcome.HistoryName(a), Operation: a.Operation,
-				CallID: p.CallID, RC: int(resources.NotRunning), Status: cib.OpDone, ExitReason: p.ExitReason, StartedMS: p.StartedMS, TookMS: p.TookMS,
-				Agent: a.Agent, Digest: a.Digest, RestartDigest: a.RestartDigest, TargetRC: a.TargetRC,
-				StopTimeoutMS: a.StopTimeoutMS, DemoteTimeoutMS: a.DemoteTimeoutMS,
-			})
+			r := outcome.ResultOf(a, n)
+			r.Incarnation, r.CallID, r.RC = c.session(e.Node).Incarnation, p.CallID, int(resources.NotRunning)
+			r.ExitReason, r.StartedMS, r.TookMS = p.ExitReason, p.StartedMS, p.TookMS
+			results = append(results, r)
 		}
 	}
 	for _, r := range c.recordCompact(e.Node, results) {

@@ -100,8 +100,8 @@ func end(c *cib.CIB, a *transition.Action, now time.Time, v Verdict, call int64)
 		if call == 0 {
 			call = NextCall(st)
 		}
-		r := result(a, now, d.RC, call)
-		r.Stays = v.Stays
+		r := ResultOf(a, transition.Numbers{Graph: 1, Action: a.ID})
+		r.CallID, r.RC, r.StartedMS, r.Stays = call, d.RC, now.UnixMilli(), v.Stays
 		changes = Changes(c, st, r, now)
 	}
 	if len(changes) == 0 {
@@ -132,12 +132,11 @@ func known(c *cib.CIB, node string) *cib.CIB {
 	return &out
 }
 
-// result is how an executor would report the end of the action.
-func result(a *transition.Action, now time.Time, rc int, call int64) transition.Result {
+// ResultOf returns what the result of an action repeats from its order. The caller adds how the action ended.
+func ResultOf(a *transition.Action, n transition.Numbers) transition.Result {
 	return transition.Result{
-		Numbers: transition.Numbers{Graph: 1, Action: a.ID}, Node: a.Node, Resource: HistoryName(a), Operation: a.Operation,
-		IntervalMS: a.IntervalMS, CallID: call, RC: rc, Status: cib.OpDone, TargetRC: a.TargetRC, Agent: a.Agent,
-		StartedMS: now.UnixMilli(), Digest: a.Digest, RestartDigest: a.RestartDigest,
+		Numbers: n, Node: a.Node, Resource: HistoryName(a), Operation: a.Operation, IntervalMS: a.IntervalMS, Status: cib.OpDone,
+		TargetRC: a.TargetRC, Agent: a.Agent, Digest: a.Digest, RestartDigest: a.RestartDigest,
 		MigrateSource: a.Meta["migrate_source"], MigrateTarget: a.Meta["migrate_target"],
 		StopTimeoutMS: a.StopTimeoutMS, DemoteTimeoutMS: a.DemoteTimeoutMS, Definition: a.Definition,
 	}
