@@ -1,7 +1,9 @@
 package outcome
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -39,12 +41,8 @@ func Execute(c *cib.CIB, g *transition.Graph, now time.Time, judge func(*transit
 		return c, nil, fmt.Errorf("simulate a transition: %w", err)
 	}
 	var done []Done
-	ran, l := map[int]bool{}, ledger{c, map[string]*histories{}}
-	for range roundsMax {
-		orders := m.Ready(now)
-		if len(orders) == 0 {
-			break
-		}
+	l := ledger{c, map[string]*histories{}}
+	for orders := m.Ready(now); len(orders) > 0; orders = m.Ready(now) {
 		for _, o := range orders {
 			a := o.Action
 			var v Verdict
@@ -56,7 +54,6 @@ func Execute(c *cib.CIB, g *transition.Graph, now time.Time, judge func(*transit
 				return l.state(), done, fmt.Errorf("simulate %s of %s on %s: %w", a.Operation, a.Resource, a.Node, err)
 			}
 			done = append(done, d)
-			ran[a.ID] = true
 			if d.Failed {
 				m.Fail(a.ID)
 			} else {
@@ -64,10 +61,9 @@ func Execute(c *cib.CIB, g *transition.Graph, now time.Time, judge func(*transit
 			}
 		}
 	}
-	for _, a := range g.Actions {
-		if a.Kind != transition.KindPseudo && !ran[a.ID] {
-			done = append(done, Done{Action: a, Skipped: true, Why: "an action it depends on failed"})
-		}
+	_, _, skipped := m.Outcome()
+	for _, a := range skipped {
+		done = append(done, Done{Action: a, Skipped: true, Why: "an action it depends on failed"})
 	}
 	return l.state(), done, nil
 }
@@ -76,10 +72,7 @@ func Execute(c *cib.CIB, g *transition.Graph, now time.Time, judge func(*transit
 func end(c *cib.CIB, a *transition.Action, now time.Time, v Verdict, call int64) (*cib.CIB, Done, error) {
 	d := Done{Action: a, RC: a.TargetRC, Failed: v.Failed, Why: v.Why}
 	if v.Failed {
-		d.RC = v.RC
-		if d.RC == 0 {
-			d.RC = int(resources.GenericError)
-		}
+		d.RC = cmp.Or(v.RC, int(resources.GenericError))
 	}
 	c = known(c, a.Node)
 	st := c.NodeState(a.Node)
@@ -119,16 +112,14 @@ func known(c *cib.CIB, node string) *cib.CIB {
 	if node == "" || c.NodeState(node) != nil {
 		return c
 	}
-	id := node
-	st := &cib.NodeState{ID: id, Uname: node, RemoteNode: "true"}
+	st := &cib.NodeState{ID: node, Uname: node, RemoteNode: "true"}
 	if n := c.NodeByName(node); n != nil {
-		st.ID, st.RemoteNode = n.ID, ""
-		if n.Type == cib.NodeRemote {
-			st.RemoteNode = "true"
+		if st.ID = n.ID; n.Type != cib.NodeRemote {
+			st.RemoteNode = ""
 		}
 	}
 	out := *c
-	out.Status.Nodes = append(c.Status.Nodes[:len(c.Status.Nodes):len(c.Status.Nodes)], st)
+	out.Status.Nodes = append(slices.Clip(c.Status.Nodes), st)
 	return &out
 }
 

@@ -146,7 +146,7 @@ func IntentKey(n transition.Numbers, targetRC int, after int64) string {
 // are known, and nothing new is to be learnt of them. It is 0 for anything but an intent.
 func IntentAfter(op *cib.OpRecord) int64 {
 	parts := strings.Split(op.TransitionKey, ":")
-	if op.OpStatus != strconv.Itoa(cib.OpPending) || len(parts) != 5 {
+	if !isPending(op) || len(parts) != 5 {
 		return 0
 	}
 	after, err := strconv.ParseInt(parts[4], 10, 64)

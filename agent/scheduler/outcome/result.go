@@ -217,11 +217,7 @@ func fatalStart(c *cib.CIB, resource string) bool {
 func countFailure(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) []cib.Change {
 	suffix := fmt.Sprintf("%s#%s_%d", r.Resource, r.Operation, r.IntervalMS)
 	value := "INFINITY"
-	fatal := r.Operation == resources.Stop
-	if r.Operation == resources.Start {
-		fatal = fatalStart(c, r.Resource)
-	}
-	if !fatal {
+	if fatal := r.Operation == resources.Stop || r.Operation == resources.Start && fatalStart(c, r.Resource); !fatal {
 		count := 0
 		for p := range cib.Pairs(st.Attributes) {
 			if p.Name == "fail-count-"+suffix {
@@ -262,8 +258,5 @@ func Probe(r transition.Result) bool {
 
 // Bounded cuts a text that an agent or a device gave to what the CIB keeps, at a whole character.
 func Bounded(text string) string {
-	if len(text) > ReasonMax {
-		text = text[:ReasonMax]
-	}
-	return strings.ToValidUTF8(text, "")
+	return strings.ToValidUTF8(text[:min(len(text), ReasonMax)], "")
 }
