@@ -23,13 +23,14 @@ func randomDelay(c *cib.CIB, target string) (most time.Duration) {
 	return most
 }
 
-// fixedDelay is how long the fencing of target by self is held back at least, as configured: priority-fencing-delay, and the
-// delays of the level or device that is tried first.
-func (t *Takeover) fixedDelay(self, target string) time.Duration {
-	return t.fixedDelays(self, target)[0]
+// fixedLead returns by how much the configured delays put this node ahead of target at the level that is tried first; it is negative if this
+// node is behind.
+func (t *Takeover) fixedLead(target string) time.Duration {
+	return t.fixedDelays(target, t.self)[0] - t.fixedDelays(t.self, target)[0]
 }
 
-// fixedDelays is fixedDelay for each level or device in turn, if those before it fail.
+// fixedDelays returns how long the fencing of target by self is held back at least, as configured: priority-fencing-delay, and the delays
+// of each level or device in turn, if those before it fail.
 func (t *Takeover) fixedDelays(self, target string) []time.Duration {
 	c := t.snap
 	delays := fencing.LeastDelays(fencing.Request{

@@ -369,7 +369,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	}
 	wait := t.delay(now.Add(early), f.Target)
 	left := max(early+wait, 0)
-	if t.peer.IsOff() || early > max(t.fixedDelay(t.self, f.Target)-t.fixedDelay(f.Target, t.self)+switchTime, 0) {
+	if t.peer.IsOff() || early > max(switchTime-t.fixedLead(f.Target), 0) {
 		left = 0
 	}
 	t.order(now, f, left, t.turns(f, wait, early+wait-left))

@@ -74,7 +74,7 @@ func (t *Takeover) preferredTo(peer string) bool {
 	if idle := RunsNothing(t.snap, peer); idle != RunsNothing(t.snap, t.self) {
 		return idle
 	}
-	if lead := t.fixedDelay(peer, t.self) - t.fixedDelay(t.self, peer); lead != 0 {
+	if lead := t.fixedLead(peer); lead != 0 {
 		return lead > 0
 	}
 	return activeCount(t.snap, t.self) > activeCount(t.snap, peer)
@@ -114,9 +114,7 @@ func (t *Takeover) contend(now time.Time) {
 		*c = contest{}
 		return
 	}
-	if c.since.IsZero() {
-		c.since = now
-	}
+	c.since = cmp.Or(c.since, now)
 	m, reachable := t.reachablePeer()
 	opens := c.since.Add(t.detect)
 	c.open = !now.Before(opens) || reachable && !t.before(now, opens)

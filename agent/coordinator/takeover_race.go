@@ -54,7 +54,7 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	if t.peer.IsOff() || !idle && (t.ledLast() && !late || own > 0 && other > 0) {
 		return 0
 	}
-	apart := t.fixedDelay(t.self, target) - t.fixedDelay(target, t.self)
+	apart := -t.fixedLead(target)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.peer.Silence()).Sub(now), 0)
 	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
 	if t.ledLast() {
@@ -92,7 +92,7 @@ func (t *Takeover) isIdleBeside(node, other string) bool {
 // What the first order is held back beyond that lead does not shift the turns, because the peer does not know it. Nor does
 // skipped, by which that order is early, or late if it is negative.
 func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Time) time.Duration {
-	apart := t.fixedDelay(t.self, f.Target) - t.fixedDelay(f.Target, t.self)
+	apart := -t.fixedLead(f.Target)
 	lead := apart.Abs()
 	if randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
 		return nil
@@ -124,7 +124,7 @@ func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Ti
 // yield returns how long this side delays its fencing to let the peer's finish. That applies if it starts so late that less than half of
 // its configured lead is left; the lead should be twice a device's run time. It returns 0 if there is no lead, or enough of it.
 func (t *Takeover) yield(target string, late time.Duration) time.Duration {
-	lead := t.fixedDelay(target, t.self) - t.fixedDelay(t.self, target)
+	lead := t.fixedLead(target)
 	if lead <= 0 || late <= lead/2 {
 		return 0
 	}

@@ -17,7 +17,7 @@ func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Dur
 	m.met, m.resumed, m.peer.Restart = time.Time{}, time.Time{}, 4*time.Second
 	held := m.delay(p.now, target)
 	turn := m.turns(f, held, 0)
-	for at := held + m.fixedDelay(self, target); at < 3*time.Minute; at += 250 * time.Millisecond {
+	for at := held + m.fixedDelays(self, target)[0]; at < 3*time.Minute; at += 250 * time.Millisecond {
 		times = append(times, at+turn(p.now.Add(at)))
 	}
 	return times
