@@ -78,11 +78,10 @@ func (c *Core) stepJobs(now time.Time) {
 			c.wakeAt(lifecycle.Earliest(now.Add(wake.Sub(x.Now)), now.Add(clockCheckInterval)))
 		}
 		if changed {
-			c.commitOnce("job:"+j.ID, next.Change(j.ID))
-			c.logJob(now, j.ID, s, next)
-			continue
+			c.updateJob(now, j.ID, s, next)
+		} else {
+			c.dispatchRun(j.ID, s)
 		}
-		c.dispatchRun(j.ID, s)
 	}
 }
 
@@ -127,10 +126,7 @@ func (c *Core) isConfirmedDown(node string) bool {
 }
 
 func (c *Core) activeOn(id, node string) bool {
-	if c.plan == nil {
-		return true
-	}
-	return slices.ContainsFunc(c.plan.Initial, func(p scheduler.Placement) bool { return p.Resource == id && p.Node == node })
+	return c.plan == nil || slices.ContainsFunc(c.plan.Initial, func(p scheduler.Placement) bool { return p.Resource == id && p.Node == node })
 }
 
 // whereStarted returns the node on which a run can begin at once, or why there is none.
@@ -186,8 +182,7 @@ func (c *Core) runReported(now time.Time, e RunReported) {
 		c.jobs.pause[j.ID] = now.Add(runPause)
 		c.say("info", "node did not start the job run", "res", j.ID, "node", e.Node, "cause", e.Run.Reason)
 	}
-	c.commitOnce("job:"+j.ID, next.Change(j.ID))
-	c.logJob(now, j.ID, s, next)
+	c.updateJob(now, j.ID, s, next)
 }
 
 // jobAsked opens a run that an operator requested.
@@ -211,7 +206,9 @@ func (c *Core) jobAsked(now time.Time, e JobAsked) {
 	c.commit(c.occupy("job:"+j.ID, func(_ time.Time, err error) { answer(*next.Open, err) }), next.Change(j.ID))
 }
 
-func (c *Core) logJob(now time.Time, id string, was, is jobs.State) {
+// updateJob commits a job's next state, and reports the runs that it begins or ends.
+func (c *Core) updateJob(now time.Time, id string, was, is jobs.State) {
+	c.commitOnce("job:"+id, is.Change(id))
 	if is.Open != nil && (was.Open == nil || was.Open.Number != is.Open.Number) {
 		c.say("info", "job run started", "res", id, "node", is.Open.Node, "run", is.Open.Number)
 	}

@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -81,7 +82,7 @@ func (c *Core) supersede(m *transition.Machine, flights []flight, o scheduler.Ov
 		c.gates = append(c.gates, gate{flight: f, opens: m, number: i, foreseen: o.Foreseen[i]})
 	}
 	if m == nil {
-		c.held = slices.DeleteFunc(slices.Clone(o.Graph.Actions), func(a *transition.Action) bool { return a.Kind == transition.KindPseudo })
+		c.held = lists.WithoutFunc(o.Graph.Actions, func(a *transition.Action) bool { return a.Kind == transition.KindPseudo })
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 
 // Progress is what the coordinator is doing, for status.
 type Progress struct {
-	Term     uint64
 	Planned  uint64 // revision that was last planned for
 	Idle     bool   // nothing was to be done at that revision, and nothing is in flight
 	Seen     uint64 // newest revision that the coordinator has
@@ -58,7 +57,7 @@ type Awaited struct {
 
 // Progress reports what is being done.
 func (c *Core) Progress() Progress {
-	p := Progress{Term: c.term, Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
+	p := Progress{Sessions: map[string]bool{}, Trouble: map[string]string{}, Plan: c.plan, Planned: c.planned, Awaits: c.awaits, Unseen: c.unseen()}
 	for _, n := range c.members {
 		if n.State == lifecycle.Unreachable || n.State == lifecycle.Fencing && !c.fencer.Due(n.Record.Uname) {
 			p.Awaited = append(p.Awaited, Awaited{n.Record.Uname, n.DownSince, n.Verdict})

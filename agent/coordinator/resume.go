@@ -70,10 +70,10 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 	for _, st := range c.snap.CIB.Status.Nodes {
 		var batch []cib.Change
 		woken := woken(before, now, st)
-		leaves := now.Leaving[st.Uname] && !before.Leaving[st.Uname]
+		leaves, watchedAgain := now.Leaving[st.Uname] && !before.Leaving[st.Uname], before.Nodes[st.Uname] && !now.Nodes[st.Uname]
 		switch {
 		case st.InCCM != "true": // it is probed when it joins
-		case before.Nodes[st.Uname] && !now.Nodes[st.Uname], leaves && now.Nodes[st.Uname]:
+		case watchedAgain, leaves && now.Nodes[st.Uname]:
 			batch = outcome.Resumed(st, nil)
 		case leaves:
 			batch = append(outcome.Resumed(st, before.Primitives), outcome.Resumed(st, now.Primitives)...)
@@ -86,7 +86,7 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 			}
 			batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
 		}
-		if len(before.Primitives)+len(woken) > 0 || before.Nodes[st.Uname] && !now.Nodes[st.Uname] || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
+		if len(before.Primitives)+len(woken) > 0 || watchedAgain || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
 			c.resumed = c.snap.Revision
 		}
 		if len(batch) > 0 { // one entry for each node keeps entries small

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -169,7 +170,7 @@ func (c *Core) finish(now time.Time, m *transition.Machine) {
 	if m == c.machine {
 		c.machine = nil
 	}
-	c.draining = slices.DeleteFunc(c.draining, func(d *transition.Machine) bool { return d == m })
+	c.draining = lists.Without(c.draining, m)
 	c.gates = slices.DeleteFunc(c.gates, func(g gate) bool { return g.opens == m })
 	e := Ended{Term: c.term, Graph: m.Numbers().Graph, Now: now, Aborted: m.Aborted()}
 	e.Done, e.Failed, e.Rest = m.Outcome()

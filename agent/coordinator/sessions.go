@@ -129,8 +129,7 @@ func (c *Core) sessionDown(now time.Time, e SessionDown) {
 		s.failing = true
 		c.say("warn", "node is reachable, but no session can be opened", "node", e.Node, "why", e.Why)
 	}
-	c.loseOrders(e.Node, "the session with the node was lost")
-	c.fencer.Handle(now, fencing.NodeLost{Node: e.Node})
+	c.loseOrders(now, e.Node, "the session with the node was lost")
 }
 
 // dropSession ends a node's session, if there is one, and with it what was ordered through it.
@@ -142,8 +141,7 @@ func (c *Core) dropSession(now time.Time, node, why string) {
 		}
 		delete(c.sessions, node)
 	}
-	c.loseOrders(node, why)
-	c.fencer.Handle(now, fencing.NodeLost{Node: node})
+	c.loseOrders(now, node, why)
 	for _, name := range slices.Sorted(maps.Keys(c.sessions)) { // others relay, too
 		if s := c.sessions[name]; s != nil && s.Via == node {
 			c.dropSession(now, name, node+", through which it was connected, is lost")
@@ -152,11 +150,12 @@ func (c *Core) dropSession(now time.Time, node, why string) {
 }
 
 // loseOrders ends the orders in flight on a node: their results may still come, and are then recorded as what they are.
-func (c *Core) loseOrders(node, why string) {
+func (c *Core) loseOrders(now time.Time, node, why string) {
 	for _, m := range c.machines() {
 		for _, a := range m.OnNode(node) {
 			m.Fail(a.ID)
 			c.replan(fmt.Sprintf("%s of %s on %s has an unknown result: %s", a.Operation, a.Resource, node, why))
 		}
 	}
+	c.fencer.Handle(now, fencing.NodeLost{Node: node})
 }

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -68,19 +69,13 @@ func checkers(k settings.Check, live []string) (out []string) {
 	if len(k.Device.ActiveOn) == 0 && len(k.Device.FailsOn) > 0 {
 		return nil
 	}
-	allowed := func(n string) bool { return n != k.Target && !slices.Contains(k.Device.Banned, n) }
+	allowed := lists.Filter(live, func(n string) bool { return n != k.Target && !slices.Contains(k.Device.Banned, n) })
 	for _, n := range slices.Concat(k.WorksOn, k.Device.ActiveOn) {
-		if allowed(n) && slices.Contains(live, n) && !slices.Contains(out, n) {
-			out = append(out, n)
+		if slices.Contains(allowed, n) {
+			out = lists.AppendNew(out, n)
 		}
 	}
-	preferred := out
-	for _, n := range live {
-		if allowed(n) && !slices.Contains(preferred, n) {
-			out = append(out, n)
-		}
-	}
-	return out
+	return append(out, lists.Without(allowed, out...)...)
 }
 
 // untriedNode returns the next node to try for a check that has not succeeded yet, or "".

@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -167,7 +168,7 @@ func (f *Fencer) startPowerOn(now time.Time, target string, p *powerOn) {
 func (f *Fencer) powerOnEnded(now time.Time, s Status, p *powerOn, d fencing.Done) {
 	device := p.round[0]
 	if p.round = p.round[1:]; d.OK {
-		p.Devices = slices.DeleteFunc(p.Devices, func(id string) bool { return id == device })
+		p.Devices = lists.Without(p.Devices, device)
 		f.Say("info", "fenced node powered on", "node", s.Target, "device", device, "executor", d.Node)
 	} else {
 		p.failures = append(p.failures, d.Detail)

@@ -23,12 +23,8 @@ func (j *Job) Decide(s State, x Observation) (next State, changed bool, wake tim
 	if j.Wrong != "" {
 		return s, false, time.Time{}
 	}
-	now := x.Now.Unix()
 	if s.Schedule != j.Text { // new job or changed schedule
-		if s.Since == 0 {
-			s.Since = x.Now.UnixMilli()
-		}
-		s.Schedule, s.Until = j.Text, now
+		s.Since, s.Schedule, s.Until = cmp.Or(s.Since, x.Now.UnixMilli()), j.Text, x.Now.Unix()
 		return s, true, time.Time{}
 	}
 	if s.Open != nil {
@@ -123,9 +119,7 @@ func (j *Job) previousSlot(first, slot time.Time) time.Time {
 }
 
 func (s *State) miss(first, last time.Time, slots int64, why string) {
-	r := Run{Slot: first.Unix(), Slots: slots, Outcome: Missed, Reason: why}
-	r.Last = last.Unix()
-	s.addToHistory(r)
+	s.addToHistory(Run{Slot: first.Unix(), Slots: slots, Last: last.Unix(), Outcome: Missed, Reason: why})
 }
 
 // open assigns a run to the observed node.
@@ -152,9 +146,7 @@ func (j *Job) End(s State, r Run, now time.Time) State {
 // Requeue returns the state after a node failed to start the open run, which is then retried.
 func (j *Job) Requeue(s State, now time.Time) State {
 	r := *s.Open
-	if r.LatestMS == 0 {
-		r.LatestMS = now.Add(j.CatchUp).UnixMilli()
-	}
+	r.LatestMS = cmp.Or(r.LatestMS, now.Add(j.CatchUp).UnixMilli())
 	s.Open, s.Again = nil, &r
 	return s
 }

@@ -102,8 +102,7 @@ func (s *State) addToHistory(r Run) {
 		r.Reason = strings.ToValidUTF8(r.Reason[:reasonMax], "")
 	}
 	if r.Outcome == Done {
-		good := r
-		s.Good = &good
+		s.Good = &r
 	}
 	if len(s.Past) > 0 && r.Outcome == Missed {
 		if last := s.Past[0]; last.Outcome == Missed && last.Reason == r.Reason {
