@@ -104,13 +104,11 @@ func NewRunner(cfg Config, out Outside, supervision Supervision, log *slog.Logge
 	}
 }
 
-// Post hands an event to the loop. It reports false if ctx ended first.
-func (r *Runner) Post(ctx context.Context, ev Event) bool {
+// Post hands an event to the loop, unless ctx ends first.
+func (r *Runner) Post(ctx context.Context, ev Event) {
 	select {
 	case r.in <- ev:
-		return true
 	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -252,9 +250,7 @@ func (w Wake) In(now time.Time) time.Duration {
 // Log writes what is to be said as one line of the log. A level that has no name counts as info.
 func (s Say) Log(ctx context.Context, log *slog.Logger) {
 	var level slog.Level
-	if level.UnmarshalText([]byte(s.Level)) != nil {
-		level = slog.LevelInfo
-	}
+	_ = level.UnmarshalText([]byte(s.Level)) // an error leaves the zero value, which is info
 	log.Log(ctx, level, s.Text, s.Attrs...)
 }
 
@@ -373,10 +369,8 @@ func (r *Runner) changeVoters(ctx context.Context, e ChangeVoters) {
 	c, cancel := context.WithTimeout(ctx, votersTimeout)
 	defer cancel()
 	ids, err := r.out.ChangeVoters(c, e.Step, e.Nodes)
-	if err != nil {
-		if !clock.Sleep(ctx, votersPause) { // the core asks again at once
-			return
-		}
+	if err != nil && !clock.Sleep(ctx, votersPause) { // the core asks again at once
+		return
 	}
 	r.Post(ctx, VotersAre{IDs: ids, Err: err})
 }
@@ -390,11 +384,7 @@ func (r *Runner) commitLoop(ctx context.Context) {
 			return
 		case <-r.kick:
 		}
-		for {
-			batch := r.take()
-			if len(batch) == 0 {
-				break
-			}
+		for batch := r.take(); len(batch) > 0; batch = r.take() {
 			r.commitAll(ctx, batch)
 		}
 	}

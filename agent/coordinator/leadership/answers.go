@@ -38,17 +38,15 @@ func (m *Monitor) Coordinator() (name string, here bool) {
 }
 
 // Leads reports whether this node is the Raft leader. It may not be coordinating yet.
-func (m *Monitor) Leads() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.leader.Leader
-}
+func (m *Monitor) Leads() bool { return m.lastElection().Leader }
 
 // Term returns the term of the newest election that this node knows of.
-func (m *Monitor) Term() uint64 {
+func (m *Monitor) Term() uint64 { return m.lastElection().Term }
+
+func (m *Monitor) lastElection() store.Leadership {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.leader.Term
+	return m.leader
 }
 
 // Heard reports whether this node has had contact with a coordinator since the daemon started.
@@ -64,10 +62,7 @@ func (m *Monitor) Heard() bool {
 // not notify it. So while it knows no leader, it trusts the coordinator that opened a session to it. An earlier leader proves nothing: the
 // vote may have been reassigned just after the node started.
 func (m *Monitor) Voter() bool {
-	m.mu.Lock()
-	led := m.leader.LeaderID != ""
-	m.mu.Unlock()
-	if !led && m.c.Exec.Status().Voteless {
+	if m.lastElection().LeaderID == "" && m.c.Exec.Status().Voteless {
 		return false
 	}
 	return slices.Contains(m.Voters(), m.c.Self.ID)

@@ -18,6 +18,7 @@ import (
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 
@@ -268,10 +269,7 @@ func (e *environment) dialRemote(ctx context.Context, c *cib.CIB, r settings.Rem
 const inventoryEvery = time.Minute
 
 func inventoryOf(items []executor.Item, unsettled []string) *outcome.Inventory {
-	inv := &outcome.Inventory{Unsettled: map[string]bool{}}
-	for _, name := range unsettled {
-		inv.Unsettled[name] = true
-	}
+	inv := &outcome.Inventory{Unsettled: lists.Set(unsettled)}
 	for _, i := range items {
 		if i.Role == executor.RoleUnsure { // after a failure that was reported; a cleanup of it is the operator's decision
 			inv.Unsettled[i.Resource] = true

@@ -33,12 +33,7 @@ const takeoverMax = 15 * time.Second
 
 // look returns who leads, who votes and what is known now. Only the takeover's loop looks: made elsewhere and handed over, an older
 // one could come after a newer one, and who died would count as a voter until the next.
-func (m *Monitor) look() coordinator.Event {
-	m.mu.Lock()
-	l := m.leader
-	m.mu.Unlock()
-	return m.ledBy(l)
-}
+func (m *Monitor) look() coordinator.Event { return m.ledBy(m.lastElection()) }
 
 // ledBy is look under that leadership, the newest or one shortly before it.
 func (m *Monitor) ledBy(l store.Leadership) coordinator.Event {
