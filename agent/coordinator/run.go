@@ -319,14 +319,10 @@ func (c *Core) clusterAction(now time.Time, a *transition.Action) {
 func (c *Core) expire(now time.Time, m *transition.Machine) {
 	for _, a := range m.Expired(now) {
 		c.say("error", "timed out waiting for an operation result", "res", a.Resource, "op", a.Operation, "node", a.Node)
-		r := transition.Result{
-			Numbers: transition.Numbers{Term: c.term, Revision: c.snap.Revision, Graph: m.Numbers().Graph, Action: a.ID},
-			Node:    a.Node, Resource: outcome.HistoryName(a), Operation: a.Operation, IntervalMS: a.IntervalMS,
-			CallID: outcome.NewestCall(c.stateByName(a.Node), outcome.HistoryName(a)),
-			RC:     int(resources.GenericError), Status: cib.OpTimeout, TargetRC: a.TargetRC, Agent: a.Agent,
-			ExitReason: fmt.Sprintf("the node returned no result within %v", a.Budget()+max(c.limits().Grace, transition.Grace)),
-			StartedMS:  now.Add(-a.Budget()).UnixMilli(), Digest: a.Digest, RestartDigest: a.RestartDigest,
-		}
+		r := outcome.ResultOf(a, transition.Numbers{Term: c.term, Revision: c.snap.Revision, Graph: m.Numbers().Graph, Action: a.ID})
+		r.CallID, r.RC, r.Status = outcome.NewestCall(c.stateByName(a.Node), r.Resource), int(resources.GenericError), cib.OpTimeout
+		r.ExitReason = fmt.Sprintf("the node returned no result within %v", a.Budget()+max(c.limits().Grace, transition.Grace))
+		r.StartedMS = now.Add(-a.Budget()).UnixMilli()
 		missing := func(now time.Time) {
 			if in, _ := m.InFlight(r.Numbers); in != nil { // it did not come after all
 				c.record(now, r, a)
