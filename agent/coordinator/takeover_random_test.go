@@ -131,6 +131,26 @@ func (d *duel) drawOperator() {
 	}
 }
 
+// drawRevival sometimes lets one side receive a message, as over a link that has failed in one direction. Its peer counts as alive
+// until gossip misses it again.
+func (d *duel) drawRevival(members []membership.Member) {
+	if d.IntN(3) > 0 {
+		return
+	}
+	side := d.IntN(2)
+	report := func(status membership.Status) {
+		seen := slices.Clone(members)
+		peer := &seen[1-side]
+		peer.Status, peer.Since, peer.Standing = status, d.clock(), d.sides[1-side].Standing().String()
+		d.note(fmt.Sprint(d.sides[side].self, " sees its peer as ", status))
+		d.tell(side, Viewed{View: membership.View{Members: seen}})
+	}
+	d.after(time.Second+d.within(8*time.Second), func() {
+		report(membership.Alive)
+		d.after(time.Second+d.within(3*time.Second), func() { report(membership.Failed) })
+	})
+}
+
 // playDuel plays a partition. monitor is how long the last monitor of the device took.
 func playDuel(seed uint64, query, monitor time.Duration) *duel {
 	d := &duel{query: query, Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
@@ -167,6 +187,7 @@ func playDuel(seed uint64, query, monitor time.Duration) *duel {
 	}
 	if query == 0 {
 		d.drawOperator()
+		d.drawRevival(members)
 	}
 	state.ID = ""
 	for end := 4 * time.Minute; d.now < end; d.now += duelTick {

@@ -77,7 +77,7 @@ var (
 	}
 	Timeout = &Wait{
 		Delays: loss, When: "It sends no heartbeats.", Length: "`node-timeout`", Polls: true, reason: "it is unreachable", excludes: duringRecovery,
-		end: func(n *Node) (time.Time, bool) { return n.silentSince.Add(n.Silence()), n.awaitsFencing() },
+		end: func(n *Node) (time.Time, bool) { return n.TimeoutEnds(), n.awaitsFencing() },
 	}
 	// Nothing will confirm its death, so it gets the time to stop its resources (safety rule 6). The lease of a restarted daemon begins late.
 	SelfStop = &Wait{
@@ -169,6 +169,15 @@ var (
 
 // Silence returns what is left of node-timeout when gossip reports a failure.
 func (c *Cluster) Silence() time.Duration { return max(c.NodeTimeout-c.Noticed, 0) }
+
+// TimeoutEnds returns when node-timeout ends, counted from the first failure report since the node's last session. It is the zero time if there
+// was none, or if no fencing would follow.
+func (n *Node) TimeoutEnds() time.Time {
+	if n.silentSince.IsZero() || !n.CanFence {
+		return time.Time{}
+	}
+	return n.silentSince.Add(n.Silence())
+}
 
 // Allowance extends a wait to node-timeout. Without fencing, it also covers the time in which a partitioned node stops its resources.
 func (c *Cluster) Allowance(wait time.Duration) time.Duration {
