@@ -277,13 +277,12 @@ func (w *world) actShutdowns() {
 		a.require(n.name + " is shutting down")
 		for _, s := range w.actions {
 			if s.node == n && s.task == taskStop && s.rsc != nil && s.rsc.primitive() {
-				if !s.rsc.managed && !s.rsc.blocked && !s.rsc.frozen && s.rsc.isRunningOn(n) {
-					if slices.ContainsFunc(s.rsc.running, func(m *node) bool { return m.maintenance && w.fences[m] != nil }) {
-						a.block(s.rsc.id + " is managed again after the fencing")
-					}
-					continue
+				leftAlone := !s.rsc.managed && !s.rsc.blocked && !s.rsc.frozen
+				if leftAlone && slices.ContainsFunc(s.rsc.running, func(m *node) bool { return m.maintenance && w.fences[m] != nil }) {
+					a.block(s.rsc.id + " is managed again after the fencing")
+				} else if !leftAlone || !s.rsc.isRunningOn(n) {
+					w.order(s, a, needsFirst) // what cannot be stopped keeps its node: it would be fenced for it when it is gone
 				}
-				w.order(s, a, needsFirst) // what cannot be stopped keeps its node: it would be fenced for it when it is gone
 			}
 		}
 		leaving = append(leaving, a)
