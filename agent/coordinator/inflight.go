@@ -99,10 +99,11 @@ func (c *Core) sessionsSettled(now time.Time) bool {
 		if c.lacksSession(st) && (!settings.FencingEnabled(c.snap.CIB) || c.before(now, c.sessionDue(st.Uname))) {
 			return false
 		}
-		if end := lifecycle.Unfenced.End(&c.member(st.ID).Node); c.before(now, end) {
+		if end := lifecycle.Unfenced.End(&c.member(st.ID).Node); !end.IsZero() {
+			if !c.before(now, end) {
+				c.nodeCommit(st.ID, st.Uname+" has had the time to stop its resources", []cib.Change{facts.LostEarly.Clear(st.ID)})
+			}
 			return false
-		} else if !end.IsZero() { // later coordinators need not wait again
-			c.commitOnce("node:"+st.ID, facts.LostEarly.Clear(st.ID))
 		}
 	}
 	return c.remotesSettled()

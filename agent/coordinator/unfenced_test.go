@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler"
 )
 
 // The wait is for the lost node's own grace period, and outlasts an election. Once it is over, no later coordinator repeats it.
@@ -25,8 +26,12 @@ func TestPlansWaitForALostNodeWhenFencingIsDisabled(t *testing.T) {
 	if got := w.core.Progress().Awaited; len(got) != 1 || got[0].Node != "c" || got[0].Wait != lifecycle.Unfenced {
 		t.Errorf("the wait is reported as %+v", got)
 	}
-	if w.sleep(2 * time.Second); w.plans == 0 {
-		t.Fatal("nothing is planned after the wait")
+	shown := func() string { return scheduler.Plan(w.snap.CIB, time.Time{}).Nodes[2].State }
+	if shown() != "pending" {
+		t.Errorf("during the wait, c and its resources are shown as %s", shown())
+	}
+	if w.sleep(2 * time.Second); w.plans == 0 || shown() != "offline" {
+		t.Fatalf("%d plans after the wait, and c is %s", w.plans, shown())
 	}
 	w.plans = 0
 	w.reelect()

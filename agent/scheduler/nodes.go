@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -244,7 +245,9 @@ func (w *world) pendingTooLong(n *node) {
 
 func (w *world) onlineUnfenced(n *node, inCluster, process, member bool) {
 	switch {
-	case !inCluster:
+	case !inCluster: // it may still be stopping its resources if it was to be fenced
+		n.pending = facts.LostEarly.Of(n.stat) && n.stat.Expected == "member"
+		n.online = n.pending
 	case process: // a member that is not ready keeps its resources, as it does with fencing
 		n.pending = !member && n.stat.Expected == "member"
 		n.online = member || n.pending
