@@ -311,7 +311,7 @@ func TestFenceThenStart(t *testing.T) {
 	w.hold = true
 	o := w.fences[0].Order
 	w.step(FenceReported{Result: fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: "a", OK: true}})
-	w.expectLog("commit fence-ok+clear+node-status+#fenced-by=31111bfe:power")
+	w.expectLog("commit fence-ok+clear+node-status+#fenced-by=31111bfe")
 	w.hold = false
 	w.release()
 	w.expectLog("commit record web_last_0", "send start web b")

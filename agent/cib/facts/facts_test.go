@@ -28,7 +28,7 @@ func TestStoredFormats(t *testing.T) {
 	stores(t, PresumedDead, 27*time.Second, "#presumed-dead-ms", "27000")
 	stores(t, Armed, true, "#watchdog-armed", "true")
 	stores(t, Machine, "serial=S3", "#machine", "serial=S3")
-	stores(t, Confirmers, []string{"0a:pdu1", "1b:pdu2"}, "#fenced-by", "0a:pdu1 1b:pdu2")
+	stores(t, Confirmers, []string{"0a", "1b"}, "#fenced-by", "0a 1b")
 	stores(t, Survivor, "b1", "#fence-survivor", "b1")
 	stores(t, OffAsked, 99000, "#off-asked", "99000")
 	stores(t, RequeryUntil.For("0a"), 99, "#requery-until:0a", "99")

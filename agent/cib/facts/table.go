@@ -92,7 +92,7 @@ var (
 	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
 	Trusted = list("#power-seen")
 
-	// Confirmers has the power devices that have confirmed a fencing since the node last joined, as "ADDRESS-DIGEST:ID".
+	// Confirmers has the power devices that have confirmed a fencing since the node last joined, each as its settings.AddressDigest.
 	Confirmers = list("#fenced-by")
 
 	// WrongDevice, by settings.AddressDigest, says why that device controls another machine than this node.

@@ -39,7 +39,7 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 		for i, bmc := range devices {
 			bmc.Scope = cmp.Or(bmc.Scope, fencing.SingleMachine) // after a cold start, the agent's metadata has yet to be read
 			if AddressDigest(devices[i], wrong.Node.Uname) == wrong.Key || AddressDigest(bmc, wrong.Node.Uname) == wrong.Key {
-				f(&devices[i], wrong.Node.Uname, wrong.Value)
+				f(&devices[i], wrong.Node.Uname, bmc.ID+" is not used for "+wrong.Node.Uname+": "+wrong.Value)
 			}
 		}
 	}

@@ -74,9 +74,10 @@ func TestABMCHasOneDigestUnderAnyNameOfItsNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := false
-	WrongDevices(c, []fencing.Device{{Agent: "fence_ipmilan", Params: map[string]string{"ip": "bmc1"}}}, func(*fencing.Device, string, string) { found = true })
-	if !found {
-		t.Error("the verdict does not apply while the agent's metadata is unknown")
+	c.Status.Nodes[0].Uname = "b"
+	found, renamed := "", fencing.Device{ID: "bmc-b", Agent: "fence_ipmilan", Params: map[string]string{"ip": "bmc1"}} // its metadata is unknown
+	WrongDevices(c, []fencing.Device{renamed}, func(_ *fencing.Device, _, why string) { found = why })
+	if found != "bmc-b is not used for b: it is wrong" {
+		t.Errorf("after a rename, the verdict is %q", found)
 	}
 }

@@ -1,7 +1,6 @@
 package fencer
 
 import (
-	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -72,7 +71,7 @@ func (f *Fencer) awaitDeath(now time.Time, x *fence, d fencing.Done) {
 func confirmers(c *cib.CIB, target, ids string) (list []string) {
 	for _, d := range named(c, ids) {
 		if cutsPower(d, target) {
-			list = append(list, settings.AddressDigest(d, target)+":"+d.ID)
+			list = append(list, settings.AddressDigest(d, target))
 		}
 	}
 	return list
@@ -85,9 +84,8 @@ func Disprove(c *cib.CIB, target, ids string) (changes []cib.Change) {
 	if st == nil || ids == "" {
 		devices = facts.Confirmers.Of(st)
 	}
-	for _, d := range devices {
-		address, id, _ := strings.Cut(d, ":")
-		changes = append(changes, facts.WrongDevice.For(address).Set(st.ID, id+" is not used for "+target+": "+Survived), facts.Survivor.Set(st.ID, st.Boot))
+	for _, address := range devices {
+		changes = append(changes, facts.WrongDevice.For(address).Set(st.ID, Survived), facts.Survivor.Set(st.ID, st.Boot))
 	}
 	return changes
 }

@@ -133,7 +133,7 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
-	v, unused := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}, d.ID+" is not used for "+st.Uname+": "
+	v := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}
 	powered := r.OK || strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error())
 	if delete(f.survey.off, v.subject); !powered {
 		f.survey.off[v.subject] = true
@@ -142,13 +142,13 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 	case r.PowerOff() && f.mayHaveOtherSupply(st, d):
 		return false
 	case r.PowerOff():
-		v.wrong = unused + "it reported the power as off while the node was online, so " + fencing.OtherMachine
+		v.wrong = "it reported the power as off while the node was online, so " + fencing.OtherMachine
 		// An absent node may be that machine, and its boot would then withdraw the verdict.
 		if mayBeStale && !slices.ContainsFunc(f.state().Status.Nodes, func(n *cib.NodeState) bool { return !settings.InMembership(n) && !facts.Container.Has(n) }) {
 			v.requeryUntil = time.UnixMilli(st.Since).Add(staleFor).Unix()
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
-		v.wrong = unused + outcome.Bounded(r.Detail)
+		v.wrong = outcome.Bounded(r.Detail)
 	case !powered:
 		return false
 	}
