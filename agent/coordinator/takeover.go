@@ -354,7 +354,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	f.contact, f.Action = t.contact, cmp.Or(f.asked, f.Action)
 	_, f.expels = t.reachablePeer()
 	f.boot = t.bootOf(f.Target)
-	// The turns count from the timeout, which both sides know. A message over a half-dead link revives the peer in gossip, but its clock runs on.
+	// The turns count from the timeout, which both sides know.
 	due := t.peer.TimeoutEnds()
 	if f.expels && (t.contest.won || due.IsZero()) { // there is no race: the peer knows that this node fences
 		t.say("warn", "the other voter is reachable but cannot participate; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
@@ -364,7 +364,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	t.say("warn", "the other voter is lost; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
 	// A request before the timeout keeps its place, unless it is over before the peer's order.
 	early := due.Sub(now)
-	if !due.IsZero() && f.Attempt == 1 && (f.expels || t.peer.Gossip.Since.After(due)) {
+	if f.Attempt == 1 && t.peer.Revived() {
 		t.behind = max(t.behind, -early)
 	}
 	if takesTurns(t.snap) {

@@ -114,7 +114,8 @@ func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Ti
 		if into < 0 && repeats {
 			into += 2 * lead
 		}
-		if into > lead*3/10 && lead >= switchTime && !t.peer.IsOff() && (!f.manual || t.peer.CanFence) {
+		missed := into > lead*3/10 || t.peer.Revived() && into > 0 && at.Sub(f.firstTurn) < lead // the whole head start, or none of it
+		if missed && lead >= switchTime && !t.peer.IsOff() && (!f.manual || t.peer.CanFence) {
 			return 2*lead - into
 		}
 		return 0

@@ -26,6 +26,7 @@ type duel struct {
 	failure time.Duration // how long that takes
 	hangs   bool          // the network to the devices is down, and a waiting order gets through when it returns
 	query   time.Duration // how long each query takes, if the devices are only slow
+	takes   time.Duration // how long a device needs to switch
 	trace   []string
 }
 
@@ -38,6 +39,7 @@ const (
 	duelTick   = 100 * time.Millisecond
 	duelSwitch = 2500 * time.Millisecond
 	lostQuery  = time.Hour // as duel.query: the first one is lost, and the others are quick
+	oneWay     = duelTick  // as duel.query: they are quick, the devices switch slowly, and the link fails in one direction
 )
 
 func (d *duel) after(delay time.Duration, do func()) {
@@ -89,7 +91,7 @@ func (d *duel) release(side int, o fencing.Order) {
 		d.after(min(d.failure, o.Budget), func() { answer(false) })
 	default:
 		d.note(s.self + " switches")
-		d.after(duelSwitch, func() { d.sides[1-side].off = true; answer(true) })
+		d.after(d.takes, func() { d.sides[1-side].off = true; answer(true) })
 	}
 }
 
@@ -131,12 +133,9 @@ func (d *duel) drawOperator() {
 	}
 }
 
-// drawRevival sometimes lets one side receive a message, as over a link that has failed in one direction. Its peer counts as alive
+// drawRevival lets one side receive a message, as over a link that has failed in one direction. Its peer counts as alive
 // until gossip misses it again.
 func (d *duel) drawRevival(members []membership.Member) {
-	if d.IntN(3) > 0 {
-		return
-	}
 	side := d.IntN(2)
 	report := func(status membership.Status) {
 		seen := slices.Clone(members)
@@ -153,7 +152,7 @@ func (d *duel) drawRevival(members []membership.Member) {
 
 // playDuel plays a partition. monitor is how long the last monitor of the device took.
 func playDuel(seed uint64, query, monitor time.Duration) *duel {
-	d := &duel{query: query, Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
+	d := &duel{query: query, takes: duelSwitch, Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
 	d.broken, d.failure = d.within(time.Minute)-15*time.Second, d.within(time.Second<<d.IntN(5))
 	state := LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, CIB: d.drawState(), Committed: true, Contact: 1, Term: 1}
 	state.CIB.Status.Nodes[0].Resources = []*cib.ResourceHistory{{ID: "power", Ops: []*cib.OpRecord{{RC: "0", ExecTime: fmt.Sprint(monitor.Milliseconds())}}}}
@@ -179,14 +178,19 @@ func playDuel(seed uint64, query, monitor time.Duration) *duel {
 		d.after(500*time.Millisecond+d.within(300*time.Millisecond), func() {
 			seen := slices.Clone(members)
 			peer := &seen[1-side]
-			if peer.Status, peer.Since, peer.Refused = membership.Failed, d.clock(), d.IntN(6) == 0; peer.Refused {
+			if peer.Status, peer.Since, peer.Refused = membership.Failed, d.clock(), d.IntN(6) == 0 && query != oneWay; peer.Refused {
 				d.note(m.Name + " is rejected")
 			}
 			d.tell(side, Viewed{View: membership.View{Members: seen}})
 		})
 	}
-	if query == 0 {
-		d.drawOperator()
+	switch {
+	case query == 0:
+		if d.drawOperator(); d.IntN(3) == 0 {
+			d.drawRevival(members)
+		}
+	case query == oneWay:
+		d.takes = 4 * time.Second
 		d.drawRevival(members)
 	}
 	state.ID = ""
@@ -196,7 +200,7 @@ func playDuel(seed uint64, query, monitor time.Duration) *duel {
 		}
 		for side, s := range d.sides {
 			if d.tell(side, state); s.off {
-				end = min(end, d.now+duelSwitch+duelTick)
+				end = min(end, d.now+d.takes+duelTick)
 			}
 		}
 	}
@@ -221,6 +225,15 @@ func TestASlowOrLostQueryDoesNotChangeTheWinner(t *testing.T) {
 		inTime := !strings.HasPrefix(slow.trace[0], "0s node-timeout=0 ") // the query can begin before the fencing is due
 		if slow.sides[0].off == slow.sides[1].off || inTime && quick.sides[0].off != slow.sides[0].off {
 			t.Errorf("seed %d: %s", seed, strings.Join(slow.trace, "; "))
+		}
+	}
+}
+
+// A revival must not use up the head start, which is all that covers a slow device.
+func TestAOneWayLinkHasOneWinner(t *testing.T) {
+	for seed := range uint64(600) {
+		if d := playDuel(seed, oneWay, 0); d.sides[0].off == d.sides[1].off {
+			t.Errorf("seed %d: both nodes are off, or neither: %s", seed, strings.Join(d.trace, "; "))
 		}
 	}
 }

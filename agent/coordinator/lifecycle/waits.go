@@ -179,6 +179,13 @@ func (n *Node) TimeoutEnds() time.Time {
 	return n.silentSince.Add(n.Silence())
 }
 
+// Revived reports whether a silent node has been back in gossip when its timeout ended, or since. One message over a half-dead link does that,
+// while the node's own timeout runs on.
+func (n *Node) Revived() bool {
+	end := n.TimeoutEnds()
+	return !end.IsZero() && (n.alive() || n.Gossip.Since.After(end))
+}
+
 // Allowance extends a wait to node-timeout. Without fencing, it also covers the time in which a partitioned node stops its resources.
 func (c *Cluster) Allowance(wait time.Duration) time.Duration {
 	if c.CanFence {
