@@ -6,6 +6,8 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/sys/lists"
+	"paceline/agent/transition"
 )
 
 // Live migration has two halves: migrate_to on the source, migrate_from on the target; a stop on the source ends it.
@@ -66,10 +68,9 @@ func stoppedAfter(after []*record) bool {
 	return slices.ContainsFunc(after, func(k *record) bool { return k.task == taskStop && k.status == cib.OpDone && k.rc == rcOK })
 }
 
-// mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection,
-// and a member that has left in maintenance has stopped nothing.
-func (w *world) mayKeep(r *rsc, n *node) bool {
-	return n != nil && (n.online || n.kind == kindRemote && !n.fencedOnce && !w.silent(n) || n.hasJoined() && !n.unclean && !n.expectedUp && n.leftRunning(r))
+// mayKeep reports whether a migration may have left something on a node that no fencing will end. A remote node keeps running without its connection.
+func (w *world) mayKeep(n *node) bool {
+	return n != nil && (n.online || n.kind == kindRemote && !n.fencedOnce && !w.silent(n))
 }
 
 // migrateToPending decides where a resource is that was on its way when its source was last heard. Where the source is
@@ -77,7 +78,7 @@ func (w *world) mayKeep(r *rsc, n *node) bool {
 // started on a third node.
 func (w *world) migrateToPending(s *replayed, k *record) {
 	s.role = max(s.role, roleStarted)
-	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(s.r, target) && !w.newerOn(s.r, target, k) &&
+	if target := w.byName[k.op.MigrateTarget]; w.mayKeep(target) && !w.newerOn(s.r, target, k) &&
 		(s.n.unclean || !s.n.online && heardOf(s.r, target)) {
 		if target.maintenance || !target.online {
 			s.also = target
@@ -123,7 +124,7 @@ func (w *world) migrateToDone(s *replayed, k *record) {
 		s.dangling = true
 	case from != nil && from.status != cib.OpPending:
 		s.fail, s.failure = max(s.fail, failRestart), k
-		if w.mayKeep(s.r, target) && !stoppedAfter(after) {
+		if w.mayKeep(target) && !stoppedAfter(after) {
 			s.also = target
 		}
 	case r.isRemote && (target == nil || !target.online): // the remote node has not failed, and is connected to again
@@ -157,7 +158,7 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 	if from, after := w.latest(s.r, target, taskMigrateFrom); from != nil && !k.follows(from) && stoppedAfter(after) || w.newerOn(s.r, target, k) {
 		return
 	}
-	if w.mayKeep(s.r, target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
+	if w.mayKeep(target) && heardOf(s.r, target) { // where nothing was ever heard of it, a probe will tell
 		s.also = target
 	}
 }
@@ -190,7 +191,7 @@ func (w *world) migrateFromFailed(s *replayed, k *record) {
 		return
 	}
 	to, after := w.latest(s.r, source, taskMigrateTo)
-	if to != nil && !stoppedAfter(after) && !stoppedOn(s.r, source) && w.mayKeep(s.r, source) {
+	if to != nil && !stoppedAfter(after) && !stoppedOn(s.r, source) && w.mayKeep(source) {
 		s.also = source
 	}
 }
@@ -406,6 +407,24 @@ func (r *rsc) endPartial() {
 	r.restart, r.restartWhy = true, "its migration from "+from.name+" did not complete"
 }
 
+// probeUnfinished has both ends of a migration probed if the resource has become unmanaged before the target took it over. Each node then has
+// its own record, on which the rules for maintenance and for nodes that leave rely.
+func (r *rsc) probeUnfinished() {
+	implied := func(n *node) bool { return n.stat != nil && n.stat.Boot != "" && !everActive(r.hist.on(n)) }
+	if r.managed || r.blocked || !slices.ContainsFunc(r.running, implied) || lists.Count(r.running, (*node).operable) < len(r.running) {
+		return
+	}
+	for _, n := range r.running {
+		r.stale.add(n)
+	}
+}
+
+// hasArrived reports whether a migration has brought r to a node that was never told of it, and whose source has forgotten it.
+func (n *node) hasArrived(r *rsc) bool {
+	last := instance.On(n.stat, r.nameOn(n)).Last
+	return last != nil && instance.Transition(last)[0] == 0 && transition.DefinitionOf(last).MigratedAt > 0
+}
+
 // settleHistory puts the finishing touches on what the histories of several nodes mean together.
 func (w *world) settleHistory() {
 	for _, r := range w.all {
@@ -413,6 +432,7 @@ func (w *world) settleHistory() {
 			continue
 		}
 		w.probeMigrationTarget(r)
+		r.probeUnfinished()
 		r.endPartial()
 		if len(r.running) > 1 && r.partialTo == nil && r.recovery == multiBlock {
 			r.blocked, r.managed = true, false

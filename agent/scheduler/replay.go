@@ -440,7 +440,7 @@ func (r *rsc) promotable() bool {
 // leftAlone tells whether a node that is gone was told to leave r running: nobody knows that it has ended. Where nodes are fenced that
 // settles it.
 func (w *world) leftAlone(r *rsc, n *node) bool {
-	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && !r.isDevice() && n.leftRunning(r)
+	return !w.opts.fencing && !n.online && !n.unclean && n.kind != kindGuest && !r.isDevice() && (n.leftRunning(r) || n.hasArrived(r))
 }
 
 // leftRunning reports whether the node's daemon was told not to stop r when it leaves, or was released while r was active: the maintenance
@@ -483,7 +483,7 @@ func (w *world) activate(r *rsc, n *node, as role) {
 		w.lostWith(n, r)
 	}
 	if r.managed && w.leftAlone(r, n) {
-		r.leftOn = n
+		r.leftOn, r.arrived = n, n.hasArrived(r)
 	}
 	if n.maintenance || r.leftOn != nil {
 		r.managed = false

@@ -291,7 +291,7 @@ func (op *operation) started(x *instance) {
 		w.machine(x.guest).powerOn()
 	}
 	if op.service.flaps > 0 {
-		op.service.flaps--
+		op.service.flaps, w.lastFlap = op.service.flaps-1, time.Now()
 		w.after(500*time.Millisecond, func() {
 			if l := w.layout(w.state()).leafOf(x.service); l != nil && l.monitored() && slices.Contains(x.on.instances, x) {
 				w.logf("%s crashes on %s", x.service.name, x.on.name)

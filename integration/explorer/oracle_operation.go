@@ -33,6 +33,7 @@ type observed struct {
 	reactionBy        time.Time // see expectReaction
 	lastCause         uint64    // the revision at the last command or fault
 	lastCauseAt       time.Time // of the last command or fault
+	lastFlap          time.Time // when a start was last followed by an injected crash, whose recovery gets its own time
 	powerCutAt        time.Time // the last one
 	soundAtCut        bool      // all other members were online then, and all devices worked
 	failures          []uint64  // the revisions after which the coordinator has recorded one

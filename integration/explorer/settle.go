@@ -40,7 +40,7 @@ func (w *world) settle() {
 		if time.Since(began) > time.Minute && w.onlyRetries() {
 			return
 		}
-		if plans := w.transitions - transitions; time.Since(began) > settleMax || plans > plansMax && !w.impaired() && time.Since(w.lastChange) > time.Minute {
+		if plans := w.transitions - transitions; time.Since(lifecycle.Latest(began, w.lastFlap)) > settleMax || plans > plansMax && !w.impaired() && time.Since(w.lastChange) > time.Minute {
 			p := w.progress()
 			var labels []string
 			for _, a := range slices.Concat(p.InFlight, p.Waiting) {
@@ -75,7 +75,7 @@ func (w *world) checkConnections() {
 		for _, far := range w.machines {
 			boot, held := m.connections[far.name]
 			usable := held && boot == far.boots && far.reachable() && !far.fenceable && m.reachable() && settings.Online(c.NodeState(m.name))
-			if usable && w.progress().Idle && !settings.InMembership(c.NodeState(far.name)) && !unmanagedOn(c, far.name, m.name) {
+			if usable && w.progress().Idle && !settings.InMembership(c.NodeState(far.name)) && !unmanagedOn(c, far.name, m.name) && !w.isMaintained(c, m) {
 				w.violate(RuleUnused, c, "%s is offline, although %s is connected to it", far.name, m.name)
 			}
 		}
