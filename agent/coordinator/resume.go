@@ -67,6 +67,11 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 			before.Primitives[x.Primitive] = true
 		}
 	}
+	for id := range now.Migrating { // the rules for maintenance and for nodes that leave rely on each node's own record
+		if !before.Migrating[id] {
+			before.Primitives[id] = true
+		}
+	}
 	for _, st := range c.snap.CIB.Status.Nodes {
 		var batch []cib.Change
 		woken := woken(before, now, st)

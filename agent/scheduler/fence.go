@@ -277,12 +277,18 @@ func (w *world) actShutdowns() {
 		a.require(n.name + " is shutting down")
 		for _, s := range w.actions {
 			if s.node == n && s.task == taskStop && s.rsc != nil && s.rsc.primitive() {
-				leftAlone := !s.rsc.managed && !s.rsc.blocked && !s.rsc.frozen
-				if leftAlone && slices.ContainsFunc(s.rsc.running, func(m *node) bool { return m.maintenance && w.fences[m] != nil }) {
-					a.block(s.rsc.id + " is managed again after the fencing")
-				} else if !leftAlone || !s.rsc.isRunningOn(n) {
-					w.order(s, a, needsFirst) // what cannot be stopped keeps its node: it would be fenced for it when it is gone
+				if !s.rsc.managed && !s.rsc.blocked && !s.rsc.frozen && s.rsc.isRunningOn(n) {
+					if slices.ContainsFunc(s.rsc.running, func(m *node) bool { return m.maintenance && w.fences[m] != nil }) {
+						a.block(s.rsc.id + " is managed again after the fencing")
+					}
+					continue
 				}
+				w.order(s, a, needsFirst) // what cannot be stopped keeps its node: it would be fenced for it when it is gone
+			}
+		}
+		for _, r := range w.all {
+			if len(w.fences) > 0 && w.fences[r.migrationSource(n)] != nil {
+				a.block(r.id + " may arrive there until the source of its migration is fenced")
 			}
 		}
 		leaving = append(leaving, a)

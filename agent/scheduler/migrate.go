@@ -6,7 +6,6 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
-	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -57,7 +56,7 @@ func (w *world) newerOn(r *rsc, n *node, k *record) bool {
 // bootedAfter reports whether n has booted after k, which has erased its history.
 func (w *world) bootedAfter(n *node, k *record) bool {
 	if n.container() == nil {
-		return n.online && n.stat != nil && n.stat.Since/1000 > k.changed() && !heardOf(k.rsc, n)
+		return n.online && instance.JoinedAfter(n.stat, k.op) && !isReported(k.rsc, n)
 	}
 	start, _ := w.latest(n.conn.container, n.conn.container.current(), taskStart)
 	return start != nil && start.follows(k)
@@ -164,8 +163,11 @@ func (w *world) migrateToFailed(s *replayed, k *record) {
 }
 
 // heardOf tells whether anything is known of a resource on a node, or no probe will add to that because it is removed.
-func heardOf(r *rsc, n *node) bool {
-	return r.removed || slices.ContainsFunc(slices.Concat(histories(r, n)...), (*record).tells)
+func heardOf(r *rsc, n *node) bool { return r.removed || isReported(r, n) }
+
+// isReported reports whether the history of a node says anything about a resource.
+func isReported(r *rsc, n *node) bool {
+	return slices.ContainsFunc(slices.Concat(histories(r, n)...), (*record).tells)
 }
 
 // tells tells whether the record says anything of where the resource is: a search that is under way does not, nor what would end it there.
@@ -407,17 +409,6 @@ func (r *rsc) endPartial() {
 	r.restart, r.restartWhy = true, "its migration from "+from.name+" did not complete"
 }
 
-// probeUnfinished has both ends of a migration probed if the resource has become unmanaged before the target took it over. Each node then has
-// its own record, on which the rules for maintenance and for nodes that leave rely.
-func (r *rsc) probeUnfinished() {
-	implied := func(n *node) bool { return n.stat != nil && n.stat.Boot != "" && !everActive(r.hist.on(n)) }
-	if r.managed || r.blocked || !slices.ContainsFunc(r.running, implied) || lists.Count(r.running, (*node).operable) < len(r.running) {
-		return
-	}
-	for _, n := range r.running {
-		r.stale.add(n)
-	}
-}
 
 // hasArrived reports whether a migration has brought r to a node that was never told of it, and whose source has forgotten it.
 func (n *node) hasArrived(r *rsc) bool {
@@ -432,7 +423,6 @@ func (w *world) settleHistory() {
 			continue
 		}
 		w.probeMigrationTarget(r)
-		r.probeUnfinished()
 		r.endPartial()
 		if len(r.running) > 1 && r.partialTo == nil && r.recovery == multiBlock {
 			r.blocked, r.managed = true, false

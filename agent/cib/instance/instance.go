@@ -131,6 +131,13 @@ func (f Facts) Latest() *cib.OpRecord {
 	return cmp.Or(f.Pending, f.Last)
 }
 
+// JoinedAfter reports whether a node has joined since an operation ended on another. If it has no history of the resource, it has booted
+// since. st may be nil.
+func JoinedAfter(st *cib.NodeState, op *cib.OpRecord) bool {
+	ended, _ := strconv.ParseInt(cmp.Or(op.LastRCChange, op.LastRun), 10, 64)
+	return st != nil && st.Since/1000 > ended
+}
+
 // IsStaleMark reports whether a record stands for Facts.Stale, and not for an operation.
 func IsStaleMark(op *cib.OpRecord) bool { return strings.HasSuffix(op.ID, StaleID) }
 

@@ -133,8 +133,7 @@ func stoppedOnTarget(c *cib.CIB, h *cib.ResourceHistory) bool {
 	target := c.NodeState(f.Last.MigrateTarget)
 	last := instance.On(target, h.ID).Last
 	if last == nil {
-		migrated, _ := strconv.ParseInt(f.Last.LastRCChange, 10, 64)
-		return target != nil && target.Since/1000 > migrated
+		return instance.JoinedAfter(target, f.Last)
 	}
 	return last.Operation == "stop" && slices.Compare(instance.Transition(last), instance.Transition(f.Last)) > 0
 }

@@ -42,7 +42,8 @@ func reprobeTarget(c *cib.CIB, source *cib.NodeState, resource string) []cib.Cha
 	target := c.NodeState(left.MigrateTarget)
 	h, agent := instance.History(target, resource), instance.History(source, resource).Agent
 	f := instance.Of(h)
-	stoppedSince := false
+	// Only for a removed resource, which no probe would find, do the clocks decide.
+	stoppedSince := h == nil && c.Configuration.Resource(cib.BaseID(resource)) == nil && !isPending(left) && instance.JoinedAfter(target, left)
 	if f.Last != nil { // a probe of the migration's own transition has preceded it
 		order := slices.Compare(instance.Transition(f.Last), instance.Transition(left))
 		stoppedSince = order >= 0 && f.Last.Operation == resources.Stop || order > 0 && !isPending(left)
