@@ -67,11 +67,6 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 			before.Primitives[x.Primitive] = true
 		}
 	}
-	for id := range now.Migrating { // the rules for maintenance and for nodes that leave rely on each node's own record
-		if !before.Migrating[id] {
-			before.Primitives[id] = true
-		}
-	}
 	for _, st := range c.snap.CIB.Status.Nodes {
 		var batch []cib.Change
 		woken := woken(before, now, st)
@@ -105,13 +100,19 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 }
 
 // woken returns the primitives that an operator may have started or promoted on a node, and that a plan is the first to start or promote elsewhere.
-// When the node's standby ends, those are all that it does not run. An offline node keeps its committed standby until it joins.
+// So are those that an interrupted migration may have brought there. When the node's standby ends, those are all that it does not run.
+// An offline node keeps its committed standby until it joins.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
 	ended := facts.Standby.Has(st) && !now.Standby[node] || before.Drained[node] && !now.Drained[node]
 	for i := 0; st.InCCM == "true" && ended && i < len(st.Resources); i++ {
 		if h := st.Resources[i]; !mayBeActive(h) {
 			out[cib.BaseID(h.ID)] = true
+		}
+	}
+	for x := range now.Arriving { // the rules for maintenance and for a node that leaves rely on its own record
+		if x.Node == node && !before.Arriving[x] {
+			out[x.Primitive] = true
 		}
 	}
 	for v := range now.Filled {

@@ -151,7 +151,7 @@ func (w *world) orderNames(first, then *rsc, n *node) {
 	w.order(demote, stop, asStarted)
 	last := w.existing(then, taskStop, n)
 	for _, e := range last.in {
-		if e.first.task == taskStop && e.first.rsc != first { // of its guest's connection
+		if e.first.task == taskStop && e.first.rsc != first { // of a dependent, or of its guest's connection
 			w.order(e.first, stop, e.flags|asStarted)
 		}
 	}

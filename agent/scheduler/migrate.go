@@ -409,7 +409,6 @@ func (r *rsc) endPartial() {
 	r.restart, r.restartWhy = true, "its migration from "+from.name+" did not complete"
 }
 
-
 // hasArrived reports whether a migration has brought r to a node that was never told of it, and whose source has forgotten it.
 func (n *node) hasArrived(r *rsc) bool {
 	last := instance.On(n.stat, r.nameOn(n)).Last

@@ -58,7 +58,7 @@ func (w *world) keepMonitors() {
 			continue
 		}
 		for _, n := range r.running {
-			if len(r.running) == 1 || r.defining(n) != nil { // an abandoned migration may not have arrived
+			if op := r.defining(n); len(r.running) == 1 || op != nil && op.Operation != taskMigrateTo { // an abandoned migration may have left, and not arrived
 				w.keepMonitorsOn(r, n)
 			}
 		}

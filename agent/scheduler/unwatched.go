@@ -1,8 +1,6 @@
 package scheduler
 
 import (
-	"slices"
-
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 )
@@ -15,8 +13,8 @@ type Unwatched struct {
 	Standby    map[string]bool // nodes in standby, where a package upgrade may start a service
 	Drained    map[string]bool // those of Standby that an operator has put there
 	Maintained map[string]bool // those of Primitives that are in maintenance
-	Migrating  map[string]bool // those of Primitives that are active on a node only by the record of their migration's source
 	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
+	Arriving   map[Hosted]bool // those of Primitives that are active on a node only by the record of their migration's source
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.
 	Filled map[PrimitiveRole]bool
 }
@@ -32,7 +30,7 @@ type PrimitiveRole struct {
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
+	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -54,8 +52,10 @@ func (r *Result) Unwatched() Unwatched {
 	for _, p := range r.world.all {
 		if id := cib.BaseID(p.id); p.primitive() && (!p.managed || p.formerWhy != "") {
 			out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
-			if !p.blocked && slices.ContainsFunc(p.running, func(n *node) bool { return !everActive(p.hist.on(n)) }) {
-				out.Migrating[id] = true
+			for _, n := range p.running {
+				if !p.blocked && !p.removed && !everActive(p.hist.on(n)) {
+					out.Arriving[Hosted{id, n.name}] = true
+				}
 			}
 		}
 	}
