@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler/outcome"
 	"paceline/fencing"
 )
 
@@ -34,7 +35,9 @@ func namesake(c *cib.CIB, v membership.View, m membership.Member) *cib.NodeState
 		if o, ok := v.ByID(st.ID); ok && o.Status == membership.Alive {
 			continue // it has been renamed too, and keeps its state
 		}
-		if isPresent(st) || facts.Awaited.Has(st) || st.Expected == "member" && settings.FencingEnabled(c) {
+		// Without fencing, a lost member is assumed to have stopped its resources, except those that it was told to leave alone.
+		leftRunning := (st.Expected != "member" || facts.LeftAlone.Has(st)) && len(outcome.StillActive(st)) > 0
+		if isPresent(st) || facts.Awaited.Has(st) || leftRunning || st.Expected == "member" && settings.FencingEnabled(c) {
 			return st
 		}
 	}

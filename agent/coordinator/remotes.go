@@ -204,7 +204,8 @@ func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *sess
 	switch {
 	case r.Guest != nil || st == nil || st.Boot == s.Boot:
 		return false
-	case facts.Address.Of(st) != s.address && facts.Address.Has(st) && c.mayRunResources(r.Name) && (c.cluster.CanFence || settings.InMembership(st)):
+	case facts.Address.Of(st) != s.address && facts.Address.Has(st) && c.mayRunResources(r.Name) &&
+		(c.cluster.CanFence || settings.InMembership(st) || facts.LeftAlone.Has(st)):
 		why = r.Name + " may still run resources at its previous address"
 	case st.Fenced != "" && !c.isUp(host.Uname): // its member has yet to report the loss
 	case !settings.InMembership(st) || len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(host.Uname), r.Name):

@@ -23,7 +23,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 		cand.Unusable = c.isUnusable(m)
 		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
-		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && m.Status == membership.Left)
+		cand.Gone = !cand.Heard && (st != nil && st.Expected == "down" || st == nil && (m.Status == membership.Left || !cand.Witness))
 		if cand.Heard && st != nil && st.Expected == "down" && !settings.Online(st) && st.Fenced == "" {
 			cand.Gone = true // it left gracefully, but gossip still reports it
 		}
@@ -43,7 +43,8 @@ func (c *Core) reconcileVoters(now time.Time) {
 			continue
 		}
 		st := c.snap.CIB.NodeState(id)
-		nodes = append(nodes, quorum.Candidate{ID: id, Voter: true, Gone: st != nil && st.Expected == "down" && !c.keepsVote(now, st, false)})
+		gone := c.snap.CIB.Removed(id) || st != nil && st.Expected == "down" && !c.keepsVote(now, st, false)
+		nodes = append(nodes, quorum.Candidate{ID: id, Voter: true, Gone: gone})
 	}
 	step := quorum.Next(c.cfg.SelfID, nodes)
 	if step.None() {

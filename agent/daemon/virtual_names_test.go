@@ -252,9 +252,7 @@ func TestANewMachineWithTheNameOfOneThatRuns(t *testing.T) {
 			w.wires.set(old.ip, n.ip, true)
 		}
 		time.Sleep(time.Second)
-		fresh := &wholeNode{w: w, name: old.name, ip: "10.0.0.9", dir: old.dir + "-new"}
-		fresh.write(false)
-		w.nodes = append(w.nodes, fresh)
+		fresh := w.successor(old)
 		fresh.on()
 		time.Sleep(15 * time.Second)
 		if why := fresh.daemon().current().notMember(context.Background()); !strings.Contains(why, "its name n4 belongs to another machine") {

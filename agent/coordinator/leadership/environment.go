@@ -94,6 +94,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 	m := e.m
 	c := m.snapshot().CIB
 	if r, ok := settings.RemoteNodeByName(c, name); ok {
+		r.Address = addr // a stranded node is at its last address, which may no longer be the configured one
 		return e.dialRemote(ctx, c, r, term)
 	}
 	known := c.NodeByName(name)
