@@ -184,12 +184,12 @@ func playDuel(seed uint64, query, monitor time.Duration) *duel {
 			d.tell(side, Viewed{View: membership.View{Members: seen}})
 		})
 	}
-	switch {
-	case query == 0:
+	switch query {
+	case 0:
 		if d.drawOperator(); d.IntN(3) == 0 {
 			d.drawRevival(members)
 		}
-	case query == oneWay:
+	case oneWay:
 		d.takes = 4 * time.Second
 		d.drawRevival(members)
 	}

@@ -84,7 +84,7 @@ var importRules = []importRule{
 	{from: "agent/scheduler/verify", only: "agent/transition resources", reason: "the verifier shares no code with the planner"},
 	{from: "agent/transition agent/timeline", only: "agent/cib agent/transition", reason: "executing or recording a graph does not depend on how it was planned"},
 	{
-		from: "agent/scheduler/...", only: "agent/scheduler/... agent/cib agent/cib/facts agent/cib/instance agent/cib/settings agent/transition resources resources/host/diskaccess fencing",
+		from: "agent/scheduler/...", only: "agent/scheduler/... agent/cib agent/cib/facts agent/cib/instance agent/cib/settings agent/sys/lists agent/transition resources resources/host/diskaccess fencing",
 		reason: "a plan is a function of the CIB and the time, never of the store or the network",
 	},
 	{
