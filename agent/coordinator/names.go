@@ -8,10 +8,12 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/transition"
 	"paceline/fencing"
 )
 
@@ -35,13 +37,27 @@ func namesake(c *cib.CIB, v membership.View, m membership.Member) *cib.NodeState
 		if o, ok := v.ByID(st.ID); ok && o.Status == membership.Alive {
 			continue // it has been renamed too, and keeps its state
 		}
-		// Without fencing, a lost member is assumed to have stopped its resources, except those that it was told to leave alone.
-		leftRunning := (st.Expected != "member" || facts.LeftAlone.Has(st)) && len(outcome.StillActive(st)) > 0
-		if isPresent(st) || facts.Awaited.Has(st) || leftRunning || st.Expected == "member" && settings.FencingEnabled(c) {
+		if isPresent(st) || facts.Awaited.Has(st) || mayHaveLeftRunning(c, st) {
 			return st
 		}
 	}
 	return nil
+}
+
+// mayHaveLeftRunning reports whether resources may run on a node that is gone. Without fencing, a lost member is assumed to have stopped them,
+// except those that it was told to leave alone, and those that a migration may have brought there without its knowledge.
+func mayHaveLeftRunning(c *cib.CIB, gone *cib.NodeState) bool {
+	active, alone := outcome.StillActive(gone), facts.LeftAlone.Of(gone)
+	if gone.Expected != "member" {
+		return len(active) > 0
+	}
+	for st, h := range c.Status.Histories() {
+		if op := instance.Of(h).Latest(); op != nil && transition.DefinitionOf(op).MigratedAt > 0 && (st == gone || op.MigrateTarget == gone.Uname) {
+			return true
+		}
+	}
+	return settings.FencingEnabled(c) || alone == settings.Everything ||
+		slices.ContainsFunc(active, func(name string) bool { return settings.IsLeftAlone(alone, cib.BaseID(name)) })
 }
 
 // NameTaken returns why the member with an ID cannot have a name even if all other members are stopped, or "".

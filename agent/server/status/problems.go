@@ -74,8 +74,13 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 	for _, n := range st.Nodes {
 		late := n.Online && !n.Session && st.Time.Sub(n.Since) > sessionGrace && n.Role != api.RoleWitness && n.State != api.NodeRestarting
 		if late && !st.Stale && live.Coordinator == live.Node && !strings.HasSuffix(n.Cause, cib.MustRestart) {
-			add("no-session", api.SeverityError, n.Name, "the coordinator has no connection to "+n.Name+", although the node is up: it cannot run operations there",
-				"check that the peer port (7947 by default) is open between "+live.Coordinator+" and "+n.Name+", and check the pacelined logs on both")
+			what := "the coordinator has no connection to " + n.Name + ", although the node is up: it cannot run operations there"
+			hint := "check that the peer port (7947 by default) is open between " + live.Coordinator + " and " + n.Name + ", and check the pacelined logs on both"
+			if slices.ContainsFunc(live.Members, func(m Member) bool { return m.Name == n.Name && m.ID != n.ID && m.State == MemberAlive }) {
+				what = "a new machine at " + n.Address + " has the name " + n.Name + ", and is not admitted while the old one may still run resources"
+				hint = "power the old machine off, then run `paceline node fence --confirmed " + n.Name + "`; to keep it, stop pacelined on the new one, and restart it on the old one"
+			}
+			add("no-session", api.SeverityError, n.Name, what, hint)
 		}
 	}
 	for _, n := range st.Nodes {

@@ -5,6 +5,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -33,9 +34,22 @@ func (p Preview) Readdressed() []string {
 		case !canFence(p.Next):
 			recovery = "its resources stop"
 		}
-		if was, known := before[r.Name]; known && was != r.Address && configured[connection] != nil && active[connection] && wanted[connection] {
+		was, known := before[r.Name]
+		if !known || was == r.Address || configured[connection] == nil {
+			continue
+		}
+		if left := p.unmanagedOn(r.Name); len(left) > 0 && r.Guest == nil {
+			out = append(out, fmt.Sprintf("%s may still run on %s at %s, and is not managed: if %s is another machine, first have it stopped or fence %[2]s, "+
+				"and only then change the address and the fence device, or it can run twice", List(left), r.Name, was, r.Address))
+		} else if active[connection] && wanted[connection] {
 			out = append(out, fmt.Sprintf("%s would be reconnected at %s instead of %s: if it does not respond there, %s", r.Name, r.Address, was, recovery))
 		}
 	}
 	return out
+}
+
+// unmanagedOn lists the primitives that are active on a node, and that the cluster does not stop.
+func (p Preview) unmanagedOn(node string) []string {
+	active := bases(lists.WithoutFunc(p.Before.Active, func(at Placement) bool { return at.Node != node }))
+	return lists.WithoutFunc(settings.Unmanaged(&cib.CIB{Configuration: *p.Next}, node), func(id string) bool { return !active[id] })
 }

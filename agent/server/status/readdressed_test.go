@@ -42,3 +42,19 @@ func TestNewAddressOfAConnectedNodeNeedsConfirmation(t *testing.T) {
 		}
 	}
 }
+
+func TestNewAddressOfANodeWithUnmanagedResourcesNeedsConfirmation(t *testing.T) {
+	for meta, asks := range map[string]bool{"maintenance=true": true, "is-managed=false": true, "priority=1": false} {
+		at := func(address string) *cib.Configuration {
+			c, err := crm.Parse("primitive far ocf:pacemaker:remote params server=" + address + " meta target-role=Stopped\nprimitive db Dummy meta " + meta)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return c
+		}
+		p := Preview{Old: at("192.0.2.17"), Next: at("192.0.2.71"), Before: Plan{Active: []Placement{{Resource: "db", Node: "far", Role: "Started"}}}}
+		if got := strings.Join(p.Readdressed(), "\n"); strings.Contains(got, "db may still run on far at 192.0.2.17:3121") != asks {
+			t.Errorf("%s: the confirmation is %q", meta, got)
+		}
+	}
+}

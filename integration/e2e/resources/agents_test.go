@@ -184,7 +184,7 @@ func TestFailurePolicies(t *testing.T) {
 	await(t, c, "node1 to be in standby", func(s *api.Status) bool {
 		return s.Nodes[0].State == api.NodeStandby && cluster.Quiet(s) && runsOn("standby", false)(s, nil)
 	})
-	fail("fence")
+	_, _ = c.Node("node2").Exec(t.Context(), "rm", "/run/fence") // the fencing may kill the command before it exits
 	await(t, c, "node2 to be fenced", func(s *api.Status) bool { return cluster.Where(s, "fence") == "node3" && cluster.Quiet(s) })
 	if !slices.ContainsFunc(c.Switch().Events(), func(e lab.PowerEvent) bool { return e.Node == "node2" && strings.HasPrefix(e.What, "asked:off") }) {
 		t.Error("node2 was not fenced")
