@@ -9,8 +9,8 @@ import (
 	"paceline/resources"
 )
 
-// Readdressed describes the connected remote and guest nodes whose address the change replaces. Their resources keep running while the
-// cluster reconnects, so a mistyped address looks like a failure of the node.
+// Readdressed describes the remote and guest nodes whose new address is a risk. The resources of a connected node keep running while the
+// cluster reconnects, so a mistyped address looks like a failure of the node. Unmanaged resources may stay behind on another machine.
 func (p Preview) Readdressed() []string {
 	before := map[string]string{}
 	for _, r := range settings.RemoteNodes(&cib.CIB{Configuration: *p.Old}) {
