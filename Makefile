@@ -62,7 +62,7 @@ lint: ## run gofmt, go vet, and the default linters on changes since RELEASED, i
 
 .PHONY: cross
 cross: ## check that the binaries compile for arm64
-	GOARCH=arm64 $(GO) build ./agent/pacelined ./ctl/paceline
+	GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' ./agent/pacelined ./ctl/paceline
 
 .PHONY: docs
 docs: ## regenerate the references in docs/reference: commands, JSON, routes (and the OpenAPI description), agents, options and metrics
