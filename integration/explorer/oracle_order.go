@@ -224,7 +224,7 @@ func (c *check) checkRemovedOrder() {
 		return
 	}
 	for _, y := range c.m.instances {
-		if y.uses != c.service || y.ordered < c.x.ordered && c.w.layout(c.w.states[c.x.ordered]).isUngrouped(y.service) || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
+		if y.uses != c.service || y.ordered < c.x.ordered && c.w.layout(c.w.states[c.x.ordered]).isIndependent(y.service, c.service) || y.number != c.number || !y.healthy() || unmanagedOn(c.now, baseID(y), c.m.name) {
 			continue
 		}
 		if slices.ContainsFunc(c.w.machines, func(k *machine) bool {
@@ -253,7 +253,11 @@ func (w *world) plausible(s *service, on *machine, promoted bool) bool {
 	return slices.ContainsFunc(w.ghosts, func(g ghost) bool { return fits(g.instance) && time.Since(g.at) < w.lossNoticedWithin() })
 }
 
-// isUngrouped reports whether a service is configured, and follows no other in a group.
-func (l *layout) isUngrouped(s *service) bool {
-	return l.leafOf(s) != nil && l.leafOf(s).previous == nil
+// isIndependent reports whether a service is configured, and does not follow another one in a group.
+func (l *layout) isIndependent(s, of *service) bool {
+	x := l.leafOf(s)
+	for x != nil && x.previous != nil && x.previous.service != of {
+		x = x.previous
+	}
+	return x != nil && x.previous == nil
 }
