@@ -13,11 +13,11 @@ func (w *world) ownsUnit(r *rsc) bool {
 	return r.agent.Class == "systemd" && (w.flag(r, cib.MetaClusterStartOnly, false) || w.flag(r, cib.MetaDisableAtBoot, false))
 }
 
-// separateStrays treats the copies of such a unit that probes have found beside the monitored one as remainders. They are stopped, and
-// have no effect on its placement or its dependents.
+// separateStrays treats the copies of such a unit, or of a connection, that probes have found beside the monitored one as remainders. They are
+// stopped, and have no effect on its placement or its dependents.
 func (w *world) separateStrays() {
 	for _, r := range w.all {
-		if len(r.running) < 2 || !w.ownsUnit(r) || !r.managed || r.failed || r.inClone() != nil || r.meta["multiple-active"] != "" {
+		if len(r.running) < 2 || !w.ownsUnit(r) && (!r.isRemote || r.partialTo != nil) || !r.managed || r.failed || r.inClone() != nil || r.meta["multiple-active"] != "" {
 			continue
 		}
 		monitored := func(n *node) bool {

@@ -14,7 +14,7 @@ func TestAReturningMemberInterruptsNoRemoteNode(t *testing.T) {
 	}
 }
 
-// The explorer has one remote machine, so no oracle would see a service that is left at the previous address.
+// Without a replace step, no oracle would see a service that is left at the previous address.
 func TestARemoteNodeIsVacatedBeforeItsAddressChanges(t *testing.T) {
 	trace := strings.Join(Run(t, readScenario(t, "testdata/remote-node-gets-another-address.txt"), options(Trace)).Trace, "\n")
 	if before, _, found := strings.Cut(trace, "disconnects from far"); !found || !strings.Contains(before, "stop a on far \n") {
@@ -48,5 +48,13 @@ func TestAnOpenFenceOrderForARemoteNodeDelaysNoOtherRecovery(t *testing.T) {
 	trace := strings.Join(Run(t, s, options(Trace)).Trace, "\n")
 	if before, _, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(before, "fences n4") {
 		t.Errorf("n4 is not fenced:\n%s", trace)
+	}
+}
+
+// No oracle forbids a restart after a join.
+func TestASecondConnectionToAGuestInterruptsNothing(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/source-returns-with-a-guest-connection.txt"), options(Trace)).Trace, "\n")
+	if _, after, _ := strings.Cut(trace, "== all faults end"); !strings.Contains(after, "stop guest on n2") || strings.Contains(after, "stop a") {
+		t.Errorf("want only the second connection to stop:\n%s", trace)
 	}
 }
