@@ -67,7 +67,9 @@ func (c *Core) reconcileRemotes(now time.Time) {
 		if r.Guest != nil && c.reconcileGuest(now, r, st) {
 			continue
 		}
-		c.markStranded(now, r, st)
+		if c.markStranded(now, r, st); st != nil {
+			c.commitOnce("address:"+r.ID, facts.Readdressed.Update(st, r.Previous != "")...)
+		}
 		if len(r.Via) == 0 || r.Lost {
 			c.disconnectRemote(now, r, st)
 			continue
@@ -113,7 +115,7 @@ func (c *Core) dialRemote(now time.Time, name, address string) {
 
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
 func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
-	if c.isMigrating(r) {
+	if c.isMigrating(r) || r.Previous != "" && s.address == r.Previous {
 		s.downSince = now
 	}
 	c.dialRemote(now, r.Name, r.Address)
@@ -197,24 +199,25 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 
 // dropStaleConnection treats the reboot of a remote node like its fencing, if the managed connection to its previous boot is still on record.
 // That connection is restarted before the node joins, because a late report of its loss would get the new boot fenced. A new boot at
-// another address may be another machine, so the connection only fails then.
+// another address may be another machine, so the connection's start fails then.
 func (c *Core) dropStaleConnection(now time.Time, r settings.RemoteNode, s *session, st *cib.NodeState) bool {
-	host, why := c.stateByName(r.Via[0]), r.Name+" has rebooted"
+	host := c.stateByName(r.Via[0])
+	failure := lostConnection(now, host, r.Name, r.Name+" has rebooted")
 	var batch []cib.Change
 	switch {
 	case r.Guest != nil || st == nil || st.Boot == s.Boot:
 		return false
-	case facts.Address.Of(st) != s.address && facts.Address.Has(st) && c.mayRunResources(r.Name) &&
-		(c.cluster.CanFence || settings.InMembership(st) || facts.LeftAlone.Has(st)):
-		why = r.Name + " may still run resources at its previous address"
+	case r.Previous != "" && c.mayRunResources(r.Name) && (c.cluster.CanFence || settings.InMembership(st) || facts.LeftAlone.Has(st)):
+		failure.Operation, failure.IntervalMS, failure.RC = resources.Start, 0, int(resources.NotConfigured)
+		failure.ExitReason = fmt.Sprintf("%s may still run resources at its previous address, %s: have them stopped, or confirm that it is off there", r.Name, r.Previous)
 	case st.Fenced != "" && !c.isUp(host.Uname): // its member has yet to report the loss
 	case !settings.InMembership(st) || len(c.remotes.waiting[r.Name]) > 0 || settings.IsLeftAlone(c.leftAlone(host.Uname), r.Name):
 		return false
 	default:
-		batch = append(outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), departure(now, r.ID, "", why))
+		batch = append(outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now), departure(now, r.ID, "", failure.ExitReason))
 	}
 	if len(c.commits) == 0 { // one may be about the connection
-		c.nodeCommit(r.ID, why, append(outcome.Changes(c.snap.CIB, host, lostConnection(now, host, r.Name, why), now), batch...))
+		c.nodeCommit(r.ID, failure.ExitReason, append(outcome.Changes(c.snap.CIB, host, failure, now), batch...))
 	}
 	return true
 }
@@ -243,6 +246,9 @@ func (c *Core) reportFalseFencing(now time.Time, r settings.RemoteNode) {
 // be restarted on any member while the node's resources keep running. A stranded node keeps it until it is drained.
 func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.NodeState) {
 	c.finishConnecting(r.Name, false)
+	if r.Previous != "" && c.isUp(r.Name) && c.sessions[r.Name].address != r.Previous {
+		c.dropSession(now, r.Name, "it has not joined at its new address")
+	}
 	n, s, there := c.member(r.ID), c.sessions[r.Name], settings.InMembership(st)
 	stranded := c.isStranded(r, st)
 	if stranded && !r.Lost && c.keepStranded(now, r, st) || s == nil && !there {

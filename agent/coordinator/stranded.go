@@ -39,7 +39,7 @@ func (c *Core) isMigrationTarget(node string) bool {
 // keepStranded maintains the session of a stranded node at its last address, and reports whether it keeps its state. Without fencing, only a failed
 // connection takes it offline, because a session may fail for other reasons, such as a new key.
 func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
-	s, address := c.session(r.Name), cmp.Or(facts.Address.Of(st), r.Address)
+	s, address := c.session(r.Name), cmp.Or(r.Previous, r.Address)
 	if !s.up {
 		c.dialRemote(now, r.Name, address)
 	} else if s.address == address {

@@ -13,7 +13,6 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
@@ -89,7 +88,7 @@ func (n *node) mayRelay(name, address string) error {
 	if m, member := n.View().Member(name); member && m.PeerAddress() == address || n.remotes.Holds(name, address) {
 		return nil
 	}
-	if r, ok := settings.RemoteNodeByName(n.State(), name); ok && (r.Address == address || facts.Address.Of(n.State().NodeState(r.ID)) == address) {
+	if r, ok := settings.RemoteNodeByName(n.State(), name); ok && (r.Address == address || r.Previous == address) {
 		return nil
 	}
 	return fmt.Errorf("%s does not know a remote node %s at %s", n.file.Node, name, address)

@@ -420,13 +420,10 @@ func (w *world) stateOf(n *node) connectionState {
 	return connectionAlive
 }
 
-// changesAddress reports whether the connection to a remote node restarts with another address, which may be that of another machine.
-func (w *world) changesAddress(n *node) bool {
-	if !n.conn.restart || !facts.Address.Has(n.stat) {
-		return false
-	}
+// isReaddressed reports whether a remote node has yet to join at a new address, which may be that of another machine.
+func (w *world) isReaddressed(n *node) bool {
 	configured, _ := settings.RemoteNodeByName(w.cib, n.name)
-	return configured.Address != facts.Address.Of(n.stat)
+	return configured.Previous != ""
 }
 
 // isLeftOn reports whether r runs unmanaged on n, and not because a failure has blocked it.
@@ -448,7 +445,7 @@ func (w *world) orderBehindConnection(a *action) {
 			for _, s := range conn.acting(taskStop) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
-				if w.changesAddress(a.node) {
+				if conn.restart && w.isReaddressed(a.node) {
 					w.order(a, s, forcesFirst)
 				}
 				// Without the connection, it would count as stopped, or its node would be fenced.

@@ -60,6 +60,10 @@ func (backend) Input(context.Context, timeline.ID) (*timeline.Input, error) {
 	return nil, errors.New("the explorer keeps no timeline")
 }
 
+func (backend) Reach(context.Context, string) (http.RoundTripper, error) {
+	return nil, errors.New("the explorer forwards no requests")
+}
+
 func (b backend) CancelMigration(ctx context.Context, source, resource string) (tries bool) {
 	b.w.call(sourceOf(ctx), func() {
 		m := b.w.machine(source)

@@ -89,6 +89,8 @@ func (s subject) workByHand() {
 	on, off := s.maintenance()
 	s.do(on, "settle")
 	switch {
+	case slices.Contains(s.nodes, remoteNode) && s.oneIn(4):
+		s.replaceRemote(off)
 	case s.oneIn(6): // a probe has looked, and answers late
 		target := s.member()
 		s.do(words("slow", s.service, "monitor", s.of("4s", "4s", "15s"), target), "refresh "+s.id, "wait 1s", byHand("start", target), byHand("stop", holder))
@@ -238,4 +240,14 @@ func (s subject) device() {
 	device := s.of("power", "power", "spare")
 	s.do("break "+device, s.of("poweroff "+s.node, "kill "+s.node, words("partition", s.node, "30s")), "wait 5s")
 	s.do(s.of("repair "+device, "repair "+device, "fence same"))
+}
+
+// replaceRemote leaves a service on the remote node's machine, and gives the node a new one. off ends the present maintenance.
+func (s subject) replaceRemote(off string) {
+	s.do(off, words("move", s.top.id, remoteNode), "settle", "maintain "+s.top.id, "stop "+remoteNode, "settle", "replace")
+	last := []string{"start " + remoteNode, "unmaintain " + s.top.id, s.of("elect", "cleanup", "refresh", "clear "+s.top.id)}
+	for _, i := range s.Perm(len(last)) {
+		s.do(last[i])
+		s.pause()
+	}
 }

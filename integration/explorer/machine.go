@@ -15,10 +15,11 @@ import (
 
 // machine is a member, a remote node or a guest node, with a real executor while its daemon runs.
 type machine struct {
-	w      *world
-	name   string
-	member bool
-	host   *machine // of a guest
+	w       *world
+	name    string
+	member  bool
+	host    *machine // of a guest
+	address string   // of a replacement; any other machine answers at every address
 
 	powered    bool
 	unplugged  bool // it stays off until a step powers it on

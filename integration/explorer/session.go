@@ -3,6 +3,7 @@ package explorer
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -35,9 +36,9 @@ func (h *heartbeats) last() time.Time {
 func (h *heartbeats) stop()   { h.stoppedAt.CompareAndSwap(nil, new(time.Now())) }
 func (h *heartbeats) resume() { h.stoppedAt.Store(nil) }
 
-func (t *term) dial(m *machine) {
+func (t *term) dial(m *machine, address string) {
 	w, e := t.w, m.executor
-	if e == nil {
+	if e == nil || !strings.HasPrefix(address, m.address) {
 		t.notify(coordinator.SessionDown{Node: m.name, Why: "connection refused"})
 		return
 	}

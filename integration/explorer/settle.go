@@ -173,6 +173,7 @@ func (w *world) endFaults() {
 		w.perform(Step{"ticket", []string{"grant"}})
 	}
 	clear(w.devices)
+	w.retire()
 	for _, s := range w.services {
 		clear(s.faults)
 		clear(s.delays)

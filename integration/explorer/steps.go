@@ -72,6 +72,7 @@ var verbs = map[string]verb{
 	"partition": machineFault("NODE TIME", (*machine).interrupt),
 	"poweron":   {"NODE", "", (*world).bringBack},
 	"join":      {"NODE", "", (*world).bringBack},
+	"replace":   {"", "/v1/configuration", (*world).replaceRemote},
 }
 
 // durationOf parses a time of at most ten minutes.

@@ -122,7 +122,7 @@ func (t *term) carryOut(effect coordinator.Effect) {
 			}
 		}
 	case coordinator.OpenSession:
-		t.after(time.Millisecond, func() { t.dial(t.w.machine(e.Node)) })
+		t.after(time.Millisecond, func() { t.dial(t.w.machine(e.Node), e.Addr) })
 	case coordinator.CloseSession:
 		t.closeSession(e.Node)
 	case coordinator.ChangeVoters:

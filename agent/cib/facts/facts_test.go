@@ -24,6 +24,7 @@ func TestStoredFormats(t *testing.T) {
 	stores(t, Restart, Daemon{"b1", "i2"}, "#restart", "b1 i2")
 	stores(t, Awaited, "i2", "#awaited", "i2")
 	stores(t, Stranded, true, "#stranded", "true")
+	stores(t, Readdressed, true, "#readdressed", "true")
 	stores(t, KnownCall.For("db"), 17, "#known-call-db", "17")
 	stores(t, PresumedDead, 27*time.Second, "#presumed-dead-ms", "27000")
 	stores(t, Armed, true, "#watchdog-armed", "true")

@@ -44,6 +44,9 @@ var (
 
 	// Address and Container locate a remote or guest node even after its connection was removed from the configuration.
 	Address, Container = Text("#address"), Text("#container")
+
+	// Readdressed marks a remote node that was given another address than Address. It outlasts the deletion of the connection.
+	Readdressed = flag("#readdressed")
 )
 
 // Facts of self-fencing.

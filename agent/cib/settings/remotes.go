@@ -15,6 +15,8 @@ import (
 type RemoteNode struct {
 	ID, Name string
 	Address  string // host:port of its daemon
+	// Previous is the address at which it last joined, if that is a different one. It may belong to another machine.
+	Previous string
 	// Via lists the members on which its connection resource is active in the committed state.
 	Via []string
 	// Lost says that the connection has failed since it was made.
@@ -46,6 +48,9 @@ func RemoteNodes(c *cib.CIB) []RemoteNode {
 				return // a member takes precedence over a resource of the same name
 			}
 			r.ID = n.ID
+		}
+		if joined := facts.Address.Of(c.NodeState(r.ID)); joined != r.Address {
+			r.Previous = joined
 		}
 		if _, twice := at[r.Name]; !twice {
 			at[r.Name], out = len(out), append(out, r)
@@ -92,6 +97,9 @@ func RemoteNodeByName(c *cib.CIB, name string) (RemoteNode, bool) {
 // formerRemote recovers a remote node from its transient attributes.
 func formerRemote(st *cib.NodeState) (RemoteNode, bool) {
 	r := RemoteNode{Name: st.Uname, Former: true, Address: facts.Address.Of(st)}
+	if facts.Readdressed.Of(st) {
+		r.Previous = r.Address
+	}
 	if id := facts.Container.Of(st); id != "" {
 		r.Guest = &Guest{Container: id}
 	}

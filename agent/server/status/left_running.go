@@ -7,9 +7,9 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/sys/lists"
+	"paceline/resources"
 )
 
 // LeftRunning reports the unmanaged resources that a stopped daemon has left running. A plan counts them as stopped until they are managed again.
@@ -38,14 +38,17 @@ func (p Preview) Fenced() []string {
 		if p.Before.Nodes[node] == string(api.NodeUnclean) || p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
 			continue
 		}
-		active := bases(lists.WithoutFunc(p.After.Active, func(at Placement) bool { return at.Node != node }))
-		if len(active) > 0 && !offline {
+		active := slices.Sorted(maps.Keys(bases(lists.WithoutFunc(p.After.Active, func(at Placement) bool { return at.Node != node }))))
+		switch {
+		case len(active) == 0:
+		case offline && slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }):
+			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
+		case p.After.Blocked[active[0]] != "" && !slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == "" && a.Node == node }):
+		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
-		} else if r := p.Next.Resource(node); len(active) > 0 && r != nil && r.Agent == settings.RemoteAgent && !settings.Of(p.Next).Stopped(r, nil) {
-			out = append(out, node+" is reconnected, and would be fenced if that fails: make sure that it is reachable and runs pacelined")
-		} else if len(active) > 0 {
+		default:
 			out = append(out, fmt.Sprintf("%s would be fenced, because %s may still run there; to avoid that, first start pacelined on it, or its connection if that is stopped",
-				node, List(slices.Sorted(maps.Keys(active)))))
+				node, List(active)))
 		}
 	}
 	return out

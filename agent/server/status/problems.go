@@ -35,7 +35,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		add("fencing-off", api.SeverityWarning, "", "fencing is disabled: resources fail over without confirmation that the failed node is down, which risks split-brain",
 			enableFencingHint(st.Fencing))
 	}
-	for _, b := range blockedFencings(live, st.Nodes, st.Fencing) {
+	for _, b := range blockedFencings(c, live, st.Nodes, st.Fencing) {
 		add("recovery-blocked", api.SeverityError, b.node, b.text(), b.hint)
 	}
 	for _, n := range st.Nodes {

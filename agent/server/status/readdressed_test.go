@@ -25,9 +25,8 @@ func TestNewAddressOfAConnectedNodeNeedsConfirmation(t *testing.T) {
 		active    []Placement
 		want      string
 	}{
-		{far + "17", far + "71", there, "x would be reconnected at 192.0.2.71:3121 instead of 192.0.2.17:3121: if it does not respond there, it is fenced"},
+		{far + "17", far + "71", there, "x would be reconnected at 192.0.2.71:3121 instead of 192.0.2.17:3121: if it does not respond there, its resources move"},
 		{far + "17", far + "17 port=3112", there, "at 192.0.2.17:3112 instead"},
-		{far + "17", far + "71\nproperty stonith-enabled=false", there, "its resources stop"},
 		{guest + "17", guest + "71", there, "x is restarted"},
 		{far + "17", far + "17 port=3121 reconnect_interval=60s", there, ""},
 		{far + "71", far + "17", nil, ""},
@@ -39,22 +38,6 @@ func TestNewAddressOfAConnectedNodeNeedsConfirmation(t *testing.T) {
 		p.Before.Actions = []api.Action{{Operation: "start", Resource: "x"}}
 		if got := p.Readdressed(); len(got) > 0 {
 			t.Errorf("%s, while the connection is being started: got %q", c.next, got)
-		}
-	}
-}
-
-func TestNewAddressOfANodeWithUnmanagedResourcesNeedsConfirmation(t *testing.T) {
-	for meta, asks := range map[string]bool{"maintenance=true": true, "is-managed=false": true, "priority=1": false} {
-		at := func(address string) *cib.Configuration {
-			c, err := crm.Parse("primitive far ocf:pacemaker:remote params server=" + address + " meta target-role=Stopped\nprimitive db Dummy meta " + meta)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return c
-		}
-		p := Preview{Old: at("192.0.2.17"), Next: at("192.0.2.71"), Before: Plan{Active: []Placement{{Resource: "db", Node: "far", Role: "Started"}}}}
-		if got := strings.Join(p.Readdressed(), "\n"); strings.Contains(got, "db may still run on far at 192.0.2.17:3121") != asks {
-			t.Errorf("%s: the confirmation is %q", meta, got)
 		}
 	}
 }

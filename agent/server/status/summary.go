@@ -224,7 +224,7 @@ func fencingOf(c *cib.CIB, live Live, nodes []api.Node) api.Fencing {
 			f.Last = append(f.Last, FenceEventOf(e))
 		}
 	}
-	for _, b := range blockedFencings(live, nodes, f) {
+	for _, b := range blockedFencings(c, live, nodes, f) {
 		f.Blocked = append(f.Blocked, b.text())
 	}
 	return f
@@ -244,7 +244,7 @@ func (b blockedFencing) text() string {
 }
 
 // blockedFencings says for which nodes recovery waits for a person. Without quorum it waits for the others instead.
-func blockedFencings(live Live, nodes []api.Node, f api.Fencing) []blockedFencing {
+func blockedFencings(c *cib.CIB, live Live, nodes []api.Node, f api.Fencing) []blockedFencing {
 	var out []blockedFencing
 	confirm := func(node string) string {
 		return "power off " + node + " manually, then confirm it: `paceline node fence --confirmed " + node + "`"
@@ -269,7 +269,11 @@ func blockedFencings(live Live, nodes []api.Node, f api.Fencing) []blockedFencin
 		if n.State != api.NodeUnclean || fencePending(live, n.Name) || !live.Quorum.Quorate {
 			continue
 		}
-		switch {
+		switch far, _ := settings.RemoteNodeByName(c, n.Name); {
+		case far.Previous != "" && far.Guest == nil:
+			out = append(out, blockedFencing{n.Name, "its address has changed, so its fence devices may control another machine", fmt.Sprintf(
+				"set the address back to %s, or power off that machine and confirm it: `paceline node fence --confirmed %s`; then run `paceline resource cleanup %[2]s`",
+				far.Previous, cib.ShellWord(n.Name)), false})
 		case n.Cause == connectionLost:
 			out = append(out, blockedFencing{n.Name, "its connection is lost and unmanaged",
 				"start its daemon before you manage the connection, or the node is fenced; `paceline resource cleanup " + cib.ShellWord(n.Name) + "` reconnects sooner", false})
