@@ -242,6 +242,9 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 			why = append(why, "the cluster would lose quorum, and all resources would stop")
 		}
 	}
+	if far, _ := settings.RemoteNodeByName(snap.CIB, node); fenced && far.Previous != "" && far.Guest == nil {
+		why = append(why, "resources can run twice unless its fence devices still control the machine at its previous address, "+far.Previous)
+	}
 	without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on")))
 	if err == nil { // else the node is not configured: nothing can run on it
 		p := s.previewOf(ctx, snap, without)

@@ -272,7 +272,7 @@ func blockedFencings(c *cib.CIB, live Live, nodes []api.Node, f api.Fencing) []b
 		switch far, _ := settings.RemoteNodeByName(c, n.Name); {
 		case far.Previous != "" && far.Guest == nil:
 			out = append(out, blockedFencing{n.Name, "its address has changed, so its fence devices may control another machine", fmt.Sprintf(
-				"set the address back to %s, or power off that machine and confirm it: `paceline node fence --confirmed %s`; then run `paceline resource cleanup %[2]s`",
+				"start pacelined on the machine at %s, or power that off and confirm it: `paceline node fence --confirmed %s`; then run `paceline resource cleanup %[2]s`",
 				far.Previous, cib.ShellWord(n.Name)), false})
 		case n.Cause == connectionLost:
 			out = append(out, blockedFencing{n.Name, "its connection is lost and unmanaged",
