@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server/status"
 )
 
@@ -242,7 +243,8 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 			why = append(why, "the cluster would lose quorum, and all resources would stop")
 		}
 	}
-	if far, _ := settings.RemoteNodeByName(snap.CIB, node); fenced && far.Previous != "" && far.Guest == nil {
+	if far, _ := settings.RemoteNodeByName(snap.CIB, node); fenced && far.Previous != "" && far.Guest == nil &&
+		len(outcome.StillActive(snap.CIB.NodeState(far.ID))) > 0 {
 		why = append(why, "resources can run twice unless its fence devices still control the machine at its previous address, "+far.Previous)
 	}
 	without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on")))
