@@ -46,7 +46,9 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 		}
 		placed := func(p scheduler.Placement) bool { return p.Resource == a.Resource }
 		migrates := func(b *transition.Action) bool { return b.Resource == a.Resource && b.Operation == resources.MigrateTo }
-		if !slices.ContainsFunc(plan.Placements, placed) && !facts.ShuttingDown(c.NodeState(a.Node)) && wasRejected(c, a.Resource) &&
+		connection := c.Configuration.Resource(a.Node)
+		leaves := facts.ShuttingDown(c.NodeState(a.Node)) || connection != nil && w.layout(c).Stopped(connection, nil)
+		if !slices.ContainsFunc(plan.Placements, placed) && !leaves && wasRejected(c, a.Resource) &&
 			!w.layout(c).isDisplaced(l, a.Node, plan) &&
 			slices.ContainsFunc(scheduler.Plan(c, plan.Recheck).Graph.Actions, migrates) {
 			w.violate(RuleImpatient, c, "%s, although it could migrate later", a.Label())

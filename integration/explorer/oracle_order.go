@@ -96,7 +96,8 @@ func (c *check) checkStopOrder(o ordering) {
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			excused = excused || y.guest == c.m.name                                                                                                               // what runs in a guest stops before its container
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || y.on.isDetached(c.then) || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
-			excused = excused || y.isLeftRunning() && (len(c.leaf.ancestors) > 0 && k.clone != nil || c.recoversGroup())                                           // left running, like an unmanaged one
+			unreachable := y.isLeftRunning() || !y.on.member && y.on.host == nil && !isConnected(c.then) && !isConnected(c.now)
+			excused = excused || unreachable && (len(c.leaf.ancestors) > 0 && k.clone != nil || c.recoversGroup()) // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			removed := baseID(y) != k.ID || k.clone == nil && y.resource != k.ID // the latter was an instance of a unique clone
 			excused = excused || removed && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || c.isLeftOnRecord(y) || !c.w.wasOrdered(baseID(y), o))
