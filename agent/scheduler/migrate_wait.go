@@ -48,11 +48,19 @@ func (w *world) learnFromRestarts() {
 	for _, r := range w.all {
 		if wait, waits := w.waiting[r.id]; waits && (needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target])) {
 			w.inVain[r.id] = true
+		} else if slices.ContainsFunc(wait.held, w.restartsBehindItsGroup) {
+			w.inVain[r.id] = true
 		}
 	}
 	if w.count() > known {
 		clear(w.waiting) // a wait that is in vain is no reason for another
 	}
+}
+
+// restartsBehindItsGroup reports whether a primitive starts again on a node that the first member of its group leaves.
+func (w *world) restartsBehindItsGroup(id string) bool {
+	r := w.byRsc[id]
+	return r != nil && r.parent.isGroup() && firstLeaf(r.parent).assigned != r.assigned && needsAny(r, taskStart, r.assigned)
 }
 
 func (w *world) findWaits() {
