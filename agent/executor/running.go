@@ -71,7 +71,7 @@ func (s *State) asStarted(a *transition.Action) *transition.Action {
 // what only a failed probe has found, whose parameters may be a mistake that has been corrected.
 func (e *Executor) repeatAsConfigured(j *job, out resources.Result) bool {
 	a := j.asked
-	if a == nil || out.TimedOut || a.Operation == resources.Monitor && out.Code != resources.NotRunning || sameArguments(a, j.action) {
+	if a == nil || a.Operation == resources.Monitor && (out.TimedOut || out.Code != resources.NotRunning) || sameArguments(a, j.action) {
 		return false
 	}
 	entry := Entry{Kind: KindEnd, Resource: a.Resource, Operation: a.Operation, CallID: j.call, Reason: "it is repeated with the configured parameters"}

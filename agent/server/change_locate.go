@@ -47,7 +47,7 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 		return nil, err
 	}
 	// A probe that is due, as after a rejoin, needs the outgoing definition too. One in flight may have looked before the operator's work.
-	c, err := s.awaitProbes(ctx, q, func(name, node string) bool { return covered(name, node) || ids[cib.BaseID(name)] },
+	c, err := s.awaitProbes(ctx, q, covered, ids,
 		func(name, node string) bool { return changes(name, node) && (covered(name, node) || !confirmed) })
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 	}
 	if len(marks) > 0 {
 		if _, err = s.State.Apply(ctx, Command{Change: cib.Change{Batch: marks}, User: q.who.user, Message: "probe unmanaged resources before they change"}); err == nil {
-			c, err = s.awaitProbes(ctx, q, covered, changes)
+			c, err = s.awaitProbes(ctx, q, covered, nil, changes)
 		}
 		if err != nil {
 			return nil, err
@@ -107,11 +107,12 @@ func outOfReach(c *cib.CIB, states map[string]string, changes func(name, node st
 	return out
 }
 
-// awaitProbes waits until no covered probe is due, for at most locateWait, and returns the state at that time. It fails if a required one is still due.
-func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required func(name, node string) bool) (*cib.CIB, error) {
+// awaitProbes waits until no probe is due that is covered or for one of ids, for at most locateWait, and returns the state at that time. It fails if
+// a required one is still due. For ids, a first probe only has to begin: if it hangs, the stop that follows needs the corrected parameters.
+func (s *handler) awaitProbes(ctx context.Context, q *request, covered func(name, node string) bool, ids map[string]bool, required func(name, node string) bool) (*cib.CIB, error) {
 	var snap status.Snapshot
 	var failure error
-	_, err := s.waitUntil(ctx, locateWait, func(status.Live) bool {
+	_, err := s.waitUntil(ctx, locateWait, func(live status.Live) bool {
 		if snap, failure = s.State.Snapshot(ctx); failure != nil {
 			return true
 		}
@@ -120,7 +121,10 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered, required
 			return true
 		}
 		for _, a := range plan.Graph.Actions {
-			if !a.IsProbe() || !covered(a.Resource, a.Node) || !settings.InMembership(snap.CIB.NodeState(a.Node)) {
+			st := snap.CIB.NodeState(a.Node)
+			begun := func(b api.Action) bool { return b.InFlight && b.Resource == a.Resource && b.Node == a.Node }
+			if !a.IsProbe() || !settings.InMembership(st) || !covered(a.Resource, a.Node) &&
+				(!ids[cib.BaseID(a.Resource)] || instance.History(st, a.Resource) == nil && slices.ContainsFunc(live.Transition.Pending, begun)) {
 				continue
 			}
 			if answered = false; required(a.Resource, a.Node) {

@@ -98,8 +98,8 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	if p.Idle {
 		live.Planned = p.Seen
 	}
-	for _, a := range slices.Concat(p.InFlight, p.Waiting) {
-		live.Transition.Pending = append(live.Transition.Pending, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node})
+	for i, a := range slices.Concat(p.InFlight, p.Waiting) {
+		live.Transition.Pending = append(live.Transition.Pending, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, InFlight: i < len(p.InFlight)})
 	}
 	return live, b.w.ctx.Err()
 }

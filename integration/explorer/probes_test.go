@@ -1,0 +1,15 @@
+package explorer
+
+import (
+	"strings"
+	"testing"
+)
+
+// No oracle limits how long a command takes.
+func TestAChangeDoesNotWaitForAFirstProbe(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/parameter-is-corrected-during-the-first-probe.txt"), options(Trace)).Trace, "\n")
+	before, _, _ := strings.Cut(trace, "== wait 1ms")
+	if last := before[strings.LastIndex(before, "\n"):]; !strings.HasPrefix(strings.TrimSpace(last), "3.") {
+		t.Errorf("the change does not end in the second in which it began:\n%s", trace)
+	}
+}
