@@ -58,7 +58,8 @@ func (w *world) excess(a *action) (why string) {
 	for _, l := range rivals {
 		occupies := l != a.rsc && w.will(l, a.task, l.assigned)
 		for _, n := range l.copies() {
-			if w.will(l, taskStop, n) || promotes && (!l.mayBePromoted() || w.will(l, taskDemote, n)) || l == a.rsc && n == a.node {
+			unprobed := l.stale.has(n) && n.holdsLease() && !n.online && !w.isNeededToReach(n, l) // it is drained or fenced within a lease
+			if w.will(l, taskStop, n) || promotes && (!l.mayBePromoted() && !unprobed || w.will(l, taskDemote, n)) || l == a.rsc && n == a.node {
 				continue
 			}
 			occupies, why = true, fmt.Sprintf("%s cannot be stopped on %s", l.id, n.name)

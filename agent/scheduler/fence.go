@@ -31,7 +31,7 @@ func (w *world) actFences() {
 			continue // where nothing is managed, nothing would be recovered by it
 		}
 		a := w.fence(n, "", n.uncleanWhy)
-		if w.isReaddressed(n) && !w.isVacated(n) {
+		if w.isReaddressed(n.name) && !w.isVacated(n) {
 			a.block(n.name + " has a new address, so its fence devices may control another machine")
 		}
 		if n.id == w.cib.Header.DCUUID && w.cib.Header.DCUUID != "" {
@@ -230,8 +230,9 @@ func (w *world) startsAfter(r *rsc, n *node, fence *action) {
 			continue
 		}
 		flags := needsFirst
-		if (n.kind == kindGuest || !fence.runnable) && (r.isRunningOn(a.node) || !w.mayBeOn(r, n)) {
-			flags = 0 // it need not stop, or stay down, because a guest's machine cannot be stopped yet, or an operator has to decide
+		undecided := !fence.runnable && (a.task == taskStart || r.role == rolePromoted) // an operator has to confirm the fencing
+		if (n.kind == kindGuest || undecided) && (r.isRunningOn(a.node) || !w.mayBeOn(r, n)) {
+			flags = 0 // it need not stop, or stay down, because a machine cannot be stopped yet
 		}
 		w.order(fence, a, flags)
 		if from := r.current(); n.hasJoined() && from.usable() && a.node != from && !r.failed && r.at(from) >= 0 { // an optional move must not wait halfway

@@ -421,8 +421,8 @@ func (w *world) stateOf(n *node) connectionState {
 }
 
 // isReaddressed reports whether a remote node has yet to join at a new address, which may be that of another machine.
-func (w *world) isReaddressed(n *node) bool {
-	configured, _ := settings.RemoteNodeByName(w.cib, n.name)
+func (w *world) isReaddressed(name string) bool {
+	configured, _ := settings.RemoteNodeByName(w.cib, name)
 	return configured.Previous != ""
 }
 
@@ -445,7 +445,7 @@ func (w *world) orderBehindConnection(a *action) {
 			for _, s := range conn.acting(taskStop) {
 				w.order(a, s, 0)
 				w.afterMemberProbes(a.rsc, s)
-				if conn.restart && w.isReaddressed(a.node) {
+				if conn.restart && w.isReaddressed(a.node.name) {
 					w.order(a, s, forcesFirst)
 				}
 				// Without the connection, it would count as stopped, or its node would be fenced.

@@ -233,8 +233,12 @@ func (s *replayed) failedStep(k *record) {
 	}
 	switch k.status {
 	case cib.OpErrorFatal:
+		why := "its agent rejected its configuration"
+		if r.isRemote && r.guest == nil && w.isReaddressed(r.id) {
+			why = "its node may still run resources at its previous address"
+		}
 		for _, l := range r.likes() { // not what else is in its group
-			l.excludeFor(nil, "its agent rejected its configuration")
+			l.excludeFor(nil, why)
 		}
 		if p := r.parent; p != nil && p.kind == cib.KindClone {
 			p.ban() // what it prefers means nothing to others any more

@@ -244,8 +244,15 @@ func (s subject) device() {
 
 // replaceRemote leaves a service on the remote node's machine, and gives the node a new one. off ends the present maintenance.
 func (s subject) replaceRemote(off string) {
-	s.do(off, words("move", s.top.id, remoteNode), "settle", "maintain "+s.top.id, "stop "+remoteNode, "settle", "replace")
+	if s.do(off, words("move", s.top.id, remoteNode), "settle"); s.oneIn(3) {
+		s.do("edit property maintenance-mode=true", "settle", "leave "+remoteNode, s.of("wait 500ms", "settle"), "replace", "edit property maintenance-mode=false")
+		return
+	}
+	s.do("maintain "+s.top.id, "stop "+remoteNode, "settle", "replace")
 	last := []string{"start " + remoteNode, "unmaintain " + s.top.id, s.of("elect", "cleanup", "refresh", "clear "+s.top.id)}
+	if s.oneIn(4) { // its connection, and then its entry
+		last = append(last, "edit delete "+remoteNode, "edit delete "+remoteNode)
+	}
 	for _, i := range s.Perm(len(last)) {
 		s.do(last[i])
 		s.pause()

@@ -58,3 +58,13 @@ func TestASecondConnectionToAGuestInterruptsNothing(t *testing.T) {
 		t.Errorf("want only the second connection to stop:\n%s", trace)
 	}
 }
+
+// No oracle demands this, because a change by hand on a node that has left need not be found.
+func TestNoPromotionBesideAnUnprobedInstanceOnARemoteNode(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/promotion-waits-for-a-readdressed-node.txt"), options(Trace)).Trace, "\n")
+	_, after, _ := strings.Cut(trace, "== replace")
+	if before, rest, _ := strings.Cut(after, "== all faults end"); strings.Contains(before, "promote a on") || strings.Contains(before, "stop a on") ||
+		!strings.Contains(rest, "promote a on n1") {
+		t.Errorf("want no stop, and a promotion only after the confirmation:\n%s", trace)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
+	"paceline/agent/executor"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server"
@@ -137,10 +138,20 @@ func (m *machine) holder(c *cib.CIB) *machine {
 	return nil
 }
 
+// isReleased reports whether a daemon that has asked to leave may exit. That of a remote node waits until it runs only unmanaged resources.
+func (m *machine) isReleased() bool {
+	c := m.w.state()
+	if m.member {
+		return c.NodeState(m.name).Expected == "down"
+	}
+	unmanaged := settings.Unmanaged(c, m.name)
+	return m.w.progress().Idle && !slices.ContainsFunc(m.executor.Inventory(), func(x executor.Item) bool { return !slices.Contains(unmanaged, cib.BaseID(x.Resource)) })
+}
+
 // leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot.
 func (m *machine) leave(s Step) error {
 	w, daemon := m.w, m.daemons
-	if !m.member || m.leaving || !settings.Online(w.state().NodeState(m.name)) {
+	if st := w.state().NodeState(m.name); m.leaving || m.member && !settings.Online(st) || !m.member && (!isConnected(w.state()) || len(m.links) == 0 || !w.progress().Idle) {
 		return errNotNow
 	}
 	now := strconv.FormatInt(time.Now().Unix(), 10)
@@ -152,7 +163,7 @@ func (m *machine) leave(s Step) error {
 	poll = func() {
 		switch {
 		case m.executor == nil || m.daemons != daemon:
-		case w.state().NodeState(m.name).Expected != "down" || m.blocked:
+		case !m.isReleased() || m.blocked:
 			w.after(200*time.Millisecond, poll)
 		default:
 			w.logf("%s was released", m.name)
@@ -165,7 +176,10 @@ func (m *machine) leave(s Step) error {
 			for _, x := range present {
 				x.leftBehind = true
 			}
-			m.stopDaemon(time.Minute, membership.Left)
+			if m.stopDaemon(time.Minute, membership.Left); !m.member { // its connection fails
+				m.expectLoss()
+				m.notifyWatchers()
+			}
 			if s.Verb == "reboot" {
 				w.faulted = w.faulted || len(m.instances) > 0
 				m.powerOff("it reboots")

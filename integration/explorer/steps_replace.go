@@ -11,13 +11,25 @@ import (
 // retiredMachine is the machine that the remote node had before a replace step. It has no daemon, and no fence device controls it.
 const retiredMachine = remoteNode + ".old"
 
-// replaceRemote gives the remote node a new machine at a new address, while its connection is stopped. The fence devices then control the new
-// machine. What runs on the old one keeps running.
+// mayBeReplaced reports whether the remote node has left in cluster maintenance, or its connection is stopped while all is well.
+func (m *machine) mayBeReplaced() bool {
+	w, c := m.w, m.w.state()
+	connection := c.Configuration.Resource(m.name)
+	if old := w.findMachine(retiredMachine); connection == nil || !m.powered || old != nil && old.powered {
+		return false
+	}
+	if m.leaving && m.executor == nil {
+		return w.layout(c).Maintenance()
+	}
+	return w.layout(c).Stopped(connection, nil) && len(settings.ActiveOn(c, m.name)) == 0 && !settings.InMembership(c.NodeState(m.name)) &&
+		w.atRest() && !w.impaired() && !slices.ContainsFunc(m.instances, func(x *instance) bool { return x.byHand || x.tainted })
+}
+
+// replaceRemote gives the remote node a new machine at a new address. The fence devices then control the new machine. What runs on the old one
+// keeps running.
 func (w *world) replaceRemote(Step) error {
-	c, far := w.state(), w.findMachine(remoteNode)
-	connection := c.Configuration.Resource(remoteNode)
-	if connection == nil || !w.layout(c).Stopped(connection, nil) || len(settings.ActiveOn(c, remoteNode)) > 0 || !w.atRest() || w.impaired() ||
-		settings.InMembership(c.NodeState(remoteNode)) || slices.ContainsFunc(far.instances, func(x *instance) bool { return x.byHand || x.tainted }) {
+	far := w.findMachine(remoteNode)
+	if far == nil || !far.mayBeReplaced() {
 		return errNotNow
 	}
 	address := "10.0." + strconv.Itoa(far.boots) + ".9"
