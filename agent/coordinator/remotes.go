@@ -115,7 +115,7 @@ func (c *Core) dialRemote(now time.Time, name, address string) {
 
 // connectRemote opens a session to a node whose connection is active, and fails the connection if that takes too long.
 func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
-	if c.isMigrating(r) || r.Previous != "" && s.address == r.Previous {
+	if c.isMigrating(r) || r.Previous != "" && s.address != r.Address {
 		s.downSince = now
 	}
 	c.dialRemote(now, r.Name, r.Address)

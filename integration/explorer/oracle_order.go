@@ -96,7 +96,7 @@ func (c *check) checkStopOrder(o ordering) {
 			excused := c.old.migrates(k) || c.leaf.clone != nil && y.on != c.m
 			excused = excused || y.guest == c.m.name                                                                                                               // what runs in a guest stops before its container
 			excused = excused || y.on.host != nil && (y.on.fenceable || y.on.containerFailed() || y.on.isDetached(c.then) || c.old.ticketFences && c.w.ticketLost) // the stop of a guest's container is its fencing
-			unreachable := y.isLeftRunning() || !y.on.member && y.on.host == nil && !isConnected(c.then) && !isConnected(c.now)
+			unreachable := y.isLeftRunning() || c.isDisconnected(y.on)
 			excused = excused || unreachable && (len(c.leaf.ancestors) > 0 && k.clone != nil || c.recoversGroup()) // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			removed := baseID(y) != k.ID || k.clone == nil && y.resource != k.ID // the latter was an instance of a unique clone
@@ -113,6 +113,11 @@ func (c *check) checkStopOrder(o ordering) {
 			}
 		}
 	}
+}
+
+// isDisconnected reports whether a machine is that of a remote node, which has had no connection since the plan.
+func (c *check) isDisconnected(m *machine) bool {
+	return !m.member && m.host == nil && !isConnected(c.then) && !isConnected(c.now)
 }
 
 // isLeftOnRecord reports whether a stopped daemon has left the resource of an instance running, as far as the cluster knows.
@@ -231,7 +236,7 @@ func (c *check) checkRemovedOrder() {
 		if slices.ContainsFunc(c.w.machines, func(k *machine) bool {
 			recorded := k.runningOn(y.service) != nil || !k.powered && k.member || y.service.paused != nil || y.service.disturbed // the cluster cannot know that it has ended
 			st := c.then.NodeState(k.name)
-			away := k.runningOn(y.service) != nil && k.executor == nil || k.member && !settings.Online(st) && facts.LeftAlone.Has(st) && slices.Contains(outcome.StillActive(st), y.resource)
+			away := k.runningOn(y.service) != nil && (k.executor == nil || c.isDisconnected(k)) || k.member && !settings.Online(st) && facts.LeftAlone.Has(st) && slices.Contains(outcome.StillActive(st), y.resource)
 			return recorded && c.w.isMaintained(c.now, k) || away && !settings.FencingEnabled(c.then)
 		}) {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md

@@ -40,9 +40,9 @@ func (w *world) replaceRemote(Step) error {
 	old := w.machine(retiredMachine)
 	for _, x := range far.instances {
 		old.add(x)
-		old.powered, x.service.disturbed, w.faulted = true, true, true
+		old.powered, x.service.disturbed = true, true
 	}
-	far.instances = nil
+	far.instances, w.faulted = nil, true
 	far.powerOff("it is replaced")
 	far.powerOn()
 	return nil
