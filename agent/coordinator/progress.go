@@ -38,6 +38,8 @@ type Progress struct {
 	Unchecked map[string][]string
 	// Kept are the resources that are left as they are, because plans kept interrupting them.
 	Kept []string
+	// Premature says that a probe in flight may have to be repeated; see isPremature.
+	Premature bool
 }
 
 // Unseen is a member that was not heard since the cluster came up, and when it counts as lost if that stays so.
@@ -79,6 +81,7 @@ func (c *Core) Progress() Progress {
 	p.Seen, p.Current = c.snap.Revision, c.ready && c.dirty == "" && len(c.commits) == 0
 	p.InFlight, p.Waiting = c.pending()
 	machines := c.machines()
+	p.Premature = len(c.inherited()) > 0 || slices.ContainsFunc(machines, func(m *transition.Machine) bool { return m.Numbers().Revision < c.resumed })
 	p.Idle = c.isAtRest() && !releasing && len(p.InFlight)+len(p.Fences) == 0
 	p.Total = len(p.InFlight) + len(p.Waiting)
 	if len(machines) == 0 {

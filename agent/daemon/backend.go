@@ -137,7 +137,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 		if l.Quorum.Changing = p.Regrouping; p.Regrouping {
 			l.Quorum.Reason += ", and the voter set is changing"
 		}
-		l.Planned, l.Unchecked, l.Kept = p.Planned, p.Unchecked, p.Kept
+		l.Planned, l.Unchecked, l.Kept, l.Premature = p.Planned, p.Unchecked, p.Kept, p.Premature
 		if p.Idle { // later revisions, such as the record of a device check, needed no new plan
 			l.Planned = p.Seen
 		}

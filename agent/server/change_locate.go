@@ -124,7 +124,7 @@ func (s *handler) awaitProbes(ctx context.Context, q *request, covered func(name
 			st := snap.CIB.NodeState(a.Node)
 			begun := func(b api.Action) bool { return b.InFlight && b.Resource == a.Resource && b.Node == a.Node }
 			if !a.IsProbe() || !settings.InMembership(st) || !covered(a.Resource, a.Node) &&
-				(!ids[cib.BaseID(a.Resource)] || instance.History(st, a.Resource) == nil && slices.ContainsFunc(live.Transition.Pending, begun)) {
+				(!ids[cib.BaseID(a.Resource)] || !live.Premature && instance.History(st, a.Resource) == nil && slices.ContainsFunc(live.Transition.Pending, begun)) {
 				continue
 			}
 			if answered = false; required(a.Resource, a.Node) {

@@ -93,7 +93,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	p := b.progress(ctx)
 	live := status.Live{
 		Node: "n1", Coordinator: "n1", Cluster: "explorer", Quorum: api.Quorum{Quorate: true, Total: 1},
-		Planned: p.Planned, Transition: api.Transition{Idle: p.Idle},
+		Planned: p.Planned, Premature: p.Premature, Transition: api.Transition{Idle: p.Idle},
 	}
 	if p.Idle {
 		live.Planned = p.Seen

@@ -150,7 +150,7 @@ func (w *world) heal() {
 		if w.violation != nil {
 			return
 		}
-		if slices.ContainsFunc(w.members, func(m *machine) bool { return !m.wanted }) {
+		if slices.ContainsFunc(w.machines, func(m *machine) bool { return !m.wanted && (m.member || m.name == remoteNode) }) {
 			w.endFaults()
 		} else if w.resolveBlocked() {
 			w.perform(Step{Verb: "refresh"})

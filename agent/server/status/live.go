@@ -45,6 +45,8 @@ type Live struct {
 	Unchecked map[string][]string
 	// Kept are the resources that the coordinator leaves as they are, because plans kept interrupting them.
 	Kept []string
+	// Premature says that a probe in flight may have looked before maintenance ended.
+	Premature bool
 	// Unheard is set until the daemon first reaches a coordinator, and during wait-for-all. Until then, its copy of the resource state is obsolete.
 	Unheard bool
 	// StillActive lists what is active on this node after it has applied no-quorum-policy, which no coordinator has recorded yet. It is
