@@ -38,7 +38,7 @@ func (e *Executor) run(r *resource, j *job) {
 	}
 	e.endMonitors(r, j.action)
 	e.mu.Lock()
-	if j.kind == jobOrdered && e.mayRepeat(j.action) {
+	if j.kind == jobOrdered && op == resources.Monitor && j.action.IntervalMS == 0 {
 		j.asked = j.action
 	}
 	j.action = e.asStarted(j.action)
@@ -113,7 +113,7 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 		req.Operation = told(metaDataMax).operation
 	}
 	out, back := e.callWithin(j, runner, req)
-	if back == nil && e.repeatAsConfigured(j, out) {
+	if back == nil && e.reprobeAsConfigured(j, out) {
 		if runner, err := e.runnerOf(j.action); err != nil {
 			out = resources.Errorf(resources.NotInstalled, "%v", err)
 		} else {

@@ -24,7 +24,7 @@ const (
 type job struct {
 	kind     jobKind
 	action   *transition.Action
-	asked    *transition.Action // the action as the order has it; see repeatAsConfigured
+	asked    *transition.Action // of an ordered probe: the action as the order has it
 	numbers  transition.Numbers
 	monitor  *monitor    // of jobRecurring
 	role     Role        // of jobProbe: what is expected

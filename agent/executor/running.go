@@ -28,7 +28,7 @@ func (s *State) asStarted(a *transition.Action) *transition.Action {
 		return a
 	}
 	x := s.find(a.Resource)
-	if x == nil || x.Action == a || x.Doubtful && a.Operation != resources.Stop && len(a.Params)+len(a.Args) > 0 {
+	if x == nil || x.Action == a || x.Doubtful && len(a.Params)+len(a.Args) > 0 {
 		return a
 	}
 	with := x.Action
@@ -66,15 +66,14 @@ func (s *State) asStarted(a *transition.Action) *transition.Action {
 	return &out
 }
 
-// repeatAsConfigured switches a job from the started parameters to the configured ones, and reports whether it must run again. So does a probe
-// that found nothing: an operator may have started that instance manually, and it must not be started again elsewhere. So does the stop of
-// what only a failed probe has found, whose parameters may be a mistake that has been corrected.
-func (e *Executor) repeatAsConfigured(j *job, out resources.Result) bool {
+// reprobeAsConfigured switches a probe that found nothing with the started parameters to the configured ones: an operator may have started
+// that instance manually, and it must not be started again elsewhere. It reports whether a second probe is needed.
+func (e *Executor) reprobeAsConfigured(j *job, out resources.Result) bool {
 	a := j.asked
-	if a == nil || a.Operation == resources.Monitor && (out.TimedOut || out.Code != resources.NotRunning) || sameArguments(a, j.action) {
+	if a == nil || out.TimedOut || out.Code != resources.NotRunning || sameArguments(a, j.action) {
 		return false
 	}
-	entry := Entry{Kind: KindEnd, Resource: a.Resource, Operation: a.Operation, CallID: j.call, Reason: "it is repeated with the configured parameters"}
+	entry := Entry{Kind: KindEnd, Resource: a.Resource, Operation: a.Operation, CallID: j.call, Reason: "the resource was started, but is not running"}
 	e.j.note(entry)
 	entry.Kind, entry.Numbers, entry.Action, entry.Anew, entry.Reason = KindBegin, &j.numbers, a, true, ""
 	e.j.note(entry)
@@ -82,15 +81,6 @@ func (e *Executor) repeatAsConfigured(j *job, out resources.Result) bool {
 	defer e.mu.Unlock()
 	j.action, j.asked = a, nil
 	return true
-}
-
-// mayRepeat reports whether repeatAsConfigured applies to an ordered action; e.mu is held.
-func (e *Executor) mayRepeat(a *transition.Action) (may bool) {
-	e.j.view(func(s *State) {
-		x := s.find(a.Resource)
-		may = a.Operation == resources.Monitor && a.IntervalMS == 0 || a.Operation == resources.Stop && x != nil && x.Doubtful && len(a.Params)+len(a.Args) > 0
-	})
-	return may
 }
 
 // sameArguments reports whether two actions have the same agent, parameters and arguments.

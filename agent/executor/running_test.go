@@ -147,7 +147,7 @@ func TestReloadAndProbeSayWhatRuns(t *testing.T) {
 		c.do(with(action("doubtful", resources.Stop), "ip", "good"))
 		c.do(with(action("doubtful", resources.Monitor), "ip", "bad"))
 		c.do(action("doubtful", resources.Stop))
-		if got := asked.take(); got != "monitor Fake ip=bad\nstop Fake ip=bad\nstop Fake ip=good\nmonitor Fake ip=bad\nstop Fake ip=bad" {
+		if got := asked.take(); got != "monitor Fake ip=bad\nstop Fake ip=good\nmonitor Fake ip=bad\nstop Fake ip=bad" {
 			t.Errorf("of what a probe could not tell: %q", got)
 		}
 		a.set("found", 0, false)

@@ -112,7 +112,7 @@ type Active struct {
 	Promotable bool `json:"promotable,omitempty"`
 	// Unpromoted is set from a fresh start, a demotion or a monitor that finds it unpromoted, until it may be promoted.
 	Unpromoted bool `json:"unpromoted,omitempty"`
-	// Doubtful is set while nothing but a probe that could not tell says that it may be active.
+	// Doubtful is set while nothing but a probe that could not tell says that it may be active. A migration to this node is further evidence.
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Ended is the operation, demote or migrate_to, by which what some of its recurring monitors watch has ended: they rest.
 	Ended string `json:"ended,omitempty"`
@@ -426,7 +426,7 @@ func (s *State) learnMonitor(e Entry, x *Active, action *transition.Action, r tr
 		}
 	} else if action != nil && e.IntervalMS == 0 {
 		s.add(e, action, role) // a probe found it
-		s.find(e.Resource).Doubtful = role == RoleUnsure
+		s.find(e.Resource).Doubtful = role == RoleUnsure && action.Meta[transition.MetaMigrateOrigin] == ""
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/transition"
 )
 
 // actProbes makes a probe for every instance on every node whose state of it is not known.
@@ -67,7 +68,9 @@ func (w *world) probePrimitive(r *rsc, n *node) {
 		return
 	}
 	a := w.action(r, taskMonitor, n, 0)
-	a.targetRC = r.expectedCode(n)
+	if a.targetRC = r.expectedCode(n); r.migratable && r.migrationSource(n) != nil {
+		a.extraMeta = map[string]string{transition.MetaMigrateOrigin: r.migrationSource(n).name}
+	}
 	a.require("its state there is unknown")
 	r.probed.add(n)
 }

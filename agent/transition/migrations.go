@@ -73,3 +73,6 @@ func (m *Machine) mayMigrate(a *Action, under map[string]int) bool {
 	under[target]++
 	return true
 }
+
+// MetaMigrateOrigin is the meta attribute of a probe on the target of a migration. It names the source.
+const MetaMigrateOrigin = "migrate_origin"
