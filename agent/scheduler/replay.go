@@ -234,8 +234,8 @@ func (s *replayed) failedStep(k *record) {
 	switch k.status {
 	case cib.OpErrorFatal:
 		why := "its agent rejected its configuration"
-		if r.isRemote && r.guest == nil && w.isReaddressed(r.id) {
-			why = "its node may still run resources at its previous address"
+		if r.isRemote && r.guest == nil {
+			why = "the connection was refused, and is not retried until the failure is cleaned up"
 		}
 		for _, l := range r.likes() { // not what else is in its group
 			l.excludeFor(nil, why)

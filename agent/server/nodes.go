@@ -98,6 +98,7 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 	default:
 		return nil, q.usageError("invalid fencing action %q", r.Action).WithHint("use off, reboot, on or test")
 	}
+	far, isRemote := settings.RemoteNodeByName(snap.CIB, node.Uname)
 	if r.Confirmed {
 		for _, m := range live.Members {
 			replaced := m.ID != node.ID && snap.CIB.NodeByID(m.ID) == nil // a new machine that waits for the name
@@ -106,11 +107,17 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 					WithHint("--confirmed states that the node is powered off; omit it to use a fence device")
 			}
 		}
-		if far, is := settings.RemoteNodeByName(snap.CIB, node.Uname); is && s.answers(ctx, q.who, far.Name) {
+		if isRemote && s.answers(ctx, q.who, far.Name) {
 			return nil, q.refusal("remote node %s responds at %s: it is not off", far.Name, far.Address).
 				WithHint("--confirmed states that the node is powered off; omit it to use a fence device")
 		}
-	} else if len(settings.DeviceIDs(&snap.CIB.Configuration)) == 0 && !settings.WatchdogFencing(snap.CIB) {
+	} else if far.Previous != "" && far.Guest == nil && r.Action != "test" && r.Action != "on" && len(outcome.StillActive(snap.CIB.NodeState(far.ID))) > 0 {
+		return nil, q.refusal("resources may still run at its previous address, and its fence devices may control another machine").
+			WithHint("power off the machine at %s, then confirm it with `paceline node fence --confirmed %s`", far.Previous, node.Uname)
+	} else if none := len(settings.DeviceIDs(&snap.CIB.Configuration)) == 0; none && r.Action == "test" {
+		return nil, q.refusal("no fence device is configured, so there is nothing to test").
+			WithHint("`paceline fence add` adds one; `paceline status` shows whether the watchdogs are armed")
+	} else if none && !settings.WatchdogFencing(snap.CIB) {
 		return nil, q.refusal("no fence device is configured").
 			WithHint("power off the node manually, then confirm it with `paceline node fence --confirmed %s`", node.Uname)
 	}
@@ -242,10 +249,6 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 		if votes := m.Role == api.RoleVoter || m.Role == api.RoleWitness; m.Name == node && votes && m.State == status.MemberAlive && live.Quorum.Quorate && !quorate(withoutFenced(live, snap.CIB, node)) {
 			why = append(why, "the cluster would lose quorum, and all resources would stop")
 		}
-	}
-	if far, _ := settings.RemoteNodeByName(snap.CIB, node); fenced && far.Previous != "" && far.Guest == nil &&
-		len(outcome.StillActive(snap.CIB.NodeState(far.ID))) > 0 {
-		why = append(why, "resources can run twice unless its fence devices still control the machine at its previous address, "+far.Previous)
 	}
 	without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on")))
 	if err == nil { // else the node is not configured: nothing can run on it

@@ -13,7 +13,7 @@ import (
 	"paceline/ctl/crm"
 )
 
-func TestARemoteNodeWithANewAddressIsFencedOnlyAfterConfirmation(t *testing.T) {
+func TestARemoteNodeWithANewAddressIsNotFencedByADevice(t *testing.T) {
 	const previous = "192.0.2.17:3121"
 	for server, readdressed := range map[string]bool{"192.0.2.17": false, "192.0.2.71": true} {
 		c := apitest.New("node1", "node2")
@@ -37,9 +37,10 @@ func TestARemoteNodeWithANewAddressIsFencedOnlyAfterConfirmation(t *testing.T) {
 		if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return strings.Contains(p.Hint, previous) }) != readdressed {
 			t.Errorf("%s: the problems are %+v", server, st.Problems)
 		}
-		reply, err := client.Fence(t.Context(), api.FenceRequest{Node: "far", DryRun: true})
-		if err != nil || strings.Contains(reply.Confirm, previous) != readdressed {
-			t.Errorf("%s: got %+v, %v", server, reply, err)
+		if _, err = client.Fence(t.Context(), api.FenceRequest{Node: "far", Yes: true}); readdressed {
+			refused(t, err, api.CodeRefused, previous)
+		} else if err != nil {
+			t.Errorf("%s: %v", server, err)
 		}
 	}
 }

@@ -475,6 +475,8 @@ func TestFence(t *testing.T) {
 	client := serve(t, c)
 	_, err := client.Fence(t.Context(), api.FenceRequest{Node: "node2"})
 	refused(t, err, api.CodeRefused, "no fence device", "--confirmed node2")
+	_, err = client.Fence(t.Context(), api.FenceRequest{Node: "node2", Action: "test"})
+	refused(t, err, api.CodeRefused, "nothing to test", "fence add")
 	_, err = client.Fence(t.Context(), api.FenceRequest{Node: "node2", Confirmed: true})
 	refused(t, err, api.CodeRefused, "it is not off")
 	c.Do(func(c *apitest.Cluster) { c.State.Members[1].ID += "-reinstalled" })

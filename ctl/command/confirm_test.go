@@ -151,3 +151,21 @@ func BenchmarkStatus(b *testing.B) {
 		render.View{}.Write(&out, status.Summarize(c.Snap, c.State, p, scene))
 	}
 }
+
+func TestARealFenceTestShowsTheWarningsOfTheCluster(t *testing.T) {
+	cluster, socket := serveFake(t, "node1", "node2", "node3")
+	conf := cluster.Snap.CIB.Configuration
+	conf.Resources = []*cib.Resource{{ID: "power", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "stonith", Type: "fence_lab"}}}
+	if _, err := cluster.Apply(t.Context(), server.Command{Change: cib.Change{Configure: &cib.Configure{Configuration: conf}}}); err != nil {
+		t.Fatal(err)
+	}
+	cluster.State.Quorum.Votes, cluster.State.Quorum.Needed = 2, 2
+	var out, errs bytes.Buffer
+	s := Streams{
+		In: strings.NewReader("n\n"), Out: &out, Err: &errs, Terminal: true,
+		Getenv: func(name string) string { return map[string]string{"PACELINE_SOCKET": socket}[name] },
+	}
+	if got := Run(t.Context(), strings.Fields("paceline fence test node2 --for-real"), s); got != exitRefused || !strings.Contains(errs.String(), "would lose quorum") {
+		t.Errorf("ended with %d: %s", got, errs.String())
+	}
+}

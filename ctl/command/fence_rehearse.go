@@ -1,6 +1,8 @@
 package command
 
 import (
+	"cmp"
+
 	"paceline/agent/api"
 )
 
@@ -25,7 +27,11 @@ func runFenceTest(in *invocation) error {
 	}
 	return in.confirmed(func(yes bool) error {
 		if !yes && !in.isDryRun() {
-			return api.Errorf(api.CodeConfirm, "fence "+in.arg(0)+" for real", "this cuts its power immediately; its resources fail over to other nodes")
+			preview, err := in.requestFence(api.FenceRequest{Node: in.arg(0), DryRun: true}) // the answer also confirms the cluster's warnings
+			if err != nil {
+				return err
+			}
+			return api.Errorf(api.CodeConfirm, "fence "+in.arg(0)+" for real", "this cuts its power immediately; %s", cmp.Or(preview.Confirm, "its resources fail over to other nodes"))
 		}
 		return in.fence(api.FenceRequest{Node: in.arg(0), Yes: yes})
 	})
