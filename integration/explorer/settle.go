@@ -150,7 +150,7 @@ func (w *world) heal() {
 		if w.violation != nil {
 			return
 		}
-		if slices.ContainsFunc(w.machines, func(m *machine) bool { return !m.wanted && (m.member || m.name == remoteNode) }) {
+		if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.member && !m.wanted || m.outOfService() }) {
 			w.endFaults()
 		} else if w.resolveBlocked() {
 			w.perform(Step{Verb: "refresh"})

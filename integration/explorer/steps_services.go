@@ -128,7 +128,11 @@ func stopsAll(c *cib.Configuration) bool {
 }
 
 func (w *world) inMaintenance(c *cib.CIB, m *machine) bool {
-	return w.layout(c).NodeTrue(c.NodeByName(m.name), c.NodeState(m.name), "maintenance")
+	node := m.name
+	if node == retiredMachine {
+		node = remoteNode
+	}
+	return w.layout(c).NodeTrue(c.NodeByName(node), c.NodeState(node), "maintenance")
 }
 
 // resumeOn is called when the maintenance of a node ends. The cluster must look for its services on all nodes.
