@@ -1,6 +1,9 @@
 package scheduler
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
@@ -41,6 +44,7 @@ func (w *world) learnFromBlocks() {
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) }) ||
 		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
+	pins, disconnects := maps.Clone(w.pinned), false
 	for _, a := range w.actions {
 		r := a.rsc
 		if w.opts.placement != "default" && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
@@ -70,6 +74,7 @@ func (w *world) learnFromBlocks() {
 			(r.at(a.node) <= 0 || !slices.ContainsFunc(w.all, (*rsc).changes)): // one that prefers the guest waits while the plan may unblock it
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
 		case a.task == taskStart && r.isRemote && r.guest == nil && len(r.running) == 0: // see connectionPlaced
+			disconnects = disconnects || !w.futile[a.key]
 			if w.futile[a.key] = true; crowded {
 				w.starved[r.uber().id] = true
 			}
@@ -85,6 +90,9 @@ func (w *world) learnFromBlocks() {
 			a.task == taskStart && a.node.remote() && r.current().usable() && !r.isRunningOn(a.node):
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
 		}
+	}
+	if disconnects { // without that node, they may move elsewhere
+		maps.DeleteFunc(w.pinned, func(id, _ string) bool { return pins[id] == "" })
 	}
 }
 
