@@ -37,24 +37,32 @@ func (n *node) claimName() error {
 	if last, err := os.ReadFile(path); string(last) == n.file.Node {
 		return nil
 	} else if err == nil {
-		known := n.contact.Known()
-		answers := make(chan string, len(known))
-		for _, address := range known {
-			n.wg.Go(func() {
-				host, _, _ := net.SplitHostPort(address)
-				if why, err := askName.Over(n.ctx, n.PeerPort(), net.JoinHostPort(host, strconv.Itoa(n.file.PeerPort)), n.file.Node); err == nil {
-					answers <- why
-				}
-			})
-		}
-		select {
-		case why := <-answers:
-			if why != "" {
-				return fmt.Errorf("%s: %s", n.d.opt.filePath(), why)
-			}
-		case <-time.After(time.Second):
+		if why, _ := n.nameRefusal(); why != "" {
+			return fmt.Errorf("%s: %s", n.d.opt.filePath(), why)
 		}
 	}
 	_ = os.WriteFile(path, []byte(n.file.Node), 0o600) // a full disk must not prevent the start
 	return nil
+}
+
+// nameRefusal returns why the coordinator denies this node its name, or "", and whether one has answered within a second.
+func (n *node) nameRefusal() (why string, answered bool) {
+	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
+	defer cancel()
+	known := n.contact.Known()
+	answers := make(chan string, len(known))
+	for _, address := range known {
+		n.wg.Go(func() {
+			host, _, _ := net.SplitHostPort(address)
+			if why, err := askName.Over(ctx, n.PeerPort(), net.JoinHostPort(host, strconv.Itoa(n.file.PeerPort)), n.file.Node); err == nil {
+				answers <- why
+			}
+		})
+	}
+	select {
+	case why := <-answers:
+		return why, true
+	case <-ctx.Done():
+		return "", false
+	}
 }

@@ -30,11 +30,18 @@ func (n *node) copyText() string {
 }
 
 // withdrawIfTwin ends the gossip, the vote and the SBD slot of a daemon that finds its ID or name in use before it has reached a coordinator. If it
-// stayed, it would take the place of the original as soon as the others miss that.
+// stayed, it would take the place of the original as soon as the others miss that. Only the coordinator knows which of two IDs has a name:
+// the other machine may be a removed predecessor.
 func (n *node) withdrawIfTwin() {
-	formerSelfGone := time.Now().Add(n.profile.timing.HeardAgain)
+	formerSelfGone, contested := time.Now().Add(n.profile.timing.HeardAgain), false
 	for !n.leadership.Heard() && clock.Sleep(n.ctx, twinPause) {
-		if n.members.TwinResponds() || n.members.SawTwin() && time.Now().After(formerSelfGone) {
+		rival := n.members.RespondingTwin()
+		displaced := rival == n.id.ID || n.members.SawTwin() && time.Now().After(formerSelfGone)
+		if !displaced && (contested || rival != "") {
+			why, answered := n.nameRefusal()
+			displaced, contested = why != "", !answered
+		}
+		if displaced {
 			n.log.Error("this node stays out of the cluster", "err", errors.Join(errTwin, n.members.Close(), n.store.Close()))
 			if station := n.guard.Station(); station != nil {
 				station.Close(false)

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -124,6 +125,38 @@ func TestANewRemoteMachineDoesNotEraseWhatItsPredecessorLeftRunning(t *testing.T
 					w.violate("the record of the old machine is gone: address %s, active %v", facts.Address.Of(st), outcome.StillActive(st))
 				}
 				w.startsNothing(func() { w.apply("the end of maintenance", setMeta("web", "maintenance", "false")) })
+			})
+		})
+	}
+}
+
+// Each seed boots the machines in another order after a power outage.
+func TestAReplacedMachineNeverDisplacesItsSuccessor(t *testing.T) {
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			tell(t, 4, 1, func(w *whole) {
+				old := w.nodes[1]
+				old.leave()
+				w.nodes = slices.Delete(w.nodes, 1, 2)
+				time.Sleep(30 * time.Second)
+				fresh := w.successor(old)
+				if fresh.on(); !w.settle(time.Minute, false, "admit the new machine") {
+					return
+				}
+				for _, n := range w.nodes {
+					n.off(true, "a power outage")
+				}
+				time.Sleep(5 * time.Second)
+				fencings, order := w.fencings(), append(slices.Clone(w.nodes), old)
+				rand.New(rand.NewPCG(seed, 1)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+				for _, n := range order {
+					n.on()
+					time.Sleep(2 * time.Second)
+				}
+				if w.settle(4*time.Minute, false, "admit the successor again") && w.fencings() > fencings {
+					w.violate("a node was fenced")
+				}
+				old.off(true, "it is scrapped")
 			})
 		})
 	}

@@ -142,7 +142,7 @@ type guard struct {
 	// that restarted at another address is told from its former self once that is missed.
 	patience time.Duration
 	twin     atomic.Bool            // see SawTwin
-	rival    atomic.Pointer[Member] // see TwinResponds
+	rival    atomic.Pointer[Member] // see RespondingTwin
 	// admitted has each ID and endpoint that was let in. A copy at any other is reported without patience, because it withdraws at once.
 	admitted sync.Map
 
@@ -290,14 +290,14 @@ func addressCollision(newcomer, holder Member, at string) string {
 // SawTwin reports whether another machine with this node's ID was seen since the last call, and not just briefly.
 func (m *Membership) SawTwin() bool { return m.guard.twin.Swap(false) }
 
-// TwinResponds reports whether gossip has named another address for this node's ID or name, and a daemon responds there.
-func (m *Membership) TwinResponds() bool {
-	rival := m.guard.rival.Swap(nil)
-	if rival == nil {
-		return false
+// RespondingTwin returns the ID of a daemon that responds at another address, which gossip has named for this node's ID or name; or "".
+func (m *Membership) RespondingTwin() string {
+	if rival := m.guard.rival.Swap(nil); rival != nil {
+		if _, err := m.serf.Memberlist().Ping(rival.Name, &net.UDPAddr{IP: net.ParseIP(rival.Addr), Port: rival.Port}); err == nil {
+			return rival.ID
+		}
 	}
-	_, err := m.serf.Memberlist().Ping(rival.Name, &net.UDPAddr{IP: net.ParseIP(rival.Addr), Port: rival.Port})
-	return err == nil
+	return ""
 }
 
 // resetTaken forgets that our name was found in use.

@@ -328,7 +328,7 @@ func TestCopiedMachineIsRefused(t *testing.T) {
 		if _, err := clone.Join(t.Context(), []string{ipOf(1) + ":7946"}); !errors.Is(err, ErrNameTaken) {
 			t.Errorf("join: %v", err)
 		}
-		if !clone.TwinResponds() {
+		if clone.RespondingTwin() != c.ID {
 			t.Error("the copy has not found the original")
 		}
 		// Seen once it may be a node that has moved. The copy exchanges all it knows with one of the three every half minute or so,
@@ -378,7 +378,7 @@ func TestMovedNodeIsLetInOnceItsOldSelfIsMissed(t *testing.T) {
 		moved := w.start(c)
 		await(t, moved, time.Second, "n3 has reached its seed", status("n1", Alive))
 		w.kill(ms[2]) // only now, or the seed might suspect it already
-		if synctest.Wait(); moved.guard.rival.Load() == nil || moved.TwinResponds() {
+		if synctest.Wait(); moved.guard.rival.Load() == nil || moved.RespondingTwin() != "" {
 			t.Error("want a former address, at which nothing responds")
 		}
 		for _, m := range ms[:2] {
