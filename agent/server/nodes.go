@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"paceline/agent/api"
@@ -11,6 +12,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // nodeMode sets or (with an empty value) deletes a permanent attribute of a node.
@@ -258,6 +260,10 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 			if fenced && a.Node == node {
 				interrupted = append(interrupted, a.Resource)
 			}
+		}
+		if left := lists.Filter(interrupted, func(id string) bool { return slices.Contains(settings.Unmanaged(snap.CIB, node), cib.BaseID(id)) }); len(left) > 0 &&
+			q.occasion().Has(api.AtTerminal) {
+			why = append(why, "this ends "+status.List(left)+", which the cluster does not manage now and may not recover")
 		}
 		why = append(why, dangers(edit{drainedNode: node, interactive: true, risks: p.Reboots(interrupted...)}, p)...)
 	}

@@ -156,6 +156,8 @@ func TestARealFenceTestShowsTheWarningsOfTheCluster(t *testing.T) {
 	cluster, socket := serveFake(t, "node1", "node2", "node3")
 	conf := cluster.Snap.CIB.Configuration
 	conf.Resources = []*cib.Resource{{ID: "power", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "stonith", Type: "fence_lab"}}}
+	conf.Options = []cib.NVSet{{ID: "o", Pairs: []cib.NVPair{{ID: "m", Name: "maintenance-mode", Value: "true"}}}}
+	conf.Resources = append([]*cib.Resource{{ID: "web", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "ocf", Provider: "heartbeat", Type: "Dummy"}}}, conf.Resources...)
 	if _, err := cluster.Apply(t.Context(), server.Command{Change: cib.Change{Configure: &cib.Configure{Configuration: conf}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +167,8 @@ func TestARealFenceTestShowsTheWarningsOfTheCluster(t *testing.T) {
 		In: strings.NewReader("n\n"), Out: &out, Err: &errs, Terminal: true,
 		Getenv: func(name string) string { return map[string]string{"PACELINE_SOCKET": socket}[name] },
 	}
-	if got := Run(t.Context(), strings.Fields("paceline fence test node2 --for-real"), s); got != exitRefused || !strings.Contains(errs.String(), "would lose quorum") {
+	if got := Run(t.Context(), strings.Fields("paceline fence test node1 --for-real"), s); got != exitRefused ||
+		!strings.Contains(errs.String(), "would lose quorum") || !strings.Contains(errs.String(), "this ends web") {
 		t.Errorf("ended with %d: %s", got, errs.String())
 	}
 }

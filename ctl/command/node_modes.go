@@ -52,7 +52,7 @@ func (in *invocation) leaveCluster(done string) error {
 		default:
 			in.printf("%s %s\n", r.Node, done)
 			if in.arg(0) != "" {
-				in.notef("if %s was powered off, its disk still holds the cluster key; unless you control that disk, run `paceline cluster rotate-key`", r.Node)
+				in.notef("if %s was a member and is powered off, its disk still holds the cluster key; unless you control that disk, run `paceline cluster rotate-key`", r.Node)
 			}
 		}
 		return nil
