@@ -96,11 +96,11 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 	if scores == nil {
 		scores, order = r.scores, slices.Clone(r.turns)
 	}
-	w.rateTogether(r, scores, own)
+	deficit := w.rateTogether(r, scores, own)
 	sort.SliceStable(order, func(i, j int) bool {
 		a, b := order[i], order[j]
 		// Instances on one node share its score, so their own scores decide among them.
-		if c := cmp.Or(failed[b]-failed[a], a.promoScore-b.promoScore, own[a]-own[b], cmp.Compare(instanceRole(a), instanceRole(b))); c != 0 {
+		if c := cmp.Or(failed[b]-failed[a], a.promoScore-b.promoScore, deficit[a]-deficit[b], own[a]-own[b], cmp.Compare(instanceRole(a), instanceRole(b))); c != 0 {
 			return c > 0
 		}
 		x, y := w.besidePromoted(r, a.assigned), w.besidePromoted(r, b.assigned)
@@ -281,8 +281,9 @@ func (w *world) nodesInRole(r *rsc, ro role) []*node {
 }
 
 // rateTogether adds to the promotion scores what the clone as a whole prefers, and what resources that want to be with a promoted
-// instance do. An instance that is not fit to be promoted does not become so by that.
-func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
+// instance do. An instance that is not fit to be promoted does not become so by that. Nor does one become unfit: a negative sum is
+// returned instead, so that it still ranks the instances.
+func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) map[*rsc]int {
 	table, best := slices.Clone(scores), map[*node]int{} // of a node's instances only one counts, or a second one would draw the promotion there
 	for _, k := range r.kids {
 		if n := k.assigned; n != nil {
@@ -299,11 +300,13 @@ func (w *world) rateTogether(r *rsc, scores []int, own map[*rsc]int) {
 		}
 	}
 	w.rating = false
+	deficit := map[*rsc]int{}
 	for _, k := range r.kids {
 		if n := k.assigned; n != nil && k.promoScore >= 0 && k.promoScore < infinity {
-			k.promoScore = max(table[n.idx], 0)
+			k.promoScore, deficit[k] = max(table[n.idx], 0), min(table[n.idx], 0)
 		} else if n != nil && k.promoScore >= infinity && table[n.idx] < infinity {
 			own[k]-- // of several with an infinite score, one that its dependents can join comes first
 		}
 	}
+	return deficit
 }
