@@ -203,6 +203,30 @@ func TestAnotherReasonIsTold(t *testing.T) {
 	})
 }
 
+func TestASlowerFenceDeviceIsReportedOnce(t *testing.T) {
+	for _, class := range []string{"stonith", "ocf"} {
+		bubble(t, func(t *testing.T, dir string, a *agents) {
+			e := start(t, config(dir, a))
+			c := dial(t, e, hello(1))
+			begin, monitor := action("a", resources.Start), recurring("a", 10*time.Second)
+			begin.Agent.Class, monitor.Agent.Class = class, class
+			c.do(begin)
+			c.do(monitor)
+			if a.slow("a/monitor", 4*time.Second); class == "stonith" {
+				if r := c.result(); r.RC != 0 || r.TookMS != 4000 {
+					t.Errorf("the report is %+v", r)
+				}
+			}
+			time.Sleep(time.Minute)
+			a.slow("a/monitor", 4400*time.Millisecond)
+			time.Sleep(time.Minute)
+			c.quiet()
+			c.close()
+			stopExecutor(t, e)
+		})
+	}
+}
+
 func TestEventCausesMonitorAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T, dir string, a *agents) {
 		e := start(t, config(dir, a))

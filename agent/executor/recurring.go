@@ -30,6 +30,7 @@ type monitor struct {
 	status   int
 	reason   string    // that came with them
 	reasonAt time.Time // when that was
+	tookMS   int64     // how long that run took
 	due      bool      // wants to run
 	first    bool      // New waits for its first run
 	again    bool      // an event came while it ran
@@ -202,7 +203,7 @@ func (e *Executor) recur(r *resource, j *job, res transition.Result) {
 		return
 	}
 	m := e.monitor(r, j.action, j.numbers, res.RC, res.Status)
-	m.reason, m.reasonAt = res.ExitReason, time.Now()
+	m.told(res)
 	m.began = time.Now()
 	m.timer.Reset(e.phase(m.interval()))
 	e.tendWatch(r)
@@ -239,9 +240,9 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	}
 	e.mu.Lock()
 	told := !skip && !j.preempted && !m.gone && j.ctx.Err() == nil
-	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res))
+	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.slowedDown(res))
 	if report {
-		m.reason, m.reasonAt = res.ExitReason, time.Now()
+		m.told(res)
 	}
 	if told {
 		m.rc, m.status = res.RC, res.Status
@@ -272,6 +273,16 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	if back != nil {
 		<-back // nothing else may run on the resource before the agent is gone
 	}
+}
+
+// told remembers the details of a reported result.
+func (m *monitor) told(res transition.Result) {
+	m.reason, m.reasonAt, m.tookMS = res.ExitReason, time.Now(), res.TookMS
+}
+
+// slowedDown reports whether a fence device has become slower than the history shows. Two nodes derive their turns to fence from that.
+func (m *monitor) slowedDown(res transition.Result) bool {
+	return m.action.Agent.Class == "stonith" && res.TookMS > m.tookMS+slowdownMin.Milliseconds()
 }
 
 // otherReason says whether a resource is degraded for another reason than people are told. Some agents give figures that always change.
