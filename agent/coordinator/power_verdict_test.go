@@ -102,8 +102,9 @@ func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
 	}
 }
 
-func TestALevelIsWrongOnlyIfAllItsSuppliesAreOff(t *testing.T) {
-	for second, usable := range map[string]bool{saysOn: true, saysOff: false} {
+// An outlet that is off may be an unused one, while the real one still feeds the node.
+func TestEachSupplyHasItsOwnVerdict(t *testing.T) {
+	for _, words := range []string{saysOn, saysOff} {
 		w := surveyed(t, saysOn)
 		c, other := device(w.snap.CIB), device(w.snap.CIB).Configuration.Resources[0]
 		other.ID, other.Agent.Type = "other", "fence_other"
@@ -112,11 +113,11 @@ func TestALevelIsWrongOnlyIfAllItsSuppliesAreOff(t *testing.T) {
 		w.snap.CIB = c
 		w.setOption(cib.NodeTimeoutOption, "11s")
 		w.step(FenceRehearsed{Target: "c"})
-		for _, words := range []string{saysOff, second} {
-			w.orderEnds(w.fences[len(w.fences)-1], words)
+		for _, answer := range []string{words, saysOn} {
+			w.orderEnds(w.fences[len(w.fences)-1], answer)
 		}
-		if w.usableAfterHeartbeat() != usable || !settings.MayReach(settings.Devices(w.snap.CIB)[1], "c") {
-			t.Errorf("after %q: want usable %v", second, usable)
+		if !w.usableAfterHeartbeat() || settings.MayReach(settings.Devices(w.snap.CIB)[1], "c") != (words == saysOn) {
+			t.Errorf("after %q, the verdicts are %+v", words, w.state("c").Attributes)
 		}
 	}
 }

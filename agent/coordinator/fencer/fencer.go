@@ -93,7 +93,7 @@ func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 		offOrders: map[route]*task{},
 		power:     powerOns{frozen: map[string]int{}},
 		checks:    checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
-		survey:    survey{retries: map[subject]retry{}, off: map[subject]bool{}},
+		survey:    survey{retries: map[subject]retry{}},
 	}
 }
 

@@ -38,8 +38,7 @@ type survey struct {
 	query      *task     // the latest
 	queriedAt  time.Time
 	retries    map[subject]retry
-	off        map[subject]bool // the last query did not show power
-	verdicts   []verdict        // not committed yet
+	verdicts   []verdict // not committed yet
 	committing bool
 }
 
@@ -134,14 +133,8 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
 	v := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}
-	powered := r.OK || strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error())
-	if delete(f.survey.off, v.subject); !powered {
-		f.survey.off[v.subject] = true
-	}
 	switch {
-	case r.PowerOff() && f.mayHaveOtherSupply(st, d):
-		return false
-	case r.PowerOff():
+	case r.PowerOff(): // also one of several supplies: its outlet cannot be told from an unused one
 		v.wrong = "it reported the power as off while the node was online, so " + fencing.OtherMachine
 		// An absent node may be that machine, and its boot would then withdraw the verdict.
 		if mayBeStale && !slices.ContainsFunc(f.state().Status.Nodes, func(n *cib.NodeState) bool { return !settings.InMembership(n) && !facts.Container.Has(n) }) {
@@ -149,21 +142,12 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = outcome.Bounded(r.Detail)
-	case !powered:
+	case !r.OK && !strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error()):
 		return false
 	}
 	f.survey.verdicts = append(slices.DeleteFunc(f.survey.verdicts, func(old verdict) bool { return old.subject == v.subject }), v)
 	f.commitVerdicts(now)
 	return v.wrong == ""
-}
-
-// mayHaveOtherSupply reports whether a power device in a level with d has reported power, or was not queried yet.
-func (f *Fencer) mayHaveOtherSupply(st *cib.NodeState, d fencing.Device) bool {
-	return slices.ContainsFunc(settings.Levels(f.state(), st.Uname), func(ids []string) bool {
-		return slices.Contains(ids, d.ID) && slices.ContainsFunc(named(f.state(), strings.Join(ids, "+")), func(other fencing.Device) bool {
-			return cutsPower(other, st.Uname) && !f.survey.off[subject{st.ID, st.Boot, settings.Digest(other)}]
-		})
-	})
 }
 
 // commitVerdicts commits the verdicts that are certain, and drops those whose node is gone.

@@ -99,7 +99,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		if !settings.Lists(*d, node) {
 			return
 		}
-		add("device-wrong", api.SeverityError, d.ID, why, "correct its address or plug with `paceline configure edit "+d.ID+"`, then run `paceline fence test "+node+"` while that node is online")
+		add("device-wrong", api.SeverityError, d.ID, why, "correct its address or plug with `paceline configure edit "+d.ID+"` (if the plug is right, switch that outlet on), then run `paceline fence test "+node+"` while that node is online")
 	})
 	out = append(out, slices.Concat(LeftRunning(c), unfinishedPatch(c), rejectedCalls(c), deviceConflicts(c), failedPowerOns(c, st.Time), selfFencing(c),
 		OtherManagers(&c.Configuration, ReportedSoftware(c)), ofExtensions)...)
