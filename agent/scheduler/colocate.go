@@ -304,7 +304,8 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		w.narrowToPlaced(src, target)
 	}
 	work := w.mergeScores(scores, src, c, factor, positive)
-	if !w.rating && (!w.leavesNode(target, work) || positive && !w.anyAvailable(w.mergeScores(scores, src, c, factor, false))) {
+	// A dependent that could run beside no instance must not erase the other scores for a promotion.
+	if w.rating && slices.Max(work) <= banned || !w.rating && (!w.leavesNode(target, work) || positive && !w.anyAvailable(w.mergeScores(scores, src, c, factor, false))) {
 		return scores
 	}
 	for _, k := range src.dependentList() {
