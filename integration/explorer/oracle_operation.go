@@ -195,7 +195,10 @@ func (w *world) checkFencing(m *machine) {
 		w.faulted = w.faulted || !m.member || slices.ContainsFunc(w.machines, func(k *machine) bool { return k.host == m })
 	}
 	if !m.member {
-		if justBooted = remoteBootGrace; m.boots > 1 && len(m.links) == 0 { // only a session could show that it has rebooted
+		// Only a session could show that it has rebooted. The cluster awaits none from a disabled connection, although its probe opens one.
+		connection := c.Configuration.Resource(m.name)
+		disabled := connection != nil && w.layout(c).Stopped(connection, nil) && c.NodeState(m.name).Boot != m.bootID()
+		if justBooted = remoteBootGrace; m.boots > 1 && (len(m.links) == 0 || disabled) {
 			return
 		}
 		if w.isCutOff(m) { // see docs/how-to/remote-nodes.md
