@@ -102,8 +102,18 @@ func (w *world) mustFenceFirst(k *record) bool {
 
 // reconnectedSince reports whether a remote node has joined through another member, while the one that had lost it was away.
 func (w *world) reconnectedSince(k *record) bool {
-	n := w.byName[k.rsc.id]
-	return w.mustFenceFirst(k) && settings.InMembership(n.stat) && n.stat.Since/1000 > k.changed() && !k.rsc.awaitsRecovery(k.node)
+	return w.mustFenceFirst(k) && w.byName[k.rsc.id].joinedAfter(k) && !k.rsc.awaitsRecovery(k.node)
+}
+
+// joinedAfter reports whether a remote node is in the membership, and entered it after an operation of its connection.
+func (n *node) joinedAfter(k *record) bool {
+	return settings.InMembership(n.stat) && n.stat.Since/1000 > k.changed()
+}
+
+// outlived reports whether a remote node has joined after the last failure of its connection, as after a reboot in maintenance.
+// It is then fenced only if it cannot be reconnected.
+func (n *node) outlived(conn *rsc) bool {
+	return conn.hist.has(func(k *record) bool { return k.failed }) && !conn.hist.has(func(k *record) bool { return k.failed && !n.joinedAfter(k) })
 }
 
 // loseConnection does what a connection's failure calls for: its node is fenced, and it is made again at once, or only
@@ -115,7 +125,7 @@ func (w *world) loseConnection(r *rsc, from *node) {
 		r.stopWhy = "its connection was lost, and reconnect_interval has not elapsed"
 	}
 	n := w.byName[r.id]
-	if !w.opts.fencing || n == nil || n.kind != kindRemote || n.fencedOnce || n.leaves() || from.lost() {
+	if !w.opts.fencing || n == nil || n.kind != kindRemote || n.fencedOnce || n.leaves() || from.lost() || n.outlived(r) {
 		return // what was lost with the node that had connected to it is found again from another one
 	}
 	n.needsReset = true

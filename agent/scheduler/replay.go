@@ -501,7 +501,7 @@ func (w *world) lostWith(n *node, r *rsc) {
 		return
 	}
 	why := r.id + " may still be active there"
-	if n.kind == kindGuest || n.conn != nil && n.conn.failed && !n.conn.current().lost() {
+	if n.kind == kindGuest || n.conn != nil && n.conn.failed && !n.conn.current().lost() && !n.outlived(n.conn) {
 		w.mark(n, why)
 		return
 	}
