@@ -27,6 +27,7 @@ func Hosts(t testing.TB, n int) []*Host {
 	Need(t)
 	// Earlier tests used the same addresses. A connection that matches one of their entries would bypass NAT.
 	_ = netlink.ConntrackTableFlush(netlink.ConntrackTable) // fails if the kernel has no conntrack
+
 	snooping := false // without a multicast querier, snooping drops neighbour discovery
 	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "switch"}, MulticastSnooping: &snooping}
 	must(t, netlink.LinkAdd(bridge))
