@@ -150,7 +150,7 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 func (c *colocation) mandatory() bool { return c.score >= infinity || c.score <= banned }
 
 // dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node and its role, or may get them when the
-// starting instances of a clone have set their promotion scores.
+// starting instances of a clone have set their promotion scores. Until then, a planned promotion is provisional.
 func (c *colocation) dependentIsPlaced() bool {
 	if d := firstLeaf(c.dep); c.score >= infinity && d.content && d.current() == currentOf(c.pri) && !d.merging && d.inClone() == nil && len(d.withList()) == 1 { // it only follows
 		d.merging = true
@@ -162,7 +162,7 @@ func (c *colocation) dependentIsPlaced() bool {
 		slices.ContainsFunc(firstLeaf(c.dep).dependencies, func(d transition.Dependency) bool { return d.Flags&transition.DependencyOnPromoted != 0 })
 	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
 	return benefits && (getsRole && goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
-		return k.priRole == rolePromoted && !k.pri.anyLeaf(promoted) && needsAny(k.pri, taskStart, nil)
+		return k.priRole == rolePromoted && (!k.pri.anyLeaf(promoted) || instanceRole(k.pri) != rolePromoted) && needsAny(k.pri, taskStart, nil)
 	}))
 }
 
