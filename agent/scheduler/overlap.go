@@ -242,7 +242,9 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 		}
 	}
 	if unplanned && (len(instances) == 0 || instances[0].removed) {
-		h.addFrom(o.onNode[n], (*action).isProbe) // a new resource may be the same thing under another name; see orderFormer
+		h.addFrom(o.onNode[n], func(a *action) bool { // another resource may be the same service, which either name's probe would find; see orderFormer
+			return a.isProbe() || op.Task == taskMonitor && a.task == taskStart && (len(instances) == 0 || a.rsc.agent == instances[0].agent)
+		})
 		h.addFrom(o.onNode[o.w.byName[op.Peer]], (*action).isProbe)
 	}
 	if op.Task == taskMonitor && !watches {
