@@ -55,7 +55,7 @@ type Device struct {
 	Actions []string `json:"actions,omitempty"`
 	// Unfencing says who gives the target back what the device took from it; empty for devices that switch power.
 	Unfencing Unfencing `json:"unfencing,omitempty"`
-	// Machine is the identity that the target last reported, if this device is not verified. A native BMC agent refuses another machine.
+	// Machine is the identity that the target last reported. A native BMC agent refuses another machine.
 	Machine string `json:"machine,omitempty"`
 	// Scope says how the agent selects a machine, if that is known. Like the fields below it is not sent with an order.
 	Scope Scope `json:"-"`

@@ -272,8 +272,10 @@ func TestATrustedDeviceIsVerifiedAgain(t *testing.T) {
 	}
 }
 
-func TestOnlyAnUnverifiedDeviceGetsTheTargetsIdentity(t *testing.T) {
-	for words, want := range map[string]string{saysOn: "", saysNothing: "serial=C&serial=S3&shared-serial=C"} {
+// Another BMC may have taken the address of a verified one.
+func TestEveryOrderHasTheTargetsIdentity(t *testing.T) {
+	const want = "serial=C&serial=S3&shared-serial=C"
+	for _, words := range []string{saysOn, saysNothing} {
 		w := surveyed(t, words)
 		for node, machine := range map[string]string{"b": "serial=C&serial=S30", "c": "serial=C&serial=S3"} {
 			up := w.core.sessions[node].SessionUp

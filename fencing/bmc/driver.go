@@ -136,7 +136,11 @@ func (d Driver) identify(ctx context.Context, c controller, dev fencing.Device, 
 			own = current
 		}
 	}
-	controlled, err := c.identity(ctx)
+	expected := own
+	if stored.Has("shared-uuid") {
+		expected.UUID = ""
+	}
+	controlled, err := c.identity(ctx, expected)
 	if err != nil && own.Encode() != "" {
 		return fmt.Errorf("identity check (see pcmk_identify): %w", err)
 	}

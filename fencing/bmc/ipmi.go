@@ -147,7 +147,7 @@ func (c *ipmi) set(ctx context.Context, want state) error {
 }
 
 // identity reads the system GUID and the FRU inventory. Both are optional in IPMI, so only a silent or busy BMC is an error.
-func (c *ipmi) identity(ctx context.Context) (id Identity, err error) {
+func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, err error) {
 	err = c.request(ctx, func(s *client.Client) error {
 		reply, err := s.GetSystemGUID(ctx)
 		if err == nil {
@@ -157,7 +157,7 @@ func (c *ipmi) identity(ctx context.Context) (id Identity, err error) {
 		}
 		return nil
 	})
-	if err != nil {
+	if err != nil || compare(id, expected, "") == nil { // reading the inventory can take seconds
 		return id, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, identifyTime)

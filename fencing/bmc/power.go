@@ -26,8 +26,8 @@ type controller interface {
 	state(ctx context.Context) (state, error)
 	// set requests on or off. Its success is only an acknowledgement.
 	set(ctx context.Context, want state) error
-	// identity returns what the BMC reports of its system; it may be empty.
-	identity(ctx context.Context) (Identity, error)
+	// identity returns what the BMC reports of its system; it may be empty. Serial numbers may be left out if the UUID is the expected one.
+	identity(ctx context.Context, expected Identity) (Identity, error)
 	close()
 }
 

@@ -130,7 +130,7 @@ func (c *redfish) set(ctx context.Context, want state) error {
 	return err
 }
 
-func (c *redfish) identity(ctx context.Context) (Identity, error) {
+func (c *redfish) identity(ctx context.Context, _ Identity) (Identity, error) {
 	if err := c.read(ctx); err != nil {
 		return Identity{}, err
 	}

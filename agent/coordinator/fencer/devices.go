@@ -88,7 +88,7 @@ func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
 	return cutsPower(d, node) && !sharesLevel(c, d.ID, node)
 }
 
-// aimed tells the devices that send poison pills which boot of the target they are for, and unverified ones its identity. It changes its argument.
+// aimed tells the devices that send poison pills which boot of the target they are for, and all devices its identity. It changes its argument.
 func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Device {
 	machine := facts.MachineIn(c, st)
 	for i, d := range list {
@@ -97,9 +97,7 @@ func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Devic
 			list[i].Params[fencing.BootParameter] = facts.Pill.Of(st).Boot
 			list[i].Params[fencing.SetParameter] = facts.PillSet.Of(st)
 		}
-		if machine != "" && !slices.Contains(facts.Trusted.Of(st), settings.Digest(d)) {
-			list[i].Machine = machine
-		}
+		list[i].Machine = machine
 	}
 	return list
 }
