@@ -203,7 +203,7 @@ func TestAnotherReasonIsTold(t *testing.T) {
 	})
 }
 
-func TestASlowerFenceDeviceIsReportedOnce(t *testing.T) {
+func TestAChangeInAFenceDevicesSpeedIsReportedOnce(t *testing.T) {
 	for _, class := range []string{"stonith", "ocf"} {
 		bubble(t, func(t *testing.T, dir string, a *agents) {
 			e := start(t, config(dir, a))
@@ -212,15 +212,17 @@ func TestASlowerFenceDeviceIsReportedOnce(t *testing.T) {
 			begin.Agent.Class, monitor.Agent.Class = class, class
 			c.do(begin)
 			c.do(monitor)
-			if a.slow("a/monitor", 4*time.Second); class == "stonith" {
-				if r := c.result(); r.RC != 0 || r.TookMS != 4000 {
-					t.Errorf("the report is %+v", r)
+			for _, took := range []time.Duration{4 * time.Second, time.Second} {
+				if a.slow("a/monitor", took); class == "stonith" {
+					if r := c.result(); r.RC != 0 || r.TookMS != took.Milliseconds() {
+						t.Errorf("the report is %+v, want %v", r, took)
+					}
 				}
+				time.Sleep(time.Minute)
+				a.slow("a/monitor", took+400*time.Millisecond)
+				time.Sleep(time.Minute)
+				c.quiet()
 			}
-			time.Sleep(time.Minute)
-			a.slow("a/monitor", 4400*time.Millisecond)
-			time.Sleep(time.Minute)
-			c.quiet()
 			c.close()
 			stopExecutor(t, e)
 		})

@@ -50,8 +50,8 @@ const (
 	eventGapMin = 50 * time.Millisecond
 	// reasonGapMin is the least time between two reports that differ in nothing but why a resource is degraded.
 	reasonGapMin = 5 * time.Second
-	// slowdownMin is how much longer than its last reported run the monitor of a fence device must take to be reported again.
-	slowdownMin = 500 * time.Millisecond
+	// speedChangeMin is by how much the duration of a fence device's monitor must differ from the last reported one to be reported again.
+	speedChangeMin = 500 * time.Millisecond
 	// never is when a monitor runs that only events cause, as timers know it.
 	never = 100 * 365 * 24 * time.Hour
 	// watchRetryMin and watchRetryMax bound the pause before a Watcher that ended is started again.

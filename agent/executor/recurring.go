@@ -240,7 +240,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	}
 	e.mu.Lock()
 	told := !skip && !j.preempted && !m.gone && j.ctx.Err() == nil
-	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.slowedDown(res))
+	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.changedSpeed(res))
 	if report {
 		m.told(res)
 	}
@@ -280,9 +280,9 @@ func (m *monitor) told(res transition.Result) {
 	m.reason, m.reasonAt, m.tookMS = res.ExitReason, time.Now(), res.TookMS
 }
 
-// slowedDown reports whether a fence device has become slower than the history shows. Two nodes derive their turns to fence from that.
-func (m *monitor) slowedDown(res transition.Result) bool {
-	return m.action.Agent.Class == "stonith" && res.TookMS > m.tookMS+slowdownMin.Milliseconds()
+// changedSpeed reports whether a fence device is slower or faster than the history shows. Two nodes derive their turns to fence from that.
+func (m *monitor) changedSpeed(res transition.Result) bool {
+	return m.action.Agent.Class == "stonith" && max(res.TookMS-m.tookMS, m.tookMS-res.TookMS) > speedChangeMin.Milliseconds()
 }
 
 // otherReason says whether a resource is degraded for another reason than people are told. Some agents give figures that always change.
