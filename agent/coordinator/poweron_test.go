@@ -326,3 +326,18 @@ func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 		t.Error("no power-on is recorded, although the agent may have left the power off")
 	}
 }
+
+func TestAnOutletThatAwaitsItsPowerOnIsNotWrong(t *testing.T) {
+	w := switched(t, "pdu1", "pdu2")
+	w.loseC("pdu1", "pdu2")
+	w.orderEnds(w.ordered("pdu1", fencing.On), "busy")
+	w.sleep(0)
+	w.orderEnds(w.ordered("pdu2", fencing.On), "")
+	w.rejoinC()
+	w.dropsQueries = false
+	w.step(FenceRehearsed{Target: "c"})
+	w.answerPower(saysOff)
+	if !w.usableAfterHeartbeat() {
+		t.Errorf("the verdicts are %+v", w.state("c").Attributes)
+	}
+}
