@@ -45,7 +45,9 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 			continue
 		}
 		placed := func(p scheduler.Placement) bool { return p.Resource == a.Resource }
-		migrates := func(b *transition.Action) bool { return b.Resource == a.Resource && b.Operation == resources.MigrateTo }
+		migrates := func(b *transition.Action) bool {
+			return b.Resource == a.Resource && b.Operation == resources.MigrateTo && !isBannedByProbe(c, b.Meta["migrate_target"], a.Resource)
+		}
 		connection := c.Configuration.Resource(a.Node)
 		leaves := facts.ShuttingDown(c.NodeState(a.Node)) || connection != nil && w.layout(c).Stopped(connection, nil)
 		if !slices.ContainsFunc(plan.Placements, placed) && !leaves && wasRejected(c, a.Resource) &&
@@ -97,6 +99,14 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 			w.violate(RuleImpatient, c, "%s is disconnected, although %s keeps running", guest, vm.ID)
 		}
 	}
+}
+
+// isBannedByProbe reports whether the probe of a resource on a node has returned a hard error. A virtual machine does not wait for that to expire.
+func isBannedByProbe(c *cib.CIB, node, resource string) bool {
+	h := history.History(c.NodeState(node), resource)
+	return h != nil && slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool {
+		return op.Operation == resources.Monitor && op.IntervalMS == "0" && slices.Contains([]string{"2", "4", "5"}, op.RC)
+	})
 }
 
 func wasRejected(c *cib.CIB, resource string) bool {
