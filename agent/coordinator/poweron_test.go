@@ -21,7 +21,7 @@ func switched(t *testing.T, devices ...string) *world {
 	for _, id := range devices {
 		c.Configuration.Resources = append(c.Configuration.Resources, &cib.Resource{
 			ID: id, Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "stonith", Type: "fence_x"},
-			Params: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "pcmk_host_list", Value: "a b c"}, {Name: "pcmk_on_retries", Value: "0"}}}},
+			Params: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "ip", Value: id}, {Name: "pcmk_host_list", Value: "a b c"}, {Name: "pcmk_on_retries", Value: "0"}}}},
 		})
 	}
 	if len(devices) > 1 {
@@ -327,7 +327,8 @@ func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 	}
 }
 
-func TestAnOutletThatAwaitsItsPowerOnIsNotWrong(t *testing.T) {
+// Its cord may have been moved to another socket.
+func TestAnOutletThatAwaitsItsPowerOnConfirmsNothingUntilItIsOn(t *testing.T) {
 	w := switched(t, "pdu1", "pdu2")
 	w.loseC("pdu1", "pdu2")
 	w.orderEnds(w.ordered("pdu1", fencing.On), "busy")
@@ -335,9 +336,26 @@ func TestAnOutletThatAwaitsItsPowerOnIsNotWrong(t *testing.T) {
 	w.orderEnds(w.ordered("pdu2", fencing.On), "")
 	w.rejoinC()
 	w.dropsQueries = false
-	w.step(FenceRehearsed{Target: "c"})
-	w.answerPower(saysOff)
-	if !w.usableAfterHeartbeat() {
-		t.Errorf("the verdicts are %+v", w.state("c").Attributes)
+	outletOn := false
+	for _, repaired := range []bool{false, true} {
+		for range 120 {
+			for len(w.fences) > 0 {
+				f, words := w.fences[0], saysOn
+				switch w.fences = w.fences[1:]; {
+				case f.Order.Device.ID != "pdu1" || f.Order.Target != "c":
+				case f.Order.Action == fencing.On && !repaired:
+					words = "busy"
+				case f.Order.Action == fencing.On:
+					outletOn = true
+				case !outletOn:
+					words = saysOff
+				}
+				w.orderEnds(f, words)
+			}
+			w.usableAfterHeartbeat()
+		}
+		if w.usableAfterHeartbeat() != repaired || outletOn != repaired {
+			t.Errorf("repaired %v: on %v, and the facts are %+v", repaired, outletOn, w.state("c").Attributes)
+		}
 	}
 }

@@ -157,6 +157,8 @@ func (f *Fencer) startPowerOn(now time.Time, target string, p *powerOn) {
 	req := f.request(s, slices.DeleteFunc(settings.DevicesFor(f.state(), target), ByAccess))
 	if req.Levels = [][]string{{id}}; f.state().Resource(id) == nil { // it was renamed or replaced
 		req.Levels, req.Devices = nil, slices.DeleteFunc(req.Devices, func(d fencing.Device) bool { return !cutsPower(d, target) })
+	} else {
+		req.Devices = settings.ToVerify(f.state(), req.Devices) // one of several supplies counts as wrong while it is off
 	}
 	t := &task{machine: fencing.NewMachine(req), done: func(now time.Time, d fencing.Done) { f.powerOnEnded(now, s, p, d) }}
 	t.ask = func(_ time.Time, ask fencing.Ask) {
@@ -169,6 +171,7 @@ func (f *Fencer) powerOnEnded(now time.Time, s Status, p *powerOn, d fencing.Don
 	device := p.round[0]
 	if p.round = p.round[1:]; d.OK {
 		p.Devices = lists.Without(p.Devices, device)
+		maps.DeleteFunc(f.survey.retries, func(_ subject, r retry) bool { return r.failures > 0 }) // the next query may withdraw its verdict
 		f.Say("info", "fenced node powered on", "node", s.Target, "device", device, "executor", d.Node)
 	} else {
 		p.failures = append(p.failures, d.Detail)

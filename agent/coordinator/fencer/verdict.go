@@ -134,13 +134,14 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
 	v := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}
 	switch {
-	case r.PowerOff() && slices.Contains(facts.PowerOn.Of(st).Devices, d.ID): // the cluster has yet to switch this supply on
-		return false
 	case r.PowerOff(): // also one of several supplies: its outlet cannot be told from an unused one
 		v.wrong = "it reported the power as off while the node was online, so " + fencing.OtherMachine
 		// An absent node may be that machine, and its boot would then withdraw the verdict.
 		if mayBeStale && !slices.ContainsFunc(f.state().Status.Nodes, func(n *cib.NodeState) bool { return !settings.InMembership(n) && !facts.Container.Has(n) }) {
 			v.requeryUntil = time.UnixMilli(st.Since).Add(staleFor).Unix()
+		}
+		if p := facts.PowerOn.Of(st); mayBeStale && slices.Contains(p.Devices, d.ID) { // the cluster has yet to switch this supply on
+			v.requeryUntil = p.Since.Add(settings.PowerOnWindow).Unix()
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = outcome.Bounded(r.Detail)
