@@ -54,8 +54,8 @@ func (t *Takeover) longestLead(self, target string) time.Duration {
 	return lead
 }
 
-// courtesy is the delay of the side that did not coordinate, from what the history knows of the devices' speed: twice the
-// longest of their starts and monitors, and a little.
+// courtesy is the delay of the side that did not coordinate, from what the history knows of the devices' speed: twice their
+// response time, and a little.
 func courtesy(c *cib.CIB) time.Duration {
 	return min(courtesyMin+2*fencer.ResponseTime(c), courtesyMax)
 }

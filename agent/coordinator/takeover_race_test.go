@@ -35,3 +35,12 @@ func TestANodeThatIsBeingFencedDoesNotFenceBack(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHeadStartFollowsTheLatestOperation(t *testing.T) {
+	c := device(newWorld(t, "a", "b").snap.CIB)
+	start, monitor := &cib.OpRecord{CallID: "1", RC: "0", ExecTime: "6000"}, &cib.OpRecord{CallID: "2", RC: "0", ExecTime: "100"}
+	c.Status.Nodes[0].Resources = []*cib.ResourceHistory{{ID: "power", Ops: []*cib.OpRecord{monitor, start}}}
+	if got, want := courtesy(c), courtesyMin+200*time.Millisecond; got != want {
+		t.Errorf("the head start is %v, want %v", got, want)
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/fencing"
@@ -110,16 +111,18 @@ func (p *Poll) Continued() Poll {
 	return next
 }
 
-// ResponseTime returns the longest successful start or monitor of a fence device that the history has.
+// ResponseTime returns the longest time that a fence device took for its latest successful operation on a node.
 func ResponseTime(c *cib.CIB) time.Duration {
 	var slowest int64
 	for _, d := range settings.Devices(c) {
 		for _, h := range c.Status.Histories() {
+			var latest, took int64
 			for _, op := range h.Ops {
-				if ms, err := strconv.ParseInt(op.ExecTime, 10, 64); err == nil && h.ID == d.ID && op.RC == "0" {
-					slowest = max(slowest, ms)
+				if ms, err := strconv.ParseInt(op.ExecTime, 10, 64); err == nil && h.ID == d.ID && op.RC == "0" && instance.Call(op) >= latest {
+					latest, took = instance.Call(op), ms
 				}
 			}
+			slowest = max(slowest, took)
 		}
 	}
 	return time.Duration(slowest) * time.Millisecond
