@@ -185,3 +185,23 @@ func TestEveryMemberAcceptsTheFirstTokenAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// Its peer may have fenced it, continued alone, and revoked the token.
+func TestOneOfTwoVotersThatStartsAloneRefusesChangesByToken(t *testing.T) {
+	eitherOfTwo(t, func(w *whole, lost, survivor *wholeNode) {
+		token := w.accessToken("early")
+		for _, value := range []string{"1", "2"} { // a log records that an entry is committed only with a later one
+			time.Sleep(time.Second)
+			w.apply("set an attribute", cib.Change{SetTransient: &cib.SetTransient{NodeID: lost.daemon().current().id.ID, Name: "x", Value: &value}})
+		}
+		w.expectFencing()
+		w.partition([]*wholeNode{lost}, []*wholeNode{survivor}, true)
+		w.kill(lost)
+		time.Sleep(20 * time.Second)
+		lost.on()
+		time.Sleep(10 * time.Second)
+		if code, body := lost.call(token, "POST /v1/nodes/"+survivor.name+"/fence"); code != 503 || !strings.Contains(body, "current permissions") {
+			w.violate("it answers with %d: %.200s", code, body)
+		}
+	})
+}

@@ -75,7 +75,8 @@ func unverified() error {
 		WithHint("use another node, or run the command as root on this one")
 }
 
-// partitioned reports whether the others may be committing without this voter, which is impossible if there are only two.
+// partitioned reports whether the others may be committing without this voter. The other one of two cannot, unless it has fenced
+// this node before its daemon started.
 func (s *handler) partitioned(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, api.RouteWait)
 	defer cancel()
@@ -83,7 +84,7 @@ func (s *handler) partitioned(ctx context.Context) bool {
 		return false
 	}
 	live, _ := s.Daemon.Live(ctx)
-	return live.Quorum.Total != 2
+	return live.Quorum.Total != 2 || live.Unheard
 }
 
 // Snapshot returns the state that handlers see, for the daemon's own use.
