@@ -19,6 +19,7 @@ import (
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 
@@ -109,10 +110,14 @@ func (n *node) goodbye(ctx context.Context, mayVote bool) {
 	for needed := time.Now(); n.Voter() && clock.Sleep(ctx, 20*time.Millisecond); {
 		name, _ := n.leadership.Coordinator()
 		wait, stays := votelessWait, slices.ContainsFunc(n.View().Members, n.stays)
+		wanted := !n.stays(membership.Member{Name: name})
+		if n.file.Witness {
+			wanted = name != "" // it still gets heartbeats, so its vote has not been removed
+		}
 		if stays && !n.file.Witness {
 			wait = leaveQuiet
 		}
-		if mayVote && stays && !n.stays(membership.Member{Name: name}) && (name != "" || !n.file.Witness) && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
+		if mayVote && stays && wanted && time.Now().Before(limit) && clock.Sleep(ctx, leavePoll) {
 			n.handOver(ctx) // the role may come back from a voter that leaves too
 			needed = time.Now()
 		} else if len(n.leadership.Voters()) < 2 || time.Since(needed) > wait {
@@ -317,9 +322,17 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	return api.LeaveReply{Node: name}, err
 }
 
+// removeVoter removes a vote if a majority of the other voters responds now. A voter set without one could not be changed back.
 func (n *node) removeVoter(ctx context.Context, id string) error {
-	if !slices.Contains(n.leadership.Voters(), id) {
+	voters, began := n.leadership.Voters(), time.Now()
+	if !slices.Contains(voters, id) {
 		return nil
+	}
+	responds := func(v string) bool {
+		return v != id && (v == n.id.ID || n.store.AwaitHeard(ctx, v, began, n.profile.timing.Patience))
+	}
+	if lists.Count(voters, responds) < quorum.Majority(len(voters)-1) {
+		return errVoteNeeded
 	}
 	return n.store.Remove(ctx, id)
 }

@@ -241,6 +241,32 @@ func TestADepartureBesideARelayedVoter(t *testing.T) {
 	}
 }
 
+// The link between two voters fails just before the third one departs, too late for the coordinator to have noticed.
+func TestADepartureJustAfterALinkFailure(t *testing.T) {
+	skipIfShort(t)
+	for _, c := range []struct{ size, witnesses int }{{3, 0}, {2, 1}} {
+		for _, pause := range []time.Duration{0, time.Second, 3 * time.Second, 12 * time.Second} {
+			for _, forGood := range []bool{false, true} {
+				t.Run(fmt.Sprint(c, pause, forGood), func(t *testing.T) {
+					tellWithWitnesses(t, c.size, c.witnesses, func(w *whole) {
+						w.expectFencing() // the departing node is the only relay
+						w.partition(w.nodes[:1], w.nodes[1:2], true)
+						time.Sleep(pause)
+						if d := w.nodes[2].daemon(); !forGood {
+							w.nodes[2].leave()
+						} else if _, err := d.leave(d.ctx, api.LeaveRequest{}); err != nil && !strings.Contains(err.Error(), errVoteNeeded.Error()) {
+							w.violate("cluster leave: %v", err)
+						}
+						if time.Sleep(30 * time.Second); len(w.activeOn("r2")) != 1 || w.coordinator() == nil {
+							w.violate("r2 runs on %v, and the coordinator is %p", w.activeOn("r2"), w.coordinator())
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
 // A witness is not in the configuration, and still remembers the address of a node that has shut down.
 func TestAWitnessRemembersStoppedNodes(t *testing.T) {
 	tellWithWitnesses(t, 4, 1, func(w *whole) {

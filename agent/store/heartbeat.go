@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"paceline/agent/sys/beat"
+	"paceline/resources/host/clock"
 )
 
 // heartbeater sends a leader's heartbeats to one follower. raft requests each one separately, at random times. Here they are sent to all
@@ -212,4 +214,14 @@ func (s *Store) Heard(id string) time.Time {
 		return p.aliveAt
 	}
 	return time.Time{}
+}
+
+// AwaitHeard reports whether a follower answers a heartbeat that is sent after since, within limit of that time.
+func (s *Store) AwaitHeard(ctx context.Context, id string, since time.Time, limit time.Duration) bool {
+	for s.Heard(id).Before(since) {
+		if time.Since(since) > limit || !clock.Sleep(ctx, 5*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }

@@ -66,10 +66,8 @@ func (e *environment) Views(ctx context.Context) <-chan membership.View {
 func (e *environment) ChangeVoters(ctx context.Context, step quorum.Step, nodes []quorum.Candidate) ([]string, error) {
 	began, c := time.Now(), &e.m.c
 	for i, n := range nodes {
-		for step.Remove != "" && step.Remove != n.ID && n.Voter && nodes[i].Heard && n.ID != c.Self.ID && !n.Unusable && c.Store.Heard(n.ID).Before(began) {
-			if time.Since(began) > c.Timing.Suspected || !clock.Sleep(ctx, 5*time.Millisecond) {
-				nodes[i].Heard, nodes[i].Alive = false, false
-			}
+		if step.Remove != "" && step.Remove != n.ID && n.Voter && n.Heard && n.ID != c.Self.ID && !n.Unusable && !c.Store.AwaitHeard(ctx, n.ID, began, c.Timing.Suspected) {
+			nodes[i].Heard, nodes[i].Alive = false, false
 		}
 	}
 	var err error
