@@ -17,9 +17,8 @@ func joinPrimaries(plan *Result) *Result {
 		if !r.primitive() || r.assigned != nil || r.inClone() != nil || r.target == roleStopped || w.opts.placement != "default" {
 			continue
 		}
-		with := lists.WithoutFunc(r.withListOfGroup(), func(c *colocation) bool { return c.score < infinity || !goesOn(c.pri, false) })
-		for _, c := range with {
-			if len(with) > 1 && plan.world.all[i].assigned == nil && tries < joinTriesMax {
+		for _, c := range r.rivalPrimaries() {
+			if plan.world.all[i].assigned == nil && tries < joinTriesMax {
 				tries++
 				l := newLessons()
 				l.leading = append(slices.Clip(plan.world.leading), c.pri.uber().id)
@@ -30,4 +29,17 @@ func joinPrimaries(plan *Result) *Result {
 		}
 	}
 	return plan
+}
+
+// rivalPrimaries returns the mandatory colocations of r if it has several, and otherwise those of the resource that it follows.
+func (r *rsc) rivalPrimaries() []*colocation {
+	for seen := map[*rsc]bool{}; !seen[r]; {
+		seen[r] = true
+		with := lists.WithoutFunc(r.withListOfGroup(), func(c *colocation) bool { return c.score < infinity || !goesOn(c.pri, false) })
+		if len(with) != 1 {
+			return with
+		}
+		r = firstLeaf(with[0].pri)
+	}
+	return nil
 }
