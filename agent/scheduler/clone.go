@@ -90,7 +90,7 @@ func (w *world) placeInstances(r *rsc, limit, perNode int) {
 		} else if placed+withheld >= limit && (currentOf(k) == nil || currentOf(k).unclean) {
 			k.excludeFor(nil, "its place is kept for a node in maintenance, or one that left without answering a probe")
 		}
-		if n := w.placeInstance(r, k, w.promotionSite(r, k, count), count, perNode); n != nil {
+		if n := w.placeInstance(r, k, cmp.Or(w.promotionSite(r, k, count), w.keepNode(r, k, count, optimal)), count, perNode); n != nil {
 			count[n]++
 			placed++
 		}

@@ -69,7 +69,7 @@ blocked: stop lease on a: it failed and is blocked: it is active on 2 nodes, and
 # lease is blocked on a: it is active on 2 nodes, and multiple-active is block; stop all copies but one, then refresh it
 # queue stops on a: lease start is blocked: it is blocked by a failure: it is active on 2 nodes, and multiple-active is block
 
-# Replicas choose by their numbers: the first one leaves the host that is preferred to one that stays there, and goes to the one with the least on it.
+# The preferred host goes to the replica that is there. The other one stays, although a new host has less load.
 anew
 node a b
 option fencing-enabled false
@@ -88,47 +88,13 @@ monitor db on c: its state there is unknown
 monitor log on c: its state there is unknown
 monitor pod-podman-0 on c: its state there is unknown
 monitor pod-0 on c: its state there is unknown
-    after start pod-podman-0 on c
 monitor pod-podman-1 on c: its state there is unknown
 monitor pod-1 on c: its state there is unknown
-stop pod-podman-0 on a: it moves to c
-    after monitor pod-podman-0 on c
-    after monitor pod-podman-1 on c
-    after stop pod-0 on a
-start pod-podman-0 on c: no node is preferred, and this one is the least loaded
-    after monitor pod-podman-0 on c
-    after monitor pod-podman-1 on c
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
-monitor pod-podman-0 every 60000ms on c: it is not monitored yet
-    after start pod-podman-0 on c
-    after stop pod-podman-0 on a
-stop pod-0 on a: it moves to c
-    after monitor pod-podman-0 on c
-    after monitor pod-podman-1 on c
-    after stop web:0 on pod-0
-start pod-0 on c: the node has the highest score, 10000
-    after monitor pod-0 on c
-    after start pod-podman-0 on c
-    after stop pod-0 on a
-monitor pod-0 every 30000ms on c: it is not monitored yet
-    after start pod-0 on c
-    after stop pod-0 on a
-stop web:0 on pod-0: pod-0 stops
-    after monitor pod-podman-0 on c
-    after monitor pod-podman-1 on c
-start web:0 on pod-0: pod-podman-0 starts
-    after monitor pod-podman-0 on c
-    after monitor pod-podman-1 on c
-    after start pod-0 on c
-    after start pod-podman-0 on c
-    after stop pod-podman-0 on a
-    after stop web:0 on pod-0
 # db stays on a: the node has the highest score, INFINITY
 # log stays on b: the node has the highest score, INFINITY
-# web:0 restarts on pod-0: pod-0 stops
+# web:0 stays on pod-0: it is the only eligible node
 # web:1 stays on pod-1: it is the only eligible node
-# pod-podman-0 moves from a to c: c scores 0, a scores 0
-# pod-0 moves from a to c: c scores 10000, a scores 0
+# pod-podman-0 stays on a: no node is preferred, and this one is the least loaded
+# pod-0 stays on a: the node has the highest score, 10000
 # pod-podman-1 stays on b: the node has the highest score, 400
 # pod-1 stays on b: the node has the highest score, 10000
