@@ -92,7 +92,7 @@ func TestAWrongDeviceStaysWrongUntilItsAddressChanges(t *testing.T) {
 	}
 	for p, corrects := range map[cib.NVPair]bool{
 		{Name: "pcmk_reboot_timeout", Value: "2m"}: false, {Name: "username", Value: "admin"}: false, {Name: "pcmk_host_map", Value: "b:2;c:c"}: false,
-		{Name: "ip", Value: "192.0.2.1"}: true, {Name: "pcmk_host_map", Value: "c:3"}: true,
+		{Name: "pcmk_identify", Value: "false"}: false, {Name: "ip", Value: "192.0.2.1"}: true, {Name: "pcmk_host_map", Value: "c:3"}: true,
 	} {
 		c := device(w.snap.CIB)
 		params := &c.Configuration.Resources[0].Params[0]
@@ -286,6 +286,17 @@ func TestEveryOrderHasTheTargetsIdentity(t *testing.T) {
 		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || o.Device.Machine != want {
 			t.Errorf("after %q the order is %+v", words, o)
 		}
+	}
+}
+
+func TestThePowerPollHasTheTargetsIdentity(t *testing.T) {
+	w := surveyed(t, saysOn)
+	up := w.core.sessions["c"].SessionUp
+	up.Machine = "serial=S3"
+	w.step(up)
+	w.status("c", membership.Failed)
+	if o := w.fences[len(w.fences)-1].Order; len(w.fences) != 4 || o.Action != fencing.Status || o.Device.Machine != up.Machine {
+		t.Errorf("the last of %d orders is %+v", len(w.fences), o)
 	}
 }
 

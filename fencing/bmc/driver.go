@@ -35,9 +35,8 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	}
 	c := s.connect()
 	defer c.close()
-	verifies := action == fencing.Status && fencing.Identifies(dev)
-	if dev.Machine != "" && !verifies && action != fencing.On && fencing.Identifies(fencing.Identifying(dev)) {
-		if err := d.identify(ctx, c, dev, target, false); err != nil && !errors.Is(err, fencing.ErrUnidentified) {
+	if action != fencing.Status && action != fencing.On {
+		if err := d.refuseOther(ctx, c, dev, target); err != nil {
 			return fmt.Errorf("BMC %s: %w", s.address, err)
 		}
 	}
@@ -50,11 +49,13 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 		_, err = query(ctx, c, 0, fencing.Tries(dev, action))
 	case fencing.Status:
 		var poweredOff bool
-		if poweredOff, err = query(ctx, c, s.settle, fencing.Tries(dev, action)); poweredOff {
-			return fencing.ErrPowerOff
+		if poweredOff, err = query(ctx, c, s.settle, fencing.Tries(dev, action)); err != nil {
+			break
 		}
-		if err == nil && verifies {
+		if fencing.Identifies(dev) && !poweredOff {
 			err = d.identify(ctx, c, dev, target, true)
+		} else if err = d.refuseOther(ctx, c, dev, target); err == nil && poweredOff {
+			return fencing.ErrPowerOff
 		}
 	default:
 		err = fmt.Errorf("unknown action %q", action)
@@ -123,6 +124,16 @@ func (d Driver) monitor(ctx context.Context, dev fencing.Device) error {
 	}
 	nodes := slices.DeleteFunc(targets(dev), func(n string) bool { return strings.EqualFold(n, d.Node) })
 	return bmcs.Monitor(ctx, nodes, func(ctx context.Context, node string) error { return d.Do(ctx, dev, fencing.Monitor, node) })
+}
+
+// refuseOther fails if the BMC controls another machine than the one that the target last reported, or if that cannot be checked now.
+func (d Driver) refuseOther(ctx context.Context, c controller, dev fencing.Device, target string) error {
+	if dev.Machine != "" && fencing.Identifies(fencing.Identifying(dev)) {
+		if err := d.identify(ctx, c, dev, target, false); !errors.Is(err, fencing.ErrUnidentified) {
+			return err
+		}
+	}
+	return nil
 }
 
 // identify compares the system that the BMC controls with the target. A failed read is an error, because the next one may show a mismatch.

@@ -146,26 +146,25 @@ func (c *ipmi) set(ctx context.Context, want state) error {
 	})
 }
 
-// identity reads the system GUID and the FRU inventory. Both are optional in IPMI, so only a silent or busy BMC is an error.
+// identity reads the system GUID and the FRU inventory.
 func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, err error) {
-	err = c.request(ctx, func(s *client.Client) error {
+	err = c.requestOptional(ctx, func(s *client.Client) error {
 		reply, err := s.GetSystemGUID(ctx)
 		if err == nil {
 			id.UUID = formatUUID(reply.GUID[:])
-		} else if r, is := types.IsResponseError(err); !c.link.answered.Load() || is && r.CompletionCode() == types.CodeNodeBusy {
-			return err
 		}
-		return nil
+		return err
 	})
-	if err != nil || compare(id, expected, "") == nil { // reading the inventory can take seconds
+	if err != nil || len(expected.serials()) == 0 || compare(id, expected, "") == nil { // reading the inventory can take seconds
 		return id, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, identifyTime)
-	defer cancel()
-	_ = c.request(ctx, func(s *client.Client) error {
+	err = c.requestOptional(ctx, func(s *client.Client) error {
 		fru, err := s.GetFRU(ctx, 0, "")
 		if err != nil {
 			return err
+		}
+		if fru.DeviceNotPresentReason == "Timeout" {
+			return errBusy
 		}
 		if p := fru.ProductInfoArea; p != nil {
 			id.Serials = append(id.Serials, types.FRUFieldString(p.SerialNumberTypeLength, p.SerialNumber))
@@ -175,8 +174,20 @@ func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, er
 		}
 		return nil
 	})
+	return id, err
+}
 
-	return id, nil
+var errBusy = errors.New("it is busy")
+
+// requestOptional is request for data that a BMC need not have. Only a silent or busy BMC is an error.
+func (c *ipmi) requestOptional(ctx context.Context, f func(*client.Client) error) error {
+	return c.request(ctx, func(s *client.Client) error {
+		err := f(s)
+		if r, is := types.IsResponseError(err); !c.link.answered.Load() || ctx.Err() != nil || errors.Is(err, errBusy) || is && r.CompletionCode() == types.CodeNodeBusy {
+			return err
+		}
+		return nil
+	})
 }
 
 func (c *ipmi) close() {

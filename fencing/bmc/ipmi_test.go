@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -286,9 +287,8 @@ func TestIPMIDropsPlainRepliesInASession(t *testing.T) {
 	}
 }
 
-func TestIPMIIdentity(t *testing.T) {
-	t.Parallel()
-	// A FRU inventory with a product area, whose fifth field is the serial number.
+// inventory is the simulator's command for a FRU inventory with a product area, whose fifth field is the serial number.
+func inventory() string {
 	area := append([]byte{1, 3, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0 | byte(len(serial))}, serial...)
 	area = append(area, 0xc0, 0xc0, 0xc1, 0, 0, 0, 0, 0, 0)
 	for _, b := range area[:len(area)-1] {
@@ -298,7 +298,39 @@ func TestIPMIIdentity(t *testing.T) {
 	for _, b := range append([]byte{1, 0, 0, 0, 1, 0, 0, 0xfe}, area...) {
 		fru += fmt.Sprintf(" %#x", b)
 	}
-	identifies(t, device(fencing.IPMI, simulate(t, &machine{}, fru+"\n")))
+	return fru + "\n"
+}
+
+func TestIPMIIdentity(t *testing.T) {
+	t.Parallel()
+	identifies(t, device(fencing.IPMI, simulate(t, &machine{}, inventory())))
+}
+
+// The serial number decides here. An inventory that could not be read must count neither as missing nor as different.
+func TestNoLostReplyChangesAnIdentity(t *testing.T) {
+	t.Parallel()
+	m := &machine{}
+	port := simulate(t, m, inventory())
+	for lost := range int32(14) {
+		send := func(own Identity, action string) error {
+			var replies atomic.Int32
+			dev := device(fencing.IPMI, relay(t, port, func(reply []byte) []byte {
+				if replies.Add(1) == lost {
+					return nil
+				}
+				return reply
+			}), "login_timeout=0.2")
+			dev.Machine = own.Encode()
+			return do(t, dev, action)
+		}
+		if send(Identity{Serials: []string{"SN-4712"}}, fencing.Off) == nil {
+			t.Fatalf("reply %d lost: another machine was powered off", lost)
+		}
+		if err := send(Identity{strings.Replace(uuid, "3432", "3433", 1), []string{serial}}, fencing.Status); strings.Contains(fmt.Sprint(err), fencing.OtherMachine) {
+			t.Errorf("reply %d lost: %v", lost, err)
+		}
+	}
+	m.expect(t, false)
 }
 
 // identifies checks a device whose system has uuid and serial.
@@ -333,5 +365,9 @@ func identifies(t *testing.T, dev fencing.Device) {
 	fails(t, ask(other, nil), "controls another machine")
 	fails(t, ask(Identity{Serials: []string{"SN-4712"}}, nil), "controls another machine")
 	fails(t, ask(Identity{}, nil), fencing.ErrUnidentified.Error())
+	must(t, corrected(Identity{UUID: uuid}, fencing.Off))
+	fails(t, corrected(Identity{UUID: uuid}, fencing.Status), fencing.ErrPowerOff.Error())
+	fails(t, corrected(other, fencing.Status), "controls another machine") // its "off" says nothing about the target
+	must(t, corrected(other, fencing.On))
 	fails(t, ask(Identity{}, errors.New("an older release")), fencing.ErrUnidentified.Error())
 }

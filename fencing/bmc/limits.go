@@ -16,7 +16,7 @@ const (
 	sessionLogoutWait = 3 * time.Second
 	// rebootOnTime bounds the second half of a reboot: the node is fenced by then, and recovery waits.
 	rebootOnTime = 10 * time.Second
-	// identifyTime bounds asking the target for its identity, and reading a BMC's FRU inventory.
+	// identifyTime bounds asking the target for its identity.
 	identifyTime = 8 * time.Second
 	// bodyMax bounds a Redfish response.
 	bodyMax = 1 << 20

@@ -26,7 +26,7 @@ type controller interface {
 	state(ctx context.Context) (state, error)
 	// set requests on or off. Its success is only an acknowledgement.
 	set(ctx context.Context, want state) error
-	// identity returns what the BMC reports of its system; it may be empty. Serial numbers may be left out if the UUID is the expected one.
+	// identity returns what the BMC reports of its system; it may be empty. Serial numbers may be left out if they cannot change the comparison with expected.
 	identity(ctx context.Context, expected Identity) (Identity, error)
 	close()
 }

@@ -131,8 +131,10 @@ func (c *redfish) set(ctx context.Context, want state) error {
 }
 
 func (c *redfish) identity(ctx context.Context, _ Identity) (Identity, error) {
-	if err := c.read(ctx); err != nil {
-		return Identity{}, err
+	if c.last == nil {
+		if err := c.read(ctx); err != nil {
+			return Identity{}, err
+		}
 	}
 	return Identity{UUID: c.last.UUID, Serials: []string{c.last.SerialNumber}}, nil
 }

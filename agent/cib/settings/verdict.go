@@ -12,11 +12,11 @@ import (
 	"paceline/fencing"
 )
 
-// addressing matches the parameters besides the address and the plug that say which machine a device switches, and whether that is checked.
-var addressing = regexp.MustCompile(`^(ipport|switch|target|uuid|pcmk_host_argument|pcmk_identify)$|ur[il]$`)
+// addressing matches the parameters besides the address and the plug that say which machine a device switches.
+var addressing = regexp.MustCompile(`^(ipport|switch|target|uuid|pcmk_host_argument)$|ur[il]$`)
 
 // defaults matches the settings of those parameters that select the same machine as no setting does.
-var defaults = regexp.MustCompile(`(?i)^(ipport=(22|23|80|161|443|623)|redfish.uri=/redfish/v1/?|pcmk_host_argument=(plug|port|ip|ipaddr)|pcmk_identify=(true|yes|on|y|1)|[^=]*=)$`)
+var defaults = regexp.MustCompile(`(?i)^(ipport=(22|23|80|161|443|623)|redfish.uri=/redfish/v1/?|pcmk_host_argument=(plug|port|ip|ipaddr)|[^=]*=)$`)
 
 // AddressDigest identifies what a device switches for a node, whichever parameters say so. It resolves no host names.
 func AddressDigest(d fencing.Device, node string) string {
