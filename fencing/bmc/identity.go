@@ -78,7 +78,7 @@ func (id Identity) hasSerial(serial string) bool {
 
 // compare returns nil if the BMC's system is the target. If the comparison is inconclusive, the error wraps fencing.ErrUnidentified.
 func compare(controlled, own Identity, target string) error {
-	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address, or set pcmk_identify=false if it is right"
+	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address, or if it is right, set pcmk_identify=false and test it while the node is online"
 	theirUUID, ownUUID := uuidForms(controlled.UUID), uuidForms(own.UUID)
 	uuids := len(theirUUID) > 0 && len(ownUUID) > 0
 	theirs, ours := controlled.serials(), own.serials()

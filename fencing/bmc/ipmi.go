@@ -164,7 +164,7 @@ func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, er
 			return err
 		}
 		if fru.DeviceNotPresentReason == "Timeout" {
-			return errBusy
+			return types.NewResponseError(types.CodeProcessTimeout, "reading the inventory timed out")
 		}
 		if p := fru.ProductInfoArea; p != nil {
 			id.Serials = append(id.Serials, types.FRUFieldString(p.SerialNumberTypeLength, p.SerialNumber))
@@ -177,13 +177,20 @@ func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, er
 	return id, err
 }
 
-var errBusy = errors.New("it is busy")
+// lacksData reports whether the error of an answered request says that the BMC will never give that data: it lacks the command, the data or the
+// privilege, or the data is malformed. Any other completion code may be transient.
+func lacksData(err error) bool {
+	r, hasCode := types.IsResponseError(err)
+	return !hasCode || slices.Contains([]types.CompletionCode{
+		types.CodeInvalidCommand, types.CodeInvalidCommandForLUN, types.CodeParameterOutOfRange, types.CodeRequestedDataNotPresent,
+		types.CodeRequestDataFieldInvalid, types.CodeIllegalCommand, types.CodeInsufficientPrivilege, types.CodeSubFnDisabled,
+	}, r.CompletionCode())
+}
 
-// requestOptional is request for data that a BMC need not have. Only a silent or busy BMC is an error.
+// requestOptional is request for data that a BMC need not have.
 func (c *ipmi) requestOptional(ctx context.Context, f func(*client.Client) error) error {
 	return c.request(ctx, func(s *client.Client) error {
-		err := f(s)
-		if r, is := types.IsResponseError(err); !c.link.answered.Load() || ctx.Err() != nil || errors.Is(err, errBusy) || is && r.CompletionCode() == types.CodeNodeBusy {
+		if err := f(s); !c.link.answered.Load() || ctx.Err() != nil || !lacksData(err) {
 			return err
 		}
 		return nil

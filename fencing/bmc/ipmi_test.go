@@ -371,3 +371,11 @@ func identifies(t *testing.T, dev fencing.Device) {
 	must(t, corrected(other, fencing.On))
 	fails(t, ask(Identity{}, errors.New("an older release")), fencing.ErrUnidentified.Error())
 }
+
+func TestATransientCompletionCodeDoesNotMeanMissingData(t *testing.T) {
+	for code, want := range map[types.CompletionCode]bool{0xc1: true, 0xcb: true, 0xd4: true, 0x81: false, 0xc0: false, 0xc3: false, 0xce: false, 0xd2: false, 0xff: false} {
+		if got := lacksData(fmt.Errorf("read: %w", types.NewResponseError(code, ""))); got != want {
+			t.Errorf("code %#x: missing is %v, want %v", byte(code), got, want)
+		}
+	}
+}
