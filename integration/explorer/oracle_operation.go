@@ -76,7 +76,7 @@ func (c *check) others() []*instance {
 				return c.w.isMaintained(c.then, z.on) || z.isLeftRunning() || c.isLeftOnRecord(z)
 			})
 		redefined := y.unseen && y.place != c.place
-		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed
+		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed || c.old.isUnsearched(c.then, y)
 	})
 }
 

@@ -23,6 +23,15 @@ const (
 
 func baseID(x *instance) string { return cib.BaseID(x.resource) }
 
+// isUnsearched reports whether an operator has started an instance where resource-discovery=never now forbids the probe that would find it.
+func (l *layout) isUnsearched(c *cib.CIB, x *instance) bool {
+	return x.byHand && slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+		ban := k.Location
+		return ban != nil && ban.Discovery == "never" && ban.Node == x.on.name && slices.Contains(l.constrained(ban.Resource), l.leafOf(x.service)) &&
+			!history.On(c.NodeState(x.on.name), baseID(x)).MayBeActive()
+	})
+}
+
 // checkRest judges a cluster at rest in which nothing is unmanaged, failed or unreachable.
 func (w *world) checkRest() {
 	c := w.state()
@@ -30,12 +39,7 @@ func (w *world) checkRest() {
 	for _, m := range w.machines { // the cluster has no connection or definition with which it could find these: docs/reference/operations.md
 		m.instances = slices.DeleteFunc(m.instances, func(x *instance) bool {
 			disconnected := x.byHand && !m.member && len(settings.ActiveOn(c, m.name)) == 0 && !history.On(c.NodeState(m.name), x.resource).MayBeActive()
-			unsearched := x.byHand && slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
-				ban := k.Location
-				return ban != nil && ban.Discovery == "never" && ban.Node == m.name && slices.Contains(l.constrained(ban.Resource), l.leafOf(x.service)) &&
-					!history.On(c.NodeState(m.name), baseID(x)).MayBeActive()
-			})
-			return disconnected || unsearched || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
+			return disconnected || l.isUnsearched(c, x) || x.unseen && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
 	if len(settings.FinishRestarts(&c.Configuration, time.Now())) > 0 {
