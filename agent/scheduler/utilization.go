@@ -134,7 +134,9 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 
 // sortForPlacement orders resources where capacity is short: by priority, then those that hold their place firmest.
 func (w *world) sortForPlacement(list []*rsc) {
-	nodes := lists.WithoutFunc(w.nodes, func(n *node) bool { return n.kind == kindGuest }) // a move may restart those
+	nodes := lists.WithoutFunc(w.nodes, func(n *node) bool { // a move may restart a guest, and each attempt to connect makes a node look online
+		return n.kind == kindGuest || n.conn != nil && w.keepsFailing(n.conn)
+	})
 	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
 	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {
