@@ -79,7 +79,7 @@ func (r *run) operate(ctx context.Context, f Fault, node string) (func(context.C
 		_, err := do("configure", "undo", "--yes")
 		return nil, said(err), nil
 	case "restart":
-		_, err := do("resource", "restart", "second", "--yes")
+		_, err := do("resource", "restart", "second", "--yes", "--wait=8s") // by default, it outlasts the check of a fence device that hangs
 		return nil, said(err), nil
 	case "stop and start":
 		_, err := do("resource", "stop", "archive", "--yes")
