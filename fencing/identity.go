@@ -26,6 +26,9 @@ var ErrUnidentified = errors.New("only a real fencing shows that this is the rig
 // OtherMachine is part of the result of such an order if the comparison failed.
 const OtherMachine = "it controls another machine"
 
+// Matched ends Device.Machine if the device has shown that identity before. An inconclusive comparison then fails the order.
+const Matched = "&matched"
+
 // Identifying returns the device for such an order. An operator turns the comparison off by setting IdentifyParameter to false.
 func Identifying(d Device) Device {
 	if NativeBMC(d.Agent) {

@@ -356,3 +356,24 @@ func TestTheLossOfARelayDoesNotConfirmAFencing(t *testing.T) {
 		}
 	}
 }
+
+func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
+	for words, want := range map[string]string{saysOn: "serial=S3" + fencing.Matched, fencing.ErrUnidentified.Error(): "serial=S3"} {
+		w := surveyed(t, saysOn)
+		c := device(w.snap.CIB)
+		c.Configuration.Resources[0].Agent.Type = fencing.IPMI
+		c.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}}
+		w.snap.CIB = c
+		up := w.core.sessions["c"].SessionUp
+		up.Machine = "serial=S3"
+		w.step(up)
+		for _, answer := range []string{words, fencing.ErrUnidentified.Error()} {
+			w.step(FenceRehearsed{Target: "c"})
+			w.answerPower(answer)
+		}
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || o.Device.Machine != want {
+			t.Errorf("after %q the order is %+v", words, o)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"paceline/fencing"
@@ -22,7 +23,12 @@ type Driver struct {
 	// Identify asks a node for the identity of its machine.
 	Identify func(ctx context.Context, node string) (Identity, error)
 	Logger   *slog.Logger
+	// Checks remembers slow identity checks of power queries, so that the order that follows one is not late. It may be nil.
+	Checks *Checks
 }
+
+// Checks has the times at which slow identity checks have passed. The zero value is ready.
+type Checks struct{ passed sync.Map }
 
 // Do runs one action of a device. A monitor needs no target.
 func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target string) error {
@@ -35,7 +41,8 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	}
 	c := s.connect()
 	defer c.close()
-	if action != fencing.Status && action != fencing.On {
+	check := s.address + s.system + " " + dev.Machine
+	if action != fencing.Status && action != fencing.On && !d.Checks.take(check) {
 		if err := d.refuseOther(ctx, c, dev, target); err != nil {
 			return fmt.Errorf("BMC %s: %w", s.address, err)
 		}
@@ -54,7 +61,14 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 		}
 		if fencing.Identifies(dev) && !poweredOff {
 			err = d.identify(ctx, c, dev, target, true)
-		} else if err = d.refuseOther(ctx, c, dev, target); err == nil && poweredOff {
+			break
+		}
+		d.Checks.take(check)
+		began := time.Now()
+		if err = d.refuseOther(ctx, c, dev, target); err == nil && d.Checks != nil && time.Since(began) > slowCheck {
+			d.Checks.passed.Store(check, time.Now())
+		}
+		if err == nil && poweredOff {
 			return fencing.ErrPowerOff
 		}
 	default:
@@ -132,8 +146,21 @@ func (d Driver) refuseOther(ctx context.Context, c controller, dev fencing.Devic
 		if err := d.identify(ctx, c, dev, target, false); !errors.Is(err, fencing.ErrUnidentified) {
 			return err
 		}
+		if strings.HasSuffix(dev.Machine, fencing.Matched) {
+			return fmt.Errorf("it no longer reports the identity of %s, with which it was verified; check the device's address", target)
+		}
 	}
 	return nil
+}
+
+// take reports whether a check has passed recently, and forgets it.
+func (c *Checks) take(check string) bool {
+	if c == nil {
+		return false
+	}
+	at, _ := c.passed.LoadAndDelete(check)
+	passed, _ := at.(time.Time)
+	return time.Since(passed) < checkLasts
 }
 
 // identify compares the system that the BMC controls with the target. A failed read is an error, because the next one may show a mismatch.

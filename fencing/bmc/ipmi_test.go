@@ -350,6 +350,9 @@ func identifies(t *testing.T, dev fencing.Device) {
 	must(t, corrected(Identity{Serials: []string{serial}}, fencing.Status))
 	fails(t, corrected(other, fencing.Off), "controls another machine")
 	fails(t, corrected(Identity{Serials: []string{"SN-4712"}}, fencing.Off), "controls another machine")
+	blank := dev
+	blank.Machine = Identity{other.UUID, []string{serial}}.Encode() + fencing.Matched
+	fails(t, Driver{}.Do(t.Context(), blank, fencing.Off, "node2"), "no longer reports the identity")
 	neighbor := dev
 	neighbor.Machine = Identity{other.UUID, []string{serial}}.Encode()
 	must(t, Driver{}.Do(t.Context(), neighbor, fencing.Status, "node2"))

@@ -18,6 +18,9 @@ const (
 	rebootOnTime = 10 * time.Second
 	// identifyTime bounds asking the target for its identity.
 	identifyTime = 8 * time.Second
+	// An identity check that takes more than slowCheck serves one order within checkLasts, which covers the wait for a turn of two nodes.
+	slowCheck  = 500 * time.Millisecond
+	checkLasts = 30 * time.Second
 	// bodyMax bounds a Redfish response.
 	bodyMax = 1 << 20
 	// redirectsMax bounds the redirects of a Redfish request.

@@ -92,7 +92,8 @@ var (
 
 	// Machine is the encoded bmc.Identity that the node has reported.
 	Machine = Text("#machine")
-	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
+	// Trusted has the digests of the devices that have reported the node's power as on while it was online. One that has also shown its
+	// identity has a second entry.
 	Trusted = list("#power-seen")
 
 	// Confirmers has the power devices that have confirmed a fencing since the node last joined, each as its settings.AddressDigest.

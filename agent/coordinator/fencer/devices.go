@@ -2,6 +2,7 @@ package fencer
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -97,9 +98,22 @@ func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Devic
 			list[i].Params[fencing.BootParameter] = facts.Pill.Of(st).Boot
 			list[i].Params[fencing.SetParameter] = facts.PillSet.Of(st)
 		}
-		list[i].Machine = machine
+		list[i].Machine = expectedMachine(machine, st, d)
 	}
 	return list
+}
+
+// matchDigest is the entry of facts.Trusted for a device that has shown an identity, as facts.MachineIn gives it.
+func matchDigest(machine string, d fencing.Device) string {
+	return fmt.Sprintf("%s=%x", settings.Digest(d), crc32.ChecksumIEEE([]byte(machine)))
+}
+
+// expectedMachine returns the fencing.Device.Machine of an order for a node with that identity.
+func expectedMachine(machine string, st *cib.NodeState, d fencing.Device) string {
+	if machine != "" && slices.Contains(facts.Trusted.Of(st), matchDigest(machine, d)) {
+		return machine + fencing.Matched
+	}
+	return machine
 }
 
 // devices returns the configured devices for an attempt, followed by the target's watchdog if it counts.

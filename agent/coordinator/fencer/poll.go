@@ -73,7 +73,7 @@ func (t *Tasks) QueryPower(now time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node
 	}
 	incarnation := n.Gossip.Incarnation
 	p.device, p.then, p.Asked = o.Device.ID, &then, now
-	o.Device.Machine = facts.MachineIn(c, n.Record)
+	o.Device.Machine = expectedMachine(facts.MachineIn(c, n.Record), n.Record, o.Device)
 	p.query = t.query(now, by, powerQuery(o.Device, o.Target, o.Delay+o.Budget), func(now time.Time, r fencing.Result) {
 		if r.PowerOff() && reportsPower(c, o.Device, o.Target) {
 			n.PoweredOff(now, incarnation)

@@ -54,6 +54,7 @@ type verdict struct {
 	subject
 	address string // its settings.AddressDigest
 	wrong   string // why; empty if the device is right
+	matched bool   // it has shown the node's identity
 	at      time.Time
 
 	requeryUntil int64
@@ -133,6 +134,7 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
 	v := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}
+	v.matched = r.OK && fencing.NativeBMC(d.Agent) && fencing.Identifies(fencing.Identifying(d))
 	switch {
 	case r.PowerOff(): // also one of several supplies: its outlet cannot be told from an unused one
 		v.wrong = "it reported the power as off while the node was online, so " + fencing.OtherMachine
@@ -173,6 +175,9 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 		for _, d := range settings.Devices(f.state()) {
 			if digest := settings.Digest(d); digest == v.digest && v.wrong == "" || digest != v.digest && slices.Contains(facts.Trusted.Of(st), digest) {
 				trusted = append(trusted, digest)
+				if match := matchDigest(facts.MachineIn(f.state(), st), d); digest == v.digest && v.matched || slices.Contains(facts.Trusted.Of(st), match) {
+					trusted = append(trusted, match)
+				}
 			}
 		}
 		s.committing = true
