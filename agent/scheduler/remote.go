@@ -40,7 +40,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		n.maintenance = true // hands off what hangs on it, too
 	}
 	switch {
-	case c.container != nil && c.container.failedUnder(c):
+	case c.container != nil && (c.container.failedUnder(c) || slices.ContainsFunc(c.container.running, func(h *node) bool { return h.kind == kindGuest && h.needsReset })):
 		n.online, n.needsReset = false, true
 		n.uncleanWhy = "its container " + c.container.id + " failed"
 	case c.failed:
