@@ -162,12 +162,12 @@ func (w *world) orderAfterStale() {
 	}
 }
 
-// orderAfterReconnects makes starts and promotions wait for a failing connection if they rely on what runs behind it. That counts as active
+// orderAfterReconnects makes starts and promotions wait for a failing or lost connection if they rely on what runs behind it. That counts as active
 // until the node is fenced or, without fencing, until its lease has expired.
 func (w *world) orderAfterReconnects() {
 	var t *ties
 	for _, r := range w.all {
-		if n := r.current(); n != nil && n.conn != nil && w.keepsFailing(n.conn) && (r.role == rolePromoted || !r.exchangeable()) {
+		if n := r.current(); n != nil && n.conn != nil && (w.keepsFailing(n.conn) || n.kind == kindRemote && (n.conn.startPending || !n.conn.current().operable())) && (r.role == rolePromoted || !r.exchangeable()) {
 			if t == nil {
 				t = w.ties()
 			}

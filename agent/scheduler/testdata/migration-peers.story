@@ -33,6 +33,7 @@ stop vm on far: it moves to a
     after start far on a
 stop vm on a: it failed: migrate_to on a: exit code 0
 start vm on a: the node has the highest score, 100
+    after start far on a
     after stop vm on a
     after stop vm on far
 # power stays on a: it is the only eligible node
