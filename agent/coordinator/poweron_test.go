@@ -292,13 +292,19 @@ func TestNoPowerOnAfter(t *testing.T) {
 	}
 }
 
-func TestPowerOnOfTwoSupplies(t *testing.T) {
+// rejoinedOnOneSupply is a world in which c is back after a fencing, although the "on" of pdu1 has failed.
+func rejoinedOnOneSupply(t *testing.T) *world {
 	w := switched(t, "pdu1", "pdu2")
 	w.loseC("pdu1", "pdu2")
 	w.orderEnds(w.ordered("pdu1", fencing.On), "busy")
 	w.sleep(0)
 	w.orderEnds(w.ordered("pdu2", fencing.On), "")
 	w.rejoinC()
+	return w
+}
+
+func TestPowerOnOfTwoSupplies(t *testing.T) {
+	w := rejoinedOnOneSupply(t)
 	if p, _ := w.owed(); len(p.Devices) != 1 || p.Failure == "" {
 		t.Errorf("the outlet that is still off was forgotten: %+v", p)
 	}
@@ -329,12 +335,7 @@ func TestRebootIsOneStepWhereTheCommitNeedsTheTarget(t *testing.T) {
 
 // Its cord may have been moved to another socket.
 func TestAnOutletThatAwaitsItsPowerOnConfirmsNothingUntilItIsOn(t *testing.T) {
-	w := switched(t, "pdu1", "pdu2")
-	w.loseC("pdu1", "pdu2")
-	w.orderEnds(w.ordered("pdu1", fencing.On), "busy")
-	w.sleep(0)
-	w.orderEnds(w.ordered("pdu2", fencing.On), "")
-	w.rejoinC()
+	w := rejoinedOnOneSupply(t)
 	w.dropsQueries = false
 	outletOn := false
 	for _, repaired := range []bool{false, true} {

@@ -203,7 +203,7 @@ func (e *Executor) recur(r *resource, j *job, res transition.Result) {
 		return
 	}
 	m := e.monitor(r, j.action, j.numbers, res.RC, res.Status)
-	m.told(res)
+	m.remember(res)
 	m.began = time.Now()
 	m.timer.Reset(e.phase(m.interval()))
 	e.tendWatch(r)
@@ -242,7 +242,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	told := !skip && !j.preempted && !m.gone && j.ctx.Err() == nil
 	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.changedSpeed(res))
 	if report {
-		m.told(res)
+		m.remember(res)
 	}
 	if told {
 		m.rc, m.status = res.RC, res.Status
@@ -275,8 +275,8 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	}
 }
 
-// told remembers the details of a reported result.
-func (m *monitor) told(res transition.Result) {
+// remember keeps the details of a reported result.
+func (m *monitor) remember(res transition.Result) {
 	m.reason, m.reasonAt, m.tookMS = res.ExitReason, time.Now(), res.TookMS
 }
 

@@ -63,7 +63,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 			err = d.identify(ctx, c, dev, target, true)
 			break
 		}
-		d.Checks.take(check)
+		d.Checks.take(check) // this query replaces an earlier result, even if it fails
 		began := time.Now()
 		if err = d.refuseOther(ctx, c, dev, target); err == nil && d.Checks != nil && time.Since(began) > slowCheck {
 			d.Checks.passed.Store(check, time.Now())
