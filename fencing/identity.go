@@ -26,6 +26,9 @@ var ErrUnidentified = errors.New("only a real fencing shows that this is the rig
 // OtherMachine is part of the result of such an order if the comparison failed.
 const OtherMachine = "it controls another machine"
 
+// IdentityCheck is part of the result of an order that the BMC has refused because it could not be identified.
+const IdentityCheck = "identity check (see pcmk_identify)"
+
 // Matched ends Device.Machine if the device has shown that identity before. An inconclusive comparison then fails the order.
 const Matched = "&matched"
 

@@ -377,3 +377,16 @@ func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedIdentityCheckIsRecordedUntilOnePasses(t *testing.T) {
+	w := surveyed(t, saysOn)
+	failure := fencing.IdentityCheck + ": no reply"
+	for _, step := range []struct{ answer, want string }{{failure, failure}, {saysNothing, failure}, {saysOn, ""}} {
+		w.step(FenceRehearsed{Target: "c"})
+		w.answerPower(step.answer)
+		got := facts.Unidentified.For(settings.Digest(settings.Devices(w.snap.CIB)[0])).Of(w.state("c"))
+		if got != step.want || !w.usableAfterHeartbeat() {
+			t.Errorf("after %q: recorded %q, want %q and a device that is still tried", step.answer, got, step.want)
+		}
+	}
+}

@@ -173,7 +173,7 @@ func (n *node) newBMCs() bmc.Driver {
 	machineIdentity.Handle(n.asked, func(context.Context, peer.Identity, nodeapi.None) (bmc.Identity, error) {
 		return bmc.LocalIdentity("/"), nil
 	})
-	return bmc.Driver{Node: n.file.Node, Logger: n.log, Checks: new(bmc.Checks), Identify: func(ctx context.Context, node string) (bmc.Identity, error) {
+	return bmc.Driver{Node: n.file.Node, Logger: n.log, Identified: new(bmc.Identified), Identify: func(ctx context.Context, node string) (bmc.Identity, error) {
 		t, err := member{node: n}.Reach(ctx, node)
 		if err != nil {
 			return bmc.Identity{}, err

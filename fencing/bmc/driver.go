@@ -23,12 +23,12 @@ type Driver struct {
 	// Identify asks a node for the identity of its machine.
 	Identify func(ctx context.Context, node string) (Identity, error)
 	Logger   *slog.Logger
-	// Checks remembers slow identity checks of power queries, so that the order that follows one is not late. It may be nil.
-	Checks *Checks
+	// Identified remembers slow identity checks of power queries, so that the order that follows one is not late. It may be nil.
+	Identified *Identified
 }
 
-// Checks has the times at which slow identity checks have passed. The zero value is ready.
-type Checks struct{ passed sync.Map }
+// Identified has the times at which slow identity checks have passed. The zero value is ready.
+type Identified struct{ passed sync.Map }
 
 // Do runs one action of a device. A monitor needs no target.
 func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target string) error {
@@ -42,7 +42,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	c := s.connect()
 	defer c.close()
 	check := s.address + s.system + " " + dev.Machine
-	if action != fencing.Status && action != fencing.On && !d.Checks.take(check) {
+	if action != fencing.Status && action != fencing.On && !d.Identified.take(check) {
 		if err := d.refuseOther(ctx, c, dev, target); err != nil {
 			return fmt.Errorf("BMC %s: %w", s.address, err)
 		}
@@ -63,10 +63,10 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 			err = d.identify(ctx, c, dev, target, true)
 			break
 		}
-		d.Checks.take(check) // this query replaces an earlier result, even if it fails
+		d.Identified.take(check) // this query replaces an earlier result, even if it fails
 		began := time.Now()
-		if err = d.refuseOther(ctx, c, dev, target); err == nil && d.Checks != nil && time.Since(began) > slowCheck {
-			d.Checks.passed.Store(check, time.Now())
+		if err = d.refuseOther(ctx, c, dev, target); err == nil && d.Identified != nil && time.Since(began) > slowCheck {
+			d.Identified.passed.Store(check, time.Now())
 		}
 		if err == nil && poweredOff {
 			return fencing.ErrPowerOff
@@ -146,15 +146,12 @@ func (d Driver) refuseOther(ctx context.Context, c controller, dev fencing.Devic
 		if err := d.identify(ctx, c, dev, target, false); !errors.Is(err, fencing.ErrUnidentified) {
 			return err
 		}
-		if strings.HasSuffix(dev.Machine, fencing.Matched) {
-			return fmt.Errorf("it no longer reports the identity of %s, with which it was verified; check the device's address", target)
-		}
 	}
 	return nil
 }
 
 // take reports whether a check has passed recently, and forgets it.
-func (c *Checks) take(check string) bool {
+func (c *Identified) take(check string) bool {
 	if c == nil {
 		return false
 	}
@@ -180,12 +177,15 @@ func (d Driver) identify(ctx context.Context, c controller, dev fencing.Device, 
 	}
 	controlled, err := c.identity(ctx, expected)
 	if err != nil && own.Encode() != "" {
-		return fmt.Errorf("identity check (see pcmk_identify): %w", err)
+		return fmt.Errorf("%s: %w", fencing.IdentityCheck, err)
 	}
 	// A match with a value that several nodes have proves nothing.
 	if slices.Contains(uuidForms(controlled.UUID), stored.Get("shared-uuid")) {
 		controlled.UUID = ""
 	}
 	controlled.Serials = slices.DeleteFunc(controlled.Serials, Identity{Serials: stored["shared-serial"]}.hasSerial)
-	return compare(controlled, own, target)
+	if err = compare(controlled, own, target); errors.Is(err, fencing.ErrUnidentified) && strings.HasSuffix(dev.Machine, fencing.Matched) {
+		return fmt.Errorf("%s: it no longer reports the identity of %s; check the device's address", fencing.IdentityCheck, target)
+	}
+	return err
 }

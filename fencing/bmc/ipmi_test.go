@@ -353,6 +353,7 @@ func identifies(t *testing.T, dev fencing.Device) {
 	blank := dev
 	blank.Machine = Identity{other.UUID, []string{serial}}.Encode() + fencing.Matched
 	fails(t, Driver{}.Do(t.Context(), blank, fencing.Off, "node2"), "no longer reports the identity")
+	fails(t, Driver{}.Do(t.Context(), fencing.Identifying(blank), fencing.Status, "node2"), fencing.IdentityCheck)
 	neighbor := dev
 	neighbor.Machine = Identity{other.UUID, []string{serial}}.Encode()
 	must(t, Driver{}.Do(t.Context(), neighbor, fencing.Status, "node2"))

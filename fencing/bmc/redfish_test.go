@@ -221,12 +221,12 @@ func TestNoFailedRequestLetsTheWrongMachinePass(t *testing.T) {
 
 func TestASlowIdentityCheckServesOneOrder(t *testing.T) {
 	t.Parallel()
-	dev, d := (&mock{}).serve(t), Driver{Checks: new(Checks)}
+	dev, d := (&mock{}).serve(t), Driver{Identified: new(Identified)}
 	dev.Machine = (Identity{Serials: []string{"SN-4712"}}).Encode()
 	s, err := parse(dev, "node2")
 	must(t, err)
 	remember := func(age time.Duration) {
-		d.Checks.passed.Store(s.address+s.system+" "+dev.Machine, time.Now().Add(-age))
+		d.Identified.passed.Store(s.address+s.system+" "+dev.Machine, time.Now().Add(-age))
 	}
 	remember(checkLasts)
 	fails(t, d.Do(t.Context(), dev, fencing.Off, "node2"), fencing.OtherMachine)

@@ -102,7 +102,10 @@ var (
 	// WrongDevice, by settings.AddressDigest, says why that device controls another machine than this node.
 	WrongDevice = Text("#wrong-device:")
 
-	// RequeryUntil, by the same key, is until when an "on" withdraws that verdict without a fence test, in Unix seconds.
+	// Unidentified, by settings.Digest, says why the latest identity check of that device has failed.
+	Unidentified = Text("#unidentified:")
+
+	// RequeryUntil, by the key of WrongDevice, is until when an "on" withdraws that verdict without a fence test, in Unix seconds.
 	RequeryUntil = Fact[int64]{"#requery-until:", integer, decimal}
 	// Check, by "DEVICE:TARGET", is the result of a check that this node has run.
 	Check = Fact[CheckResult]{"#fence-check:",
@@ -230,7 +233,7 @@ func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
 		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
-		KnownCall.Name, WrongDevice.Name, RequeryUntil.Name, Check.Name, Outscored.Name, PoweringOn.Name,
+		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, PoweringOn.Name,
 	}, func(fact string) bool {
 		return name == fact || strings.TrimRight(fact, ":-") != fact && strings.HasPrefix(name, fact)
 	})

@@ -110,7 +110,7 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 				s.retries[key] = retry{at: now.Add(checkRarely)} // until its result
 				f.WakeAt(now.Add(queryTurn))
 				budget, _ := fencing.ActionTimeout(d, fencing.Status)
-				d.Machine = facts.MachineIn(c, st)
+				d.Machine = expectedMachine(facts.MachineIn(c, st), st, d)
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
 					s.searched = nil
 					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
@@ -147,6 +147,9 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = outcome.Bounded(r.Detail)
+	case strings.Contains(r.Detail, fencing.IdentityCheck) && settings.InMembership(f.state().NodeState(st.ID)): // no verdict, but a fencing would fail in the same way
+		f.Commit(nil, facts.Unidentified.For(v.digest).Set(st.ID, outcome.Bounded(r.Detail)))
+		return false
 	case !r.OK && !strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error()):
 		return false
 	}
@@ -182,7 +185,7 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 		}
 		s.committing = true
 		f.Commit(func(time.Time, error) { s.committing = false }, facts.WrongDevice.For(v.address).Set(st.ID, v.wrong), facts.Trusted.Set(st.ID, trusted),
-			facts.RequeryUntil.For(v.address).Set(st.ID, v.requeryUntil))
+			facts.RequeryUntil.For(v.address).Set(st.ID, v.requeryUntil), facts.Unidentified.For(v.digest).Clear(st.ID))
 		return true
 	})
 }
@@ -199,7 +202,6 @@ func (f *Fencer) Test(now time.Time, target, origin string) {
 		req.Devices = settings.ToVerify(c, req.Devices)
 	}
 	f.tests[target] = f.start(now, &task{fencing.NewRehearsal(req, up), func(now time.Time, ask fencing.Ask) {
-		ask.Order.Device.Machine = facts.MachineIn(c, st)
 		f.Send(now, ask)
 		for _, d := range req.Devices {
 			if up && st != nil && d.ID == ask.Order.Device.ID && ask.Order.Action == fencing.Status && cutsPower(d, target) {

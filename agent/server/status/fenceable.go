@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/sys/lists"
 	"paceline/fencing"
@@ -79,7 +80,7 @@ func fencingGap(c *cib.CIB, st *api.Status, e deviceState, node string) *unfence
 	for _, level := range levels {
 		var fault *unfenceable
 		for _, id := range level {
-			fault = cmp.Or(fault, deviceFault(st, e, id, node))
+			fault = cmp.Or(fault, deviceFault(c, st, e, id, node))
 		}
 		if fault == nil {
 			return nil
@@ -90,7 +91,7 @@ func fencingGap(c *cib.CIB, st *api.Status, e deviceState, node string) *unfence
 }
 
 // deviceFault says why a device could not fence a node now; nil if there is no known reason.
-func deviceFault(st *api.Status, e deviceState, id, node string) *unfenceable {
+func deviceFault(c *cib.CIB, st *api.Status, e deviceState, id, node string) *unfenceable {
 	fault := func(why, hint string) *unfenceable {
 		return &unfenceable{name: "node-not-fenceable", before: "no working fence device covers ", after: ": " + why, hint: hint}
 	}
@@ -127,6 +128,9 @@ func deviceFault(st *api.Status, e deviceState, id, node string) *unfenceable {
 	}
 	if why := deviceFailure(st, id); why != "" {
 		return fault(why, "paceline explain "+id)
+	}
+	if why := facts.Unidentified.For(settings.Digest(d)).Of(settings.StateOf(c, node)); why != "" {
+		return fault(id+" fails"+because(why), "correct the device, then run `paceline fence test "+node+"`")
 	}
 	if slices.Contains(e.unchecked[node], id) {
 		return fault(id+" has not been checked from another node yet", "the check starts automatically; `paceline status --watch` shows its result")

@@ -82,6 +82,9 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		{"a failed test of a deleted device and a configured one", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", State: "failed", Detail: "old on n1: timeout; power on n3: timeout", Completed: 5}}
 		}, "the last fence test of n2 failed"},
+		{"a BMC that fails its identity check", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
+			c.Status.Nodes[1].Attributes = attrs(facts.Unidentified.For(settings.Digest(settings.Devices(c)[0])).Name, "no reply")
+		}, "covers n2: power fails (no reply)"},
 		{"a topology that needs a broken device", []*cib.Resource{device("p1", ""), device("p2", "n1")}, func(c *cib.CIB, _ *Plan) {
 			c.Configuration.Topology = []cib.FencingLevel{{ID: "l", Target: "n3", Index: "1", Devices: []string{"p1", "p2"}}}
 		}, "covers n3: p2, which is in its fencing topology, does not list it"},
