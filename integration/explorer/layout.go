@@ -8,6 +8,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // layout is what the oracles read in a configuration. It shares no code with the scheduler.
@@ -238,11 +239,22 @@ func (l *layout) addOrder(o *cib.Order, seen map[ordering]bool) {
 	if o.First != "" {
 		add(o.First, o.FirstAction, o.Then, cmp.Or(o.ThenAction, o.FirstAction))
 	}
-	broken := slices.ContainsFunc(o.Sets, func(set cib.ResourceSet) bool { // an earlier constraint replaces a link of the chain
-		return set.Sequential != "false" && slices.ContainsFunc(set.Resources, func(first string) bool {
-			return slices.ContainsFunc(set.Resources, func(then string) bool { return isSeen(first, then) })
-		})
-	})
+	broken := false // an earlier constraint replaces a link in a chain, or to it
+	for _, chain := range o.Sets {
+		if chain.Sequential == "false" || len(chain.Resources) < 2 {
+			continue
+		}
+		for earlier := range seen {
+			isLink := func(id string) bool {
+				return l.constraintTarget(id) == earlier.first || l.constraintTarget(id) == earlier.then
+			}
+			links := 0
+			for _, set := range o.Sets {
+				links += len(lists.Filter(set.Resources, isLink))
+			}
+			broken = broken || links > 1 && slices.ContainsFunc(chain.Resources, isLink)
+		}
+	}
 	for i, set := range o.Sets {
 		for j, id := range set.Resources {
 			for k, first := range set.Resources[:j] {
