@@ -204,7 +204,7 @@ func (w *world) forgetRemoved(r *rsc) {
 	}
 	for _, n := range r.hist.nodes {
 		sends := func(m *node) bool { // only n's history shows that nothing has arrived
-			return (m.lost() || m.maintenance) && slices.ContainsFunc(r.hist.on(m), func(k *record) bool { return k.op.MigrateTarget == n.name })
+			return (m.lost() || m.maintenance || m == r.migrationSource(n)) && slices.ContainsFunc(r.hist.on(m), func(k *record) bool { return k.op.MigrateTarget == n.name })
 		}
 		if slices.ContainsFunc(r.hist.nodes, sends) || !n.checked() || !r.managed && r.isRunningOn(n) || n.maintenance && r.defining(n) != nil { // the source of a migration has yet to stop it
 			continue
