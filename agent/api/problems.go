@@ -105,7 +105,7 @@ var ProblemKinds = []ProblemKind{
 	{"recovery-blocked", "The resources of a failed node cannot fail over until the node is fenced or an operator confirms that it is off.", false},
 	{"reverse-path", "A backend drops client packets that arrive through its load balancer, because its replies would leave through another interface (reverse path filtering).", false},
 	{"running-alone", "A node has no coordinator, and runs the resources that are safe-to-duplicate on its own.", false},
-	{"sbd-unreadable", "A node cannot read and write enough of its SBD devices, or does not share them with the coordinator.", false},
+	{"sbd-unreadable", "A node cannot read and write an SBD device, or does not share it with the coordinator.", false},
 	{"scheduler-broken", "The scheduler failed on the current cluster state, which is a bug in paceline.", false},
 	{"scheduling-loop", "Plans kept undoing each other, so a resource is left as it is until the next command or failure.", false},
 	{"self-fencing", "A network outage can still reset a node, although watchdog fencing is disabled or suspended.", false},

@@ -374,6 +374,16 @@ func (s *Station) Proof() error {
 	return s.watch.Alive(now)
 }
 
+// Unusable returns the names of the devices whose latest use has failed.
+func (s *Station) Unusable() (names []string) {
+	for _, p := range s.snapshot() {
+		if p.told != "" {
+			names = append(names, p.medium.Name())
+		}
+	}
+	return names
+}
+
 // Armed says whether a poison pill reaches this node: it has its slot on as many devices as a pill needs. It returns the header
 // of one of them.
 func (s *Station) Armed() (set Header, err error) {

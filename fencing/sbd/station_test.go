@@ -327,6 +327,9 @@ func TestOneDeviceLost(t *testing.T) {
 		if !b.deadAt().IsZero() {
 			t.Error("one of two devices is lost, and so is the node")
 		}
+		if got := b.station.Unusable(); len(got) != 1 || got[0] != b.views[0].Name() {
+			t.Errorf("unusable devices: %v", got)
+		}
 		if _, err := sendPill(t, a, b, Reset, "b1"); err == nil {
 			t.Error("a pill on one of two devices counts")
 		}

@@ -82,9 +82,16 @@ func (g *Guard) guardedByPills() error {
 }
 
 // Problems reports that this node has lost its SBD devices.
-func (g *Guard) Problems() []api.Problem {
-	if g.station == nil || g.pills().PillSet == "" || g.station.Proof() == nil {
+func (g *Guard) Problems() (out []api.Problem) {
+	if g.station == nil || g.pills().PillSet == "" {
 		return nil
+	}
+	if g.station.Proof() == nil {
+		for _, device := range g.station.Unusable() {
+			out = append(out, api.Problem{Name: "sbd-unreadable", Severity: api.SeverityWarning, Object: g.file.Node,
+				What: g.file.Node + " cannot use SBD device " + device + ": fencing can fail if any node loses another one"})
+		}
+		return out
 	}
 	return []api.Problem{{
 		Name: "sbd-unreadable", Severity: api.SeverityError, Object: g.file.Node, Hint: "check its daemon's log and its path to the disks; if any node uses a copy of them, bring all nodes online and give them the same disks",
