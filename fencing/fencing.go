@@ -118,7 +118,7 @@ type Result struct {
 	Step   int           `json:"step"`
 	Node   string        `json:"node"` // who ran it
 	OK     bool          `json:"ok"`
-	Detail string        `json:"detail,omitempty"` // why not, in words
+	Detail string        `json:"detail,omitempty"` // why not; of a success, the Match if there is one
 	Took   time.Duration `json:"took"`
 }
 

@@ -29,7 +29,12 @@ const OtherMachine = "it controls another machine"
 // IdentityCheck is part of the result of an order that the BMC has refused because it could not be identified.
 const IdentityCheck = "identity check (see pcmk_identify)"
 
-// Matched ends Device.Machine if the device has shown that identity before. An inconclusive comparison then fails the order.
+// Match is the result of such an order if the comparison succeeded, and counts as a success. It is the field of Device.Machine that the BMC has shown.
+type Match string
+
+func (m Match) Error() string { return string(m) }
+
+// Matched ends Device.Machine if the node's BMC has shown a part of that identity before. An inconclusive comparison then fails the order.
 const Matched = "&matched"
 
 // Identifying returns the device for such an order. An operator turns the comparison off by setting IdentifyParameter to false.

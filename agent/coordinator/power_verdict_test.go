@@ -1,7 +1,10 @@
 package coordinator
 
 import (
+	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +13,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
+	"paceline/agent/scheduler/outcome"
 	"paceline/fencing"
 )
 
@@ -357,23 +361,55 @@ func TestTheLossOfARelayDoesNotConfirmAFencing(t *testing.T) {
 	}
 }
 
+// TestABMCThatHasMatchedMustMatchAgain draws query results, edits of the device, reboots, mainboards and neighbors.
 func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
-	for words, want := range map[string]string{saysOn: "serial=S3" + fencing.Matched, fencing.ErrUnidentified.Error(): "serial=S3"} {
-		w := surveyed(t, saysOn)
-		c := device(w.snap.CIB)
-		c.Configuration.Resources[0].Agent.Type = fencing.IPMI
-		c.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}}
-		w.snap.CIB = c
-		up := w.core.sessions["c"].SessionUp
-		up.Machine = "serial=S3"
-		w.step(up)
-		for _, answer := range []string{words, fencing.ErrUnidentified.Error()} {
+	for seed := range uint64(200) {
+		r, w := rand.New(rand.NewPCG(seed, 0)), surveyed(t, saysOn)
+		configure := func(timeout int) {
+			c := device(w.snap.CIB)
+			c.Configuration.Resources[0].Agent.Type = fencing.IPMI
+			c.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{
+				{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}, {Name: "login_timeout", Value: strconv.Itoa(timeout)}}
+			w.snap.CIB = c
+		}
+		machines, match := map[string][]string{}, ""
+		report := func(node string, fields ...string) {
+			up := w.core.sessions[node].SessionUp
+			machines[node], up.Machine = fields, strings.Join(fields, "&")
+			w.step(up)
+		}
+		answer := func(result fencing.Result) {
 			w.step(FenceRehearsed{Target: "c"})
-			w.answerPower(answer)
+			f := w.fences[len(w.fences)-1]
+			result.Term, result.Fence, result.Step, result.Node = f.Order.Term, f.Order.Fence, f.Order.Step, f.Node
+			w.step(FenceReported{Result: result})
+		}
+		configure(1)
+		report("c", "serial=S", "uuid=0")
+		for step := range 6 {
+			switch r.IntN(7) {
+			case 0:
+				match = machines["c"][r.IntN(2)]
+				answer(fencing.Result{OK: true, Detail: match})
+			case 1:
+				answer(fencing.Result{OK: true}) // from a node of the previous release
+			case 2:
+				answer(fencing.Result{Detail: fencing.ErrUnidentified.Error()})
+			case 3:
+				configure(2 + step)
+			case 4:
+				report("c", "serial=S", "uuid="+strconv.Itoa(r.IntN(2)))
+			case 5:
+				report("b", []string{"serial=S", "serial=T"}[r.IntN(2)])
+			case 6:
+				w.core.commit(nil, outcome.Cleared(w.snap.CIB, w.state("c"))...)
+				w.step(Tick{})
+			}
 		}
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || o.Device.Machine != want {
-			t.Errorf("after %q the order is %+v", words, o)
+		want := slices.Contains(machines["c"], match) && !slices.Contains(machines["b"], match)
+		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || strings.HasSuffix(o.Device.Machine, fencing.Matched) != want {
+			t.Fatalf("seed %d: after a match with %q of %v, the order is %+v", seed, match, machines, o)
 		}
 	}
 }

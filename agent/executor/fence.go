@@ -98,7 +98,7 @@ func fenceLine(o fencing.Order) *FenceLine {
 }
 
 func (e *Executor) fenceResult(o fencing.Order, err error) fencing.Result {
-	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: e.cfg.Node, OK: err == nil}
+	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: e.cfg.Node, OK: err == nil || errors.As(err, new(fencing.Match))}
 	if err != nil {
 		r.Detail = cleanReason(err.Error())
 	}

@@ -42,7 +42,7 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 	c := s.connect()
 	defer c.close()
 	check := s.address + s.system + " " + dev.Machine
-	if action != fencing.Status && action != fencing.On && !d.Identified.take(check) {
+	if action != fencing.Status && action != fencing.On && !d.Identified.has(check) {
 		if err := d.refuseOther(ctx, c, dev, target); err != nil {
 			return fmt.Errorf("BMC %s: %w", s.address, err)
 		}
@@ -63,10 +63,9 @@ func (d Driver) Do(ctx context.Context, dev fencing.Device, action, target strin
 			err = d.identify(ctx, c, dev, target, true)
 			break
 		}
-		d.Identified.take(check) // this query replaces an earlier result, even if it fails
 		began := time.Now()
-		if err = d.refuseOther(ctx, c, dev, target); err == nil && d.Identified != nil && time.Since(began) > slowCheck {
-			d.Identified.passed.Store(check, time.Now())
+		if err = d.refuseOther(ctx, c, dev, target); d.Identified != nil && ctx.Err() == nil { // an order may interrupt the query
+			d.Identified.note(check, began, err == nil)
 		}
 		if err == nil && poweredOff {
 			return fencing.ErrPowerOff
@@ -143,19 +142,27 @@ func (d Driver) monitor(ctx context.Context, dev fencing.Device) error {
 // refuseOther fails if the BMC controls another machine than the one that the target last reported, or if that cannot be checked now.
 func (d Driver) refuseOther(ctx context.Context, c controller, dev fencing.Device, target string) error {
 	if dev.Machine != "" && fencing.Identifies(fencing.Identifying(dev)) {
-		if err := d.identify(ctx, c, dev, target, false); !errors.Is(err, fencing.ErrUnidentified) {
+		if err := d.identify(ctx, c, dev, target, false); !isMatch(err) && !errors.Is(err, fencing.ErrUnidentified) {
 			return err
 		}
 	}
 	return nil
 }
 
-// take reports whether a check has passed recently, and forgets it.
-func (c *Identified) take(check string) bool {
+func (c *Identified) note(check string, began time.Time, passed bool) {
+	if !passed {
+		c.passed.Delete(check)
+	} else if time.Since(began) > slowCheck {
+		c.passed.Store(check, time.Now())
+	}
+}
+
+// has reports whether a check has passed recently.
+func (c *Identified) has(check string) bool {
 	if c == nil {
 		return false
 	}
-	at, _ := c.passed.LoadAndDelete(check)
+	at, _ := c.passed.Load(check)
 	passed, _ := at.(time.Time)
 	return time.Since(passed) < checkLasts
 }

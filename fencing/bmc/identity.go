@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -76,17 +77,19 @@ func (id Identity) hasSerial(serial string) bool {
 	return slices.ContainsFunc(id.Serials, func(s string) bool { return normalizeID(s) == normalizeID(serial) })
 }
 
-// compare returns nil if the BMC's system is the target. If the comparison is inconclusive, the error wraps fencing.ErrUnidentified.
+// compare returns a fencing.Match if the BMC's system is the target. If the comparison is inconclusive, the error wraps fencing.ErrUnidentified.
 func compare(controlled, own Identity, target string) error {
 	const wrong = fencing.OtherMachine + ": its system has %s %q, but %s has %q; fix the device's address, or if it is right, set pcmk_identify=false and test it while the node is online"
 	theirUUID, ownUUID := uuidForms(controlled.UUID), uuidForms(own.UUID)
 	uuids := len(theirUUID) > 0 && len(ownUUID) > 0
 	theirs, ours := controlled.serials(), own.serials()
-	sameSerial := slices.ContainsFunc(theirs, own.hasSerial)
+	sameSerial := slices.IndexFunc(ours, controlled.hasSerial)
 	switch {
-	case uuids && slices.Contains(theirUUID, ownUUID[0]), !uuids && sameSerial:
-		return nil
-	case sameSerial: // some BMCs have a UUID of their own, and the nodes of some chassis share a serial number
+	case uuids && slices.Contains(theirUUID, ownUUID[0]):
+		return fencing.Match(Identity{UUID: own.UUID}.Encode())
+	case !uuids && sameSerial >= 0:
+		return fencing.Match(Identity{Serials: ours[sameSerial:][:1]}.Encode())
+	case sameSerial >= 0: // some BMCs have a UUID of their own, and the nodes of some chassis share a serial number
 		return fmt.Errorf("it reports the serial number of %s, but a different UUID; %w", target, fencing.ErrUnidentified)
 	case uuids:
 		return fmt.Errorf(wrong, "UUID", theirUUID[0], target, ownUUID[0])
@@ -95,6 +98,8 @@ func compare(controlled, own Identity, target string) error {
 	}
 	return fmt.Errorf("there is no UUID or serial number that both it and %s report; %w", target, fencing.ErrUnidentified)
 }
+
+func isMatch(err error) bool { return errors.As(err, new(fencing.Match)) }
 
 // Encode returns the stored form, which is empty if nothing identifies the machine.
 func (id Identity) Encode() string {

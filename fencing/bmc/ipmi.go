@@ -155,7 +155,7 @@ func (c *ipmi) identity(ctx context.Context, expected Identity) (id Identity, er
 		}
 		return err
 	})
-	if err != nil || len(expected.serials()) == 0 || compare(id, expected, "") == nil { // reading the inventory can take seconds
+	if err != nil || len(expected.serials()) == 0 || isMatch(compare(id, expected, "")) { // reading the inventory can take seconds
 		return id, err
 	}
 	err = c.requestOptional(ctx, func(s *client.Client) error {

@@ -364,8 +364,8 @@ func identifies(t *testing.T, dev fencing.Device) {
 	neighbor.Machine = other.Encode() + "&shared-" + other.Encode()
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	dev.Params[fencing.IdentifyParameter] = "true"
-	must(t, ask(Identity{UUID: uuid}, nil))
-	must(t, ask(Identity{Serials: []string{serial}}, nil))
+	fails(t, ask(Identity{UUID: uuid}, nil), "uuid="+uuid) // a fencing.Match
+	fails(t, ask(Identity{Serials: []string{serial}}, nil), "serial="+serial)
 	fails(t, ask(other, nil), "controls another machine")
 	fails(t, ask(Identity{Serials: []string{"SN-4712"}}, nil), "controls another machine")
 	fails(t, ask(Identity{}, nil), fencing.ErrUnidentified.Error())

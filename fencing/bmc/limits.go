@@ -18,7 +18,7 @@ const (
 	rebootOnTime = 10 * time.Second
 	// identifyTime bounds asking the target for its identity.
 	identifyTime = 8 * time.Second
-	// An identity check that takes more than slowCheck serves one order within checkLasts, which covers the wait for a turn of two nodes.
+	// An identity check that takes more than slowCheck serves the orders within checkLasts, which covers the wait for a turn of two nodes.
 	slowCheck  = 500 * time.Millisecond
 	checkLasts = 30 * time.Second
 	// bodyMax bounds a Redfish response.

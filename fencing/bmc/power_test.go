@@ -121,7 +121,7 @@ func TestCompare(t *testing.T) {
 	} {
 		if err := compare(Identity{c.uuid, []string{c.serial}}, LocalIdentity(root), "node2"); c.want != same {
 			fails(t, err, c.want)
-		} else if err != nil {
+		} else if !isMatch(err) || !strings.Contains(LocalIdentity(root).Encode(), err.Error()) || strings.HasPrefix(err.Error(), "uuid=") != (c.uuid != "") {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

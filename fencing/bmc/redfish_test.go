@@ -219,7 +219,7 @@ func TestNoFailedRequestLetsTheWrongMachinePass(t *testing.T) {
 	}
 }
 
-func TestASlowIdentityCheckServesOneOrder(t *testing.T) {
+func TestASlowIdentityCheckServesOrdersUntilOneFails(t *testing.T) {
 	t.Parallel()
 	dev, d := (&mock{}).serve(t), Driver{Identified: new(Identified)}
 	dev.Machine = (Identity{Serials: []string{"SN-4712"}}).Encode()
@@ -234,6 +234,7 @@ func TestASlowIdentityCheckServesOneOrder(t *testing.T) {
 	fails(t, d.Do(t.Context(), dev, fencing.Status, "node2"), fencing.OtherMachine)
 	fails(t, d.Do(t.Context(), dev, fencing.Off, "node2"), fencing.OtherMachine)
 	remember(0)
-	must(t, d.Do(t.Context(), dev, fencing.Off, "node2"))
-	fails(t, d.Do(t.Context(), dev, fencing.Off, "node2"), fencing.OtherMachine)
+	for range 2 {
+		must(t, d.Do(t.Context(), dev, fencing.Off, "node2"))
+	}
 }

@@ -33,6 +33,7 @@ func TestStoredFormats(t *testing.T) {
 	stores(t, Survivor, "b1", "#fence-survivor", "b1")
 	stores(t, OffAsked, 99000, "#off-asked", "99000")
 	stores(t, RequeryUntil.For("0a"), 99, "#requery-until:0a", "99")
+	stores(t, Match.For("ipmi"), "serial=S", "#machine-match:ipmi", "serial=S")
 	stores(t, Unidentified.For("0a"), "no reply", "#unidentified:0a", "no reply")
 	stores(t, Releasing, true, "#watchdog-releasing", "true")
 	stores(t, PillSet, "s1", "#sbd-set", "s1")

@@ -92,8 +92,9 @@ var (
 
 	// Machine is the encoded bmc.Identity that the node has reported.
 	Machine = Text("#machine")
-	// Trusted has the digests of the devices that have reported the node's power as on while it was online. One that has also shown its
-	// identity has a second entry.
+	// Match, by fence agent, is the field of Machine that the node's BMC has shown.
+	Match = Text("#machine-match:")
+	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
 	Trusted = list("#power-seen")
 
 	// Confirmers has the power devices that have confirmed a fencing since the node last joined, each as its settings.AddressDigest.
@@ -232,7 +233,7 @@ func duration(ms string) time.Duration { return time.Duration(integer(ms)) * tim
 func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
-		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
+		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Match.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
 		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, PoweringOn.Name,
 	}, func(fact string) bool {
 		return name == fact || strings.TrimRight(fact, ":-") != fact && strings.HasPrefix(name, fact)

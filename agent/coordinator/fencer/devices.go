@@ -2,7 +2,6 @@ package fencer
 
 import (
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -103,14 +102,10 @@ func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Devic
 	return list
 }
 
-// matchDigest is the entry of facts.Trusted for a device that has shown an identity, as facts.MachineIn gives it.
-func matchDigest(machine string, d fencing.Device) string {
-	return fmt.Sprintf("%s=%x", settings.Digest(d), crc32.ChecksumIEEE([]byte(machine)))
-}
-
-// expectedMachine returns the fencing.Device.Machine of an order for a node with that identity.
+// expectedMachine returns the fencing.Device.Machine of an order for a node with that identity, as facts.MachineIn gives it.
 func expectedMachine(machine string, st *cib.NodeState, d fencing.Device) string {
-	if machine != "" && slices.Contains(facts.Trusted.Of(st), matchDigest(machine, d)) {
+	fields := strings.Split(machine, "&")
+	if match := facts.Match.For(d.Agent).Of(st); match != "" && slices.Contains(fields, match) && !slices.Contains(fields, "shared-"+match) {
 		return machine + fencing.Matched
 	}
 	return machine

@@ -54,7 +54,6 @@ type verdict struct {
 	subject
 	address string // its settings.AddressDigest
 	wrong   string // why; empty if the device is right
-	matched bool   // it has shown the node's identity
 	at      time.Time
 
 	requeryUntil int64
@@ -134,8 +133,10 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.
 func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device, r fencing.Result, mayBeStale bool) bool {
 	v := verdict{subject: subject{st.ID, st.Boot, settings.Digest(d)}, address: settings.AddressDigest(d, st.Uname), at: now}
-	v.matched = r.OK && fencing.NativeBMC(d.Agent) && fencing.Identifies(fencing.Identifying(d))
+	known := settings.InMembership(f.state().NodeState(st.ID))
 	switch {
+	case r.OK && r.Detail != "" && known:
+		f.Commit(nil, facts.Match.For(d.Agent).Set(st.ID, r.Detail))
 	case r.PowerOff(): // also one of several supplies: its outlet cannot be told from an unused one
 		v.wrong = "it reported the power as off while the node was online, so " + fencing.OtherMachine
 		// An absent node may be that machine, and its boot would then withdraw the verdict.
@@ -147,7 +148,7 @@ func (f *Fencer) observePower(now time.Time, st *cib.NodeState, d fencing.Device
 		}
 	case strings.Contains(r.Detail, fencing.OtherMachine):
 		v.wrong = outcome.Bounded(r.Detail)
-	case strings.Contains(r.Detail, fencing.IdentityCheck) && settings.InMembership(f.state().NodeState(st.ID)): // no verdict, but a fencing would fail in the same way
+	case strings.Contains(r.Detail, fencing.IdentityCheck) && known: // no verdict, but a fencing would fail in the same way
 		f.Commit(nil, facts.Unidentified.For(v.digest).Set(st.ID, outcome.Bounded(r.Detail)))
 		return false
 	case !r.OK && !strings.HasSuffix(r.Detail, fencing.ErrUnidentified.Error()):
@@ -178,9 +179,6 @@ func (f *Fencer) commitVerdicts(now time.Time) {
 		for _, d := range settings.Devices(f.state()) {
 			if digest := settings.Digest(d); digest == v.digest && v.wrong == "" || digest != v.digest && slices.Contains(facts.Trusted.Of(st), digest) {
 				trusted = append(trusted, digest)
-				if match := matchDigest(facts.MachineIn(f.state(), st), d); digest == v.digest && v.matched || slices.Contains(facts.Trusted.Of(st), match) {
-					trusted = append(trusted, match)
-				}
 			}
 		}
 		s.committing = true

@@ -32,6 +32,9 @@ func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
 	hasWrong := map[string]bool{}
 	settings.WrongDevices(c, e.devices, func(_ *fencing.Device, node, _ string) { hasWrong[node] = true })
+	for failed := range facts.Unidentified.All(c) {
+		hasWrong[failed.Node.Uname] = true
+	}
 	for _, n := range st.Nodes {
 		if !n.IsFullMember() && !hasWrong[n.Name] || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
