@@ -132,7 +132,7 @@ func (c *check) stopsThroughRemote(l *leaf, x *instance) bool {
 	before := c.old.dependents(l)
 	far := c.w.machine(remoteNode).runningOn(l.service)
 	demotesFirst := far != nil && far.promoted || history.On(c.then.NodeState(remoteNode), l.ID).State == history.Promoted // a clone stops no instance before its demotions
-	if ordered, _ := c.old.Meta(l.Resource, l.ancestors, "ordered"); ordered == "true" || x.on.name == remoteNode || demotesFirst {
+	if ordered, _ := c.old.Meta(l.Resource, l.ancestors, "ordered"); ordered == "true" || x.on.name == remoteNode || x.on.name == retiredMachine || demotesFirst {
 		before = append(before, l)
 	}
 	return slices.ContainsFunc(before, func(k *leaf) bool {
