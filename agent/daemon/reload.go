@@ -125,6 +125,11 @@ func (n *node) admitSuccessor(logFormat int) error {
 		return fmt.Errorf("the log has format %d, and the installed release reads formats up to %d; install the newer release again", need, logFormat)
 	}
 
+	if disks := n.guard.Station(); disks != nil {
+		if _, hangs := disks.Unusable(); hangs {
+			return errors.New("an SBD device hangs, so this daemon could not exit before the watchdog resets the node; reload when the device responds or fails")
+		}
+	}
 	if n.exec.Held() {
 		return errors.New("this node keeps its services running without a coordinator, which a new daemon could not continue; reload when the cluster has a coordinator again")
 	}

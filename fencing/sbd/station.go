@@ -62,6 +62,7 @@ type place struct {
 	why      string        // it cannot be used
 	look     chan struct{} // capacity 1: something is to be written at once
 	told     string
+	busy     time.Time // when the current round began; zero between rounds
 }
 
 // NewStation returns a station that does nothing until Start.
@@ -90,6 +91,7 @@ func (s *Station) Start() {
 // run looks at one device, again and again. A device that hangs holds up nothing else.
 func (s *Station) run(i int) {
 	for {
+		s.with(func(*Watch) { s.here[i].busy = s.cfg.Now() })
 		s.round(i)
 		if s.cfg.Changed != nil {
 			s.cfg.Changed()
@@ -181,7 +183,7 @@ func (s *Station) fail(i int, text string) {
 		s.watch.Failed(i, text)
 	}
 	told := p.told
-	p.why, p.told = text, text
+	p.why, p.told, p.busy = text, text, time.Time{}
 	s.mu.Unlock()
 	switch {
 	case text != "" && told != text:
@@ -374,14 +376,15 @@ func (s *Station) Proof() error {
 	return s.watch.Alive(now)
 }
 
-// Unusable returns the names of the devices whose latest use has failed.
-func (s *Station) Unusable() (names []string) {
+// Unusable returns the names of the devices that hang, or whose latest use has failed. A process cannot exit while one hangs.
+func (s *Station) Unusable() (names []string, hangs bool) {
 	for _, p := range s.snapshot() {
-		if p.told != "" {
+		late := !p.busy.IsZero() && s.cfg.Now().Sub(p.busy) > Poll
+		if hangs = hangs || late; late || p.told != "" {
 			names = append(names, p.medium.Name())
 		}
 	}
-	return names
+	return names, hangs
 }
 
 // Armed says whether a poison pill reaches this node: it has its slot on as many devices as a pill needs. It returns the header

@@ -315,6 +315,10 @@ func TestOneDeviceLost(t *testing.T) {
 		if took, err := sendPill(t, a, b, Reset, "b1"); err != nil {
 			t.Errorf("one device hangs: %v after %v", err, took)
 		}
+		time.Sleep(3 * Poll)
+		if got, hangs := a.station.Unusable(); !hangs || len(got) != 1 {
+			t.Errorf("unusable devices: %v; one hangs: %v", got, hangs)
+		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		p := plates(2)
@@ -327,7 +331,7 @@ func TestOneDeviceLost(t *testing.T) {
 		if !b.deadAt().IsZero() {
 			t.Error("one of two devices is lost, and so is the node")
 		}
-		if got := b.station.Unusable(); len(got) != 1 || got[0] != b.views[0].Name() {
+		if got, hangs := b.station.Unusable(); hangs || len(got) != 1 || got[0] != b.views[0].Name() {
 			t.Errorf("unusable devices: %v", got)
 		}
 		if _, err := sendPill(t, a, b, Reset, "b1"); err == nil {

@@ -204,8 +204,8 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 		add("the cluster is in maintenance mode")
 	}
 	for _, p := range st.Problems {
-		if slices.Contains([]string{"scheduler-broken", "node-missing", api.ProblemOtherManager, "data-unsafe", "sbd-unreadable"}, p.Name) ||
-			p.Name == "address-unreachable" && p.Severity == api.SeverityError {
+		if slices.Contains([]string{"scheduler-broken", "node-missing", api.ProblemOtherManager, "data-unsafe"}, p.Name) ||
+			(p.Name == "address-unreachable" || p.Name == "sbd-unreadable") && p.Severity == api.SeverityError {
 			add("%s", p.What)
 		}
 	}

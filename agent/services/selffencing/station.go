@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"paceline/agent/api"
 	"paceline/agent/executor"
@@ -81,20 +82,23 @@ func (g *Guard) guardedByPills() error {
 	return fmt.Errorf("%w; and no coordinator has a session with this node", err)
 }
 
-// Problems reports that this node has lost its SBD devices.
-func (g *Guard) Problems() (out []api.Problem) {
+// Problems reports that this node has lost SBD devices.
+func (g *Guard) Problems() []api.Problem {
 	if g.station == nil || g.pills().PillSet == "" {
 		return nil
 	}
-	if g.station.Proof() == nil {
-		for _, device := range g.station.Unusable() {
-			out = append(out, api.Problem{Name: "sbd-unreadable", Severity: api.SeverityWarning, Object: g.file.Node,
-				What: g.file.Node + " cannot use SBD device " + device + ": fencing can fail if any node loses another one"})
-		}
-		return out
-	}
-	return []api.Problem{{
+	p := api.Problem{
 		Name: "sbd-unreadable", Severity: api.SeverityError, Object: g.file.Node, Hint: "check its daemon's log and its path to the disks; if any node uses a copy of them, bring all nodes online and give them the same disks",
 		What: g.file.Node + " cannot use its SBD devices: it cannot fence with them, and resets itself if it loses the coordinator",
-	}}
+	}
+	if names, _ := g.station.Unusable(); g.station.Proof() == nil {
+		if names == nil {
+			return nil
+		}
+		p.What = g.file.Node + " cannot use " + strings.Join(names, ", ") + ": fencing needs a majority of the SBD devices"
+		if 2*len(names) < len(g.file.SBD.Devices) {
+			p.Severity = api.SeverityWarning
+		}
+	}
+	return []api.Problem{p}
 }
