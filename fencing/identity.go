@@ -29,7 +29,7 @@ const OtherMachine = "it controls another machine"
 // IdentityCheck is part of the result of an order that the BMC has refused because it could not be identified.
 const IdentityCheck = "identity check (see pcmk_identify)"
 
-// Match is the result of such an order if the comparison succeeded, and counts as a success. It is the field of Device.Machine that the BMC has shown.
+// Match is the result of such an order if the comparison succeeded, and counts as a success. It has the fields of Device.Machine that the BMC has shown.
 type Match string
 
 func (m Match) Error() string { return string(m) }

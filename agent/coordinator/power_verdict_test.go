@@ -372,7 +372,7 @@ func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
 				{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}, {Name: "login_timeout", Value: strconv.Itoa(timeout)}}
 			w.snap.CIB = c
 		}
-		machines, match := map[string][]string{}, ""
+		machines, match := map[string][]string{}, []string(nil)
 		report := func(node string, fields ...string) {
 			up := w.core.sessions[node].SessionUp
 			machines[node], up.Machine = fields, strings.Join(fields, "&")
@@ -389,8 +389,11 @@ func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
 		for step := range 6 {
 			switch r.IntN(7) {
 			case 0:
-				match = machines["c"][r.IntN(2)]
-				answer(fencing.Result{OK: true, Detail: match})
+				match = machines["c"][r.IntN(2):][:1]
+				if r.IntN(2) == 0 {
+					match = machines["c"]
+				}
+				answer(fencing.Result{OK: true, Detail: strings.Join(match, "&")})
 			case 1:
 				answer(fencing.Result{OK: true}) // from a node of the previous release
 			case 2:
@@ -407,7 +410,9 @@ func TestABMCThatHasMatchedMustMatchAgain(t *testing.T) {
 			}
 		}
 		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
-		want := slices.Contains(machines["c"], match) && !slices.Contains(machines["b"], match)
+		want := slices.ContainsFunc(match, func(field string) bool {
+			return slices.Contains(machines["c"], field) && !slices.Contains(machines["b"], field)
+		})
 		if o := w.fences[len(w.fences)-1].Order; o.Action != fencing.Off || strings.HasSuffix(o.Device.Machine, fencing.Matched) != want {
 			t.Fatalf("seed %d: after a match with %q of %v, the order is %+v", seed, match, machines, o)
 		}
@@ -423,6 +428,27 @@ func TestAFailedIdentityCheckIsRecordedUntilOnePasses(t *testing.T) {
 		got := facts.Unidentified.For(settings.Digest(settings.Devices(w.snap.CIB)[0])).Of(w.state("c"))
 		if got != step.want || !w.usableAfterHeartbeat() {
 			t.Errorf("after %q: recorded %q, want %q and a device that is still tried", step.answer, got, step.want)
+		}
+	}
+}
+
+func TestABMCIsQueriedUntilANodeReportsItsMatch(t *testing.T) {
+	for match, repeated := range map[string]bool{"": true, "serial=S": false} {
+		w := surveyed(t, saysOn)
+		c := device(w.snap.CIB)
+		c.Configuration.Resources[0].Agent.Type = fencing.IPMI
+		c.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}}
+		w.snap.CIB = c
+		w.setOption(cib.NodeTimeoutOption, "11s") // a new revision
+		w.sleep(time.Second)
+		f := w.fences[len(w.fences)-1]
+		w.step(FenceReported{Result: fencing.Result{Term: f.Order.Term, Fence: f.Order.Fence, Step: 1, Node: f.Node, OK: true, Detail: match}})
+		queries := len(w.fences)
+		for range 10 {
+			w.usableAfterHeartbeat()
+		}
+		if f.Order.Device.Agent != fencing.IPMI || (len(w.fences) > queries) != repeated {
+			t.Errorf("after the match %q, the orders are %+v", match, w.fences[queries-1:])
 		}
 	}
 }

@@ -83,13 +83,13 @@ func compare(controlled, own Identity, target string) error {
 	theirUUID, ownUUID := uuidForms(controlled.UUID), uuidForms(own.UUID)
 	uuids := len(theirUUID) > 0 && len(ownUUID) > 0
 	theirs, ours := controlled.serials(), own.serials()
-	sameSerial := slices.IndexFunc(ours, controlled.hasSerial)
+	common := slices.DeleteFunc(own.serials(), func(s string) bool { return !controlled.hasSerial(s) })
 	switch {
 	case uuids && slices.Contains(theirUUID, ownUUID[0]):
-		return fencing.Match(Identity{UUID: own.UUID}.Encode())
-	case !uuids && sameSerial >= 0:
-		return fencing.Match(Identity{Serials: ours[sameSerial:][:1]}.Encode())
-	case sameSerial >= 0: // some BMCs have a UUID of their own, and the nodes of some chassis share a serial number
+		return fencing.Match(Identity{own.UUID, common}.Encode())
+	case !uuids && len(common) > 0:
+		return fencing.Match(Identity{Serials: common}.Encode())
+	case len(common) > 0: // some BMCs have a UUID of their own, and the nodes of some chassis share a serial number
 		return fmt.Errorf("it reports the serial number of %s, but a different UUID; %w", target, fencing.ErrUnidentified)
 	case uuids:
 		return fmt.Errorf(wrong, "UUID", theirUUID[0], target, ownUUID[0])

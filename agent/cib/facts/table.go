@@ -92,7 +92,7 @@ var (
 
 	// Machine is the encoded bmc.Identity that the node has reported.
 	Machine = Text("#machine")
-	// Match, by fence agent, is the field of Machine that the node's BMC has shown.
+	// Match, by fence agent, has the fields of Machine that the node's BMC has shown.
 	Match = Text("#machine-match:")
 	// Trusted has the digests of the devices that have reported the node's power as on while it was online.
 	Trusted = list("#power-seen")
@@ -149,6 +149,17 @@ func MachineIn(c *cib.CIB, st *cib.NodeState) string {
 		}
 	}
 	return text
+}
+
+// Verdicts returns the entries of Match and WrongDevice, which outlast a node's boot and its record. Their keys are whole attribute names.
+func Verdicts(c *cib.CIB) (out []Entry[string]) {
+	for _, f := range []Fact[string]{Match, WrongDevice} {
+		for e := range f.All(c) {
+			e.Key = f.Name + e.Key
+			out = append(out, e)
+		}
+	}
+	return out
 }
 
 // Daemon identifies one run of a node's daemon.

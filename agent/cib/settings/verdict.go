@@ -45,11 +45,11 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 	}
 }
 
-// Removal returns the changes that drop a node, and keep the verdicts in its record. Another node holds them as "DIGEST@NAME".
+// Removal returns the changes that drop a node, and keep the verdicts in its record. Another node holds them as "KEY@NAME".
 func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
-	for wrong := range facts.WrongDevice.All(c) {
-		if address, target, _ := strings.Cut(wrong.Key, "@"); wrong.Node.Uname == name {
-			changes = append(changes, facts.WrongDevice.For(address+"@"+cmp.Or(target, name)).Set(holderID, wrong.Value))
+	for _, v := range facts.Verdicts(c) {
+		if key, target, _ := strings.Cut(v.Key, "@"); v.Node.Uname == name {
+			changes = append(changes, facts.Text(key+"@"+cmp.Or(target, name)).Set(holderID, v.Value))
 		}
 	}
 	return append(changes, cib.Change{DropNode: &cib.DropNode{Uname: name}})
@@ -57,13 +57,13 @@ func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
 
 // InheritVerdicts returns the changes that give a joining node the verdicts of the removed or replaced node of its name.
 func InheritVerdicts(c *cib.CIB, name, id string) (changes []cib.Change) {
-	for wrong := range facts.WrongDevice.All(c) {
-		address, parked := strings.CutSuffix(wrong.Key, "@"+name)
+	for _, v := range facts.Verdicts(c) {
+		key, parked := strings.CutSuffix(v.Key, "@"+name)
 		if parked {
-			changes = append(changes, facts.WrongDevice.For(wrong.Key).Clear(wrong.Node.ID))
+			changes = append(changes, facts.Text(v.Key).Clear(v.Node.ID))
 		}
-		if parked || wrong.Node.Uname == name {
-			changes = append(changes, facts.WrongDevice.For(address).Set(id, wrong.Value))
+		if parked || v.Node.Uname == name {
+			changes = append(changes, facts.Text(key).Set(id, v.Value))
 		}
 	}
 	return changes

@@ -42,7 +42,7 @@ func TestAVerdictOutlastsRemovalsAndReplacements(t *testing.T) {
 		}, InheritVerdicts(c, name, id)...)...)
 	}
 	join("a", "first")
-	apply(wrong.Set("first", "it reports off"))
+	apply(wrong.Set("first", "it reports off"), facts.Match.For("ipmi").Set("first", "serial=S"))
 	for step := range 300 {
 		name, holder := string(rune('a'+random.IntN(3))), c.Status.Nodes[random.IntN(len(c.Status.Nodes))]
 		if c.NodeByName(name) != nil && holder.Uname != name && random.IntN(3) > 0 {
@@ -51,7 +51,7 @@ func TestAVerdictOutlastsRemovalsAndReplacements(t *testing.T) {
 			join(name, strconv.Itoa(step))
 		}
 		for _, st := range c.Status.Nodes {
-			if wrong.Has(st) != (st.Uname == "a") {
+			if wrong.Has(st) != (st.Uname == "a") || facts.Match.For("ipmi").Has(st) != wrong.Has(st) {
 				t.Fatalf("step %d: %s has %+v", step, st.Uname, st.Attributes)
 			}
 		}

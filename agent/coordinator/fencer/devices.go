@@ -105,8 +105,10 @@ func aimed(c *cib.CIB, list []fencing.Device, st *cib.NodeState) []fencing.Devic
 // expectedMachine returns the fencing.Device.Machine of an order for a node with that identity, as facts.MachineIn gives it.
 func expectedMachine(machine string, st *cib.NodeState, d fencing.Device) string {
 	fields := strings.Split(machine, "&")
-	if match := facts.Match.For(d.Agent).Of(st); match != "" && slices.Contains(fields, match) && !slices.Contains(fields, "shared-"+match) {
-		return machine + fencing.Matched
+	for match := range strings.SplitSeq(facts.Match.For(d.Agent).Of(st), "&") {
+		if match != "" && slices.Contains(fields, match) && !slices.Contains(fields, "shared-"+match) {
+			return machine + fencing.Matched
+		}
 	}
 	return machine
 }

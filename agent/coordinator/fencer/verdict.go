@@ -96,7 +96,9 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 			}
 			st := f.node(name)
 			key := subject{st.ID, st.Boot, digest}
-			if s.retries[key].at.IsZero() && slices.Contains(facts.Trusted.Of(st), digest) { // cables and addresses change
+			// The previous release reports no match, so a BMC is queried until a node of this one has responded.
+			unmatched := fencing.NativeBMC(d.Agent) && fencing.Identifies(fencing.Identifying(d)) && !facts.Match.For(d.Agent).Has(st)
+			if s.retries[key].at.IsZero() && slices.Contains(facts.Trusted.Of(st), digest) && !unmatched { // cables and addresses change
 				s.retries[key] = retry{at: now.Add(checkRarely)}
 			}
 			last, address := s.retries[key], settings.AddressDigest(d, name)
@@ -112,7 +114,7 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 				d.Machine = expectedMachine(facts.MachineIn(c, st), st, d)
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
 					s.searched = nil
-					if delete(s.retries, key); !f.observePower(now, st, d, r, true) {
+					if delete(s.retries, key); !f.observePower(now, st, d, r, true) || unmatched && r.OK && r.Detail == "" {
 						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
 				})

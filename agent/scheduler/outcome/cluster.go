@@ -40,11 +40,9 @@ func FencedCause(action string) string { return "fenced (" + action + ")" }
 func Cleared(c *cib.CIB, source *cib.NodeState) []cib.Change {
 	out := []cib.Change{{ClearNode: &cib.ClearNode{ID: source.ID}}}
 	out = append(out, facts.Machine.Update(&cib.NodeState{ID: source.ID}, facts.Machine.Of(source))...)
-	for _, kept := range []facts.Fact[string]{facts.Match, facts.WrongDevice} {
-		for e := range kept.All(c) {
-			if e.Node.ID == source.ID {
-				out = append(out, kept.For(e.Key).Set(source.ID, e.Value))
-			}
+	for _, v := range facts.Verdicts(c) {
+		if v.Node.ID == source.ID {
+			out = append(out, facts.Text(v.Key).Set(source.ID, v.Value))
 		}
 	}
 	for _, h := range source.Resources {
