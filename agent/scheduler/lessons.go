@@ -80,10 +80,10 @@ func (w *world) learnFromBlocks() {
 			}
 		case a.restartsOthers, a.task == taskStop && r.keepsExpected() && !slices.ContainsFunc(r.acting(taskStop), (*action).done):
 			w.futile[a.key] = true
-		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
-			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && len(r.util) > 0 && len(r.running) == 0 && w.lacksPrerequisite(r.uber()):
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
+		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
+			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && len(r.util) > 0:
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node),
