@@ -432,23 +432,35 @@ func TestAFailedIdentityCheckIsRecordedUntilOnePasses(t *testing.T) {
 	}
 }
 
-func TestABMCIsQueriedUntilANodeReportsItsMatch(t *testing.T) {
-	for match, repeated := range map[string]bool{"": true, "serial=S": false} {
+func TestEachResultOfABMCSetsTheNextQuery(t *testing.T) {
+	for _, c := range []struct {
+		result  fencing.Result
+		queries int // in a minute
+	}{
+		{fencing.Result{OK: true, Detail: "serial=S"}, 1},
+		{fencing.Result{OK: true}, 3}, // a node of the previous release reports no match
+		{fencing.Result{Detail: fencing.ErrUnidentified.Error()}, 1},
+		{fencing.Result{Detail: fencing.OtherMachine}, 1},
+		{fencing.Result{Detail: fencing.IdentityCheck}, 3},
+		{fencing.Result{Detail: saysNothing}, 3},
+	} {
 		w := surveyed(t, saysOn)
-		c := device(w.snap.CIB)
-		c.Configuration.Resources[0].Agent.Type = fencing.IPMI
-		c.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}}
-		w.snap.CIB = c
+		bmc, first := device(w.snap.CIB), len(w.fences)
+		bmc.Configuration.Resources[0].Agent.Type = fencing.IPMI
+		bmc.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "ip", Value: "192.0.2.1"}, {Name: "pcmk_host_list", Value: "c"}}
+		w.snap.CIB = bmc
 		w.setOption(cib.NodeTimeoutOption, "11s") // a new revision
-		w.sleep(time.Second)
-		f := w.fences[len(w.fences)-1]
-		w.step(FenceReported{Result: fencing.Result{Term: f.Order.Term, Fence: f.Order.Fence, Step: 1, Node: f.Node, OK: true, Detail: match}})
-		queries := len(w.fences)
-		for range 10 {
-			w.usableAfterHeartbeat()
+		answered := first
+		for range 60 {
+			if w.usableAfterHeartbeat(); len(w.fences) > answered {
+				f, r := w.fences[answered], c.result
+				r.Term, r.Fence, r.Step, r.Node = f.Order.Term, f.Order.Fence, f.Order.Step, f.Node
+				answered++
+				w.step(FenceReported{Result: r})
+			}
 		}
-		if f.Order.Device.Agent != fencing.IPMI || (len(w.fences) > queries) != repeated {
-			t.Errorf("after the match %q, the orders are %+v", match, w.fences[queries-1:])
+		if got := len(w.fences) - first; got != c.queries {
+			t.Errorf("%+v: %d queries, want %d", c.result, got, c.queries)
 		}
 	}
 }

@@ -48,6 +48,7 @@ type subject struct{ nodeID, boot, digest string }
 type retry struct {
 	failures int
 	at       time.Time
+	answered bool // the latest query needs no repetition
 }
 
 type verdict struct {
@@ -98,7 +99,7 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 			key := subject{st.ID, st.Boot, digest}
 			// The previous release reports no match, so a BMC is queried until a node of this one has responded.
 			unmatched := fencing.NativeBMC(d.Agent) && fencing.Identifies(fencing.Identifying(d)) && !facts.Match.For(d.Agent).Has(st)
-			if s.retries[key].at.IsZero() && slices.Contains(facts.Trusted.Of(st), digest) && !unmatched { // cables and addresses change
+			if s.retries[key].at.IsZero() && slices.Contains(facts.Trusted.Of(st), digest) && (!unmatched || s.retries[key].answered) { // cables and addresses change
 				s.retries[key] = retry{at: now.Add(checkRarely)}
 			}
 			last, address := s.retries[key], settings.AddressDigest(d, name)
@@ -114,8 +115,8 @@ func (f *Fencer) queryNextDevice(now time.Time, c *cib.CIB) {
 				d.Machine = expectedMachine(facts.MachineIn(c, st), st, d)
 				s.query = f.query(now, nodes[last.failures%len(nodes)], powerQuery(fencing.Identifying(d), name, cmp.Or(budget, settings.FencingTimeout(c))), func(now time.Time, r fencing.Result) {
 					s.searched = nil
-					if delete(s.retries, key); !f.observePower(now, st, d, r, true) || unmatched && r.OK && r.Detail == "" {
-						s.retries[key] = retry{last.failures + 1, now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
+					if s.retries[key] = (retry{answered: true}); !f.observePower(now, st, d, r, true) || unmatched && r.OK && r.Detail == "" {
+						s.retries[key] = retry{failures: last.failures + 1, at: now.Add(backoff(checkPauseMin, checkPauseMax, 2*last.failures))}
 					}
 				})
 				return
