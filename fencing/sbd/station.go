@@ -376,11 +376,12 @@ func (s *Station) Proof() error {
 	return s.watch.Alive(now)
 }
 
-// Unusable returns the names of the devices that hang, or whose latest use has failed. A process cannot exit while one hangs.
+// Unusable returns the names of the devices whose reading is outdated or has failed, and whether any may hang. A process cannot exit then.
 func (s *Station) Unusable() (names []string, hangs bool) {
 	for _, p := range s.snapshot() {
-		late := !p.busy.IsZero() && s.cfg.Now().Sub(p.busy) > Poll
-		if hangs = hangs || late; late || p.told != "" {
+		now := s.cfg.Now()
+		waited := now.Sub(cmp.Or(p.busy, now))
+		if hangs = hangs || waited > Poll; waited > s.cfg.Times.Fresh() || p.told != "" {
 			names = append(names, p.medium.Name())
 		}
 	}
@@ -395,7 +396,7 @@ func (s *Station) Armed() (set Header, err error) {
 	write, _ := Quorum(len(s.here))
 	n, why := 0, ""
 	for _, p := range s.here {
-		if p.slot != 0 && p.owner.State == Armed {
+		if p.slot != 0 && (p.owner.State == Armed || p.owner.State == Dying) { // only a further pill can confirm its end
 			n++
 			set = p.header
 		} else if why == "" {
@@ -405,8 +406,6 @@ func (s *Station) Armed() (set Header, err error) {
 	switch {
 	case s.closed:
 		return Header{}, errors.New("the daemon is exiting")
-	case s.watch.Doomed() != "":
-		return Header{}, errors.New("this node is self-fencing: " + s.watch.Doomed())
 	case n < write:
 		return Header{}, fmt.Errorf("this node has a slot on %d of %d SBD devices, but %d are required; %s", n, len(s.here), write, why)
 	}

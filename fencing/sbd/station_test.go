@@ -246,6 +246,9 @@ func TestPillEndsANode(t *testing.T) {
 			if most := Poll + 2*time.Second + shortTimes.Ending(); took > most || took >= h.Wait {
 				t.Errorf("%d devices: %v until a pill counts that its target has answered", n, took)
 			}
+			if _, err := b.station.Armed(); err != nil {
+				t.Errorf("a dying node withdraws its guarantee, so its end cannot be confirmed: %v", err)
+			}
 			if !b.recorded {
 				t.Error("the pill was not recorded before the reset")
 			}
@@ -315,7 +318,7 @@ func TestOneDeviceLost(t *testing.T) {
 		if took, err := sendPill(t, a, b, Reset, "b1"); err != nil {
 			t.Errorf("one device hangs: %v after %v", err, took)
 		}
-		time.Sleep(3 * Poll)
+		time.Sleep(2*Poll + shortTimes.Fresh())
 		if got, hangs := a.station.Unusable(); !hangs || len(got) != 1 {
 			t.Errorf("unusable devices: %v; one hangs: %v", got, hangs)
 		}
