@@ -53,7 +53,7 @@ func DeviceParameters() []Known { return slices.Clone(deviceParameters) }
 var clusterOptions = []Known{
 	{Name: "batch-limit", Type: TypeInteger, Default: "0", Text: "maximum number of concurrent actions in the cluster; 0 means 128"},
 	{Name: "cancel-removed-actions", Type: TypeBool, Default: "true", Text: "whether to cancel recurring operations that were removed from the configuration"},
-	{Name: "cluster-delay", Type: TypeTime, Default: "10s", Text: "how long to wait for the result of an action, beyond its timeout, before it counts as failed; at least 10s"},
+	{Name: "cluster-delay", Type: TypeTime, Default: "10s", Text: "how long after its timeout an action without a result counts as failed; at least 10s and node-timeout"},
 	{Name: "cluster-infrastructure", Written: true, Type: TypeText, Text: "no effect: informational value written by another cluster manager"},
 	{Name: "cluster-ipc-limit", Type: TypeInteger, Default: "500", Min: "0", Text: "no effect: local clients are never disconnected because of their message backlog"},
 	{Name: "cluster-name", Type: TypeText, Text: "name of the cluster, for display and for use in rules"},

@@ -151,7 +151,8 @@ func (c *Core) limits() transition.Limits {
 		return n
 	}
 	return transition.Limits{
-		Batch: number("batch-limit"), PerNode: number("node-action-limit"), Migrations: number("migration-limit"), Grace: s.Duration("cluster-delay"),
+		Batch: number("batch-limit"), PerNode: number("node-action-limit"), Migrations: number("migration-limit"),
+		Grace: max(s.Duration("cluster-delay"), settings.NodeTimeout(c.snap.CIB)), // a tolerated stall may delay the order
 	}
 }
 
