@@ -95,7 +95,10 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 			})
 		}
 		connected := slices.Contains(plan.Initial, scheduler.Placement{Resource: guest, Node: p.Node, Role: p.Role})
-		if connected && w.machine(guest).powered && plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !facts.ShuttingDown(c.NodeState(p.Node)) {
+		handedOver := slices.ContainsFunc(plan.Graph.Actions, func(a *transition.Action) bool { // the connection completes an earlier migration
+			return a.Resource == guest && a.Operation == resources.MigrateFrom
+		})
+		if connected && !handedOver && w.machine(guest).powered && plans(guest, resources.Stop) && !plans(guest, resources.Start) && !plans(vm.ID, resources.Stop) && !facts.ShuttingDown(c.NodeState(p.Node)) {
 			w.violate(RuleImpatient, c, "%s is disconnected, although %s keeps running", guest, vm.ID)
 		}
 	}
