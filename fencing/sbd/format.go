@@ -312,7 +312,6 @@ func parseMessage(device UUID, to, from int, raw []byte) (Message, error) {
 
 // Row is what a node reads of a device in a round: its own slot, and what lies for it.
 type Row struct {
-	Tied     bool // the reader has a session with a coordinator
 	Owner    Owner
 	OwnerErr error
 	Messages [SlotsMax]Message

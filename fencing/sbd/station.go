@@ -27,8 +27,6 @@ type Config struct {
 	// Admitted, if not nil, reports whether a coordinator has accepted this machine as Node, so that its watchdog may depend on the slot.
 	// A machine that is not admitted yields to another of the same name.
 	Admitted func() bool
-	// Tied, if not nil, reports whether this node has a session with a coordinator.
-	Tied func() bool
 	// Changed, if not nil, is called whenever Armed may have changed.
 	Changed func()
 	// Now is the time in which readings are dated; it should count the time that the machine was suspended, too. Nil is time.Now.
@@ -123,7 +121,6 @@ func (s *Station) round(i int) {
 		s.fail(i, err.Error())
 		return
 	}
-	row.Tied = s.cfg.Tied != nil && s.cfg.Tied()
 	s.mu.Lock()
 	acts := s.watch.Looked(i, begun, row)
 	trouble := s.watch.Trouble(i)

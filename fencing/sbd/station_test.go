@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -122,7 +121,6 @@ func newMachine(t *testing.T, name, boot string, plates ...*plate) *machine {
 	m.station = NewStation(Config{
 		Node: name, Boot: boot, Devices: media, Times: shortTimes,
 		Admitted:  func() (tied bool) { m.with(func() { tied = m.tied }); return tied },
-		Tied:      func() (tied bool) { m.with(func() { tied = m.tied }); return tied },
 		Doom:      func(string) { m.with(func() { m.doomed = true }) },
 		RecordOff: func(string) { m.with(func() { m.recorded = m.dead.IsZero() }); <-t.Context().Done() }, // a local disk that hangs
 		End: func(_ string, off bool) {
@@ -641,32 +639,6 @@ func TestOnlyAMemberRetakesItsSlot(t *testing.T) {
 				if err := peer.station.Reaches(t.Context(), "b", "member"); err != nil {
 					t.Fatalf("boot order %v: %v", boots, err)
 				}
-			}
-		})
-	}
-}
-
-// TestAPillForANodeWithASession draws when the sender withdraws a pill, and when the session of its target ends.
-func TestAPillForANodeWithASession(t *testing.T) {
-	patience := 2 * shortTimes.Fresh()
-	for seed := range uint64(60) {
-		synctest.Test(t, func(t *testing.T) {
-			random, p := rand.New(rand.NewPCG(seed, 0)), plates(1+int(seed%DevicesMax))
-			create(t, p...)
-			a, b := newMachine(t, "a", "a1", p...), newMachine(t, "b", "b1", p...)
-			settle(t, a, b)
-			withdrawn, untied := time.Duration(1+random.Int64N(int64(4*patience))), time.Duration(random.Int64N(int64(2*patience)))
-			b.with(func() { b.tied = true })
-			defer time.AfterFunc(untied, func() { b.with(func() { b.tied = false }) }).Stop()
-			ctx, cancel := context.WithCancel(t.Context())
-			defer time.AfterFunc(withdrawn, cancel).Stop()
-			err := a.station.Send(ctx, Reset, "b", "b1")
-			if err == nil && b.deadAt().IsZero() {
-				t.Errorf("seed %d: the pill is confirmed, and its target runs", seed)
-			}
-			time.Sleep(time.Minute)
-			if due := min(untied, patience); withdrawn+2*Poll < due && !b.deadAt().IsZero() || withdrawn > due+2*Poll && b.deadAt().IsZero() {
-				t.Errorf("seed %d: withdrawn after %v, session ended after %v, reset at %v", seed, withdrawn, untied, b.deadAt())
 			}
 		})
 	}

@@ -14,10 +14,9 @@ type Watch struct {
 	fresh      time.Duration
 	read       int // devices that have to be read
 	devices    []sight
-	sending    map[string]bool      // own pills by target; true: it lies on enough devices
-	void       map[uint64]bool      // IDs of pills that a tie has decided against
-	seen       map[uint64]time.Time // when a pill was first read, by ID
-	doomed     string               // why this node ends; empty if it does not
+	sending    map[string]bool // own pills by target; true: it lies on enough devices
+	void       map[uint64]bool // IDs of pills that a tie has decided against
+	doomed     string          // why this node ends; empty if it does not
 }
 
 // sight is what a Watch knows of one device.
@@ -33,7 +32,6 @@ func NewWatch(node, boot string, devices int, fresh time.Duration) *Watch {
 	_, read := Quorum(devices)
 	return &Watch{
 		node: node, boot: boot, fresh: fresh, read: read, devices: make([]sight, devices), sending: map[string]bool{}, void: map[uint64]bool{},
-		seen: map[uint64]time.Time{},
 	}
 }
 
@@ -106,8 +104,6 @@ func (w *Watch) Looked(i int, begun time.Time, r Row) []Act {
 		case !Deadly(m.Kind):
 		case w.void[m.ID]:
 			d.answered[from] = m.Seq
-		case r.Tied && from != Person && w.mayBeWithdrawn(m, begun):
-			good, d.trouble = false, "it has a late poison pill from "+m.From
 		default:
 			wait, more := w.pill(m)
 			good = good && !wait
@@ -121,14 +117,6 @@ func (w *Watch) Looked(i int, begun time.Time, r Row) []Act {
 		d.begun, d.trouble = begun, ""
 	}
 	return acts
-}
-
-// mayBeWithdrawn reports whether a node with a session waits for the withdrawal of a pill. A coordinator ends the session before it orders
-// one, so this pill belongs to a fencing that was given up. The device does not count as read meanwhile, which keeps Times.Wait true.
-// The wait is bounded, because a pill that remains would reset the node just when its coordinator fails.
-func (w *Watch) mayBeWithdrawn(m Message, now time.Time) bool {
-	w.seen[m.ID] = cmp.Or(w.seen[m.ID], now)
-	return now.Sub(w.seen[m.ID]) < 2*w.fresh
 }
 
 // pill decides about a poison pill. Where two nodes have sent one to each other, the one whose name comes first lives: both

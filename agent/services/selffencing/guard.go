@@ -45,9 +45,8 @@ func (g guardian) PresumedDead() time.Duration { return g.Times().PresumedDead()
 
 // Executor is what a Guard needs of the executor.
 type Executor interface {
-	Progress() error // nil if it is healthy
-	Tied() bool      // a coordinator has a session with this node
-	Status() executor.Status
+	Progress() error            // nil if it is healthy
+	Tied() bool                 // a coordinator has a session with this node
 	Announce() executor.Pills   // publishes a change of the self-fencing guarantees
 	Inventory() []executor.Item // the resources that may be active here
 	UsesEnforcedTicket() bool   // another site relies on the watchdog

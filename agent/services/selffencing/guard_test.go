@@ -78,7 +78,6 @@ func (m *machine) Progress() error {
 	return m.stuck
 }
 func (m *machine) Tied() bool                 { return !m.cutOff }
-func (m *machine) Status() executor.Status    { return executor.Status{Connected: !m.cutOff} }
 func (m *machine) Inventory() []executor.Item { return m.running }
 
 func (m *machine) Announce() executor.Pills {

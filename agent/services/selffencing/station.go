@@ -54,7 +54,6 @@ func (g *Guard) newStation(boot string) (*sbd.Station, error) {
 			g.watchdog.Doom(why)
 		},
 		End:       g.end,
-		Tied:      func() bool { return g.exec.Tied() && g.exec.Status().Connected },
 		RecordOff: g.recordOff,
 		MayClaim:  func() error { return links.CheckOwn(g.file.Addresses()) },
 		Admitted:  g.Armed,
