@@ -39,12 +39,9 @@ func (r *rsc) staysOnDrainedNode() bool {
 	return (r.kept != "" || r.keptForHandover || r.frozen) && r.assigned != nil && (r.assigned.standby || r.assigned.health < 0)
 }
 
-// learnFromRestarts finds the resources that this plan stops although they could migrate later, and those that wait in vain.
+// learnFromRestarts finds the resources that wait in vain. It follows the lessons that may remove the reason for their restart.
 func (w *world) learnFromRestarts() {
 	known := w.count()
-	if w.findWaits(); w.count() > known {
-		return // the new waits may be what the earlier ones lacked
-	}
 	for _, r := range w.all {
 		if wait, waits := w.waiting[r.id]; waits && (needsAny(r, taskStop, r.current()) || wait.clone != "" && !w.startsInstance(wait.clone, w.byName[wait.target])) {
 			w.inVain[r.id] = true
@@ -63,6 +60,7 @@ func (w *world) restartsBehindItsGroup(id string) bool {
 	return r != nil && r.parent.isGroup() && firstLeaf(r.parent).assigned != r.assigned && needsAny(r, taskStart, r.assigned)
 }
 
+// findWaits finds the resources that this plan stops although they could migrate later.
 func (w *world) findWaits() {
 	for _, r := range w.all {
 		if w.waiting[r.id].why != "" || w.inVain[r.id] || !r.primitive() || !r.migratable || r.migrating || r.isRemote || r.inClone() != nil || r.assigned == r.current() {

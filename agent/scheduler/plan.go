@@ -124,7 +124,7 @@ func planWith(l lessons, c *cib.CIB, now time.Time) *Result {
 	for w.holdForDisks() || w.holdApart() || w.holdStorage() || w.holdExcess() {
 		w.propagate()
 	}
-	for _, learn := range []func(){w.learnFromRestarts, w.learnFromGuests, w.learnFromBlocks, w.learnFromRepulsions, w.learnFromOutlooks} {
+	for _, learn := range []func(){w.findWaits, w.learnFromGuests, w.learnFromBlocks, w.learnFromRestarts, w.learnFromRepulsions, w.learnFromOutlooks} {
 		if learn(); l.count() > known {
 			return nil
 		}
