@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib/facts"
 	history "paceline/agent/cib/instance"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -62,9 +63,12 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 // failed. The machine does not wait then: docs/explanation/virtual-machines.md.
 func (l *layout) isDisplaced(vm *leaf, node string, plan *scheduler.Result) bool {
 	needed := func(x *leaf) bool { return x == vm || slices.Contains(l.dependents(x), vm) }
+	isRecovered := func(x *leaf) bool { // from being active on several nodes
+		return x.single() && lists.Count(plan.Initial, func(p scheduler.Placement) bool { return p.Resource == x.ID }) > 1
+	}
 	failed := func(a *transition.Action) bool {
 		x := l.leaves[cib.BaseID(a.Resource)]
-		return x != nil && x != vm && needed(x) && a.Node == node && a.ReasonCode == transition.ReasonFailure
+		return x != nil && x != vm && needed(x) && a.Node == node && (a.ReasonCode == transition.ReasonFailure || isRecovered(x))
 	}
 	return slices.ContainsFunc(plan.Graph.Actions, failed) || slices.ContainsFunc(l.colocations, func(k colocation) bool {
 		return k.score == "-INFINITY" && slices.ContainsFunc(l.under[k.resource], needed) && slices.ContainsFunc(plan.Placements, func(p scheduler.Placement) bool {
