@@ -3,6 +3,8 @@ package scheduler
 import (
 	"maps"
 	"slices"
+
+	"paceline/agent/cib/settings"
 )
 
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
@@ -67,6 +69,8 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "what it would move for cannot run anyway"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && slices.ContainsFunc(r.dependentList(), (*colocation).awaitsScores):
 			w.pinned[r.id] = "the instances that are starting may change where its dependent runs"
+		case a.task == taskStop && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
+			w.pinned[r.id] = "an instance of its dependent is restarting"
 		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
 			w.starved[r.uber().id] = true
 		case !a.isBlocked():
@@ -94,6 +98,10 @@ func (w *world) learnFromBlocks() {
 	if disconnects { // without that node, they may move elsewhere
 		maps.DeleteFunc(w.pinned, func(id, _ string) bool { return pins[id] == "" })
 	}
+}
+
+func (w *world) dependentRestarts(c *colocation) bool {
+	return slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(c.dep.uber().id) })
 }
 
 // isReplacedOn reports whether the plan puts another instance of r's anonymous clone, or another container of its bundle, on n.

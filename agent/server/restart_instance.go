@@ -51,7 +51,7 @@ func (s *handler) instanceBan(ctx context.Context, q *request, snap status.Snaps
 	ban := func(id, operation, role string) *cib.Location {
 		return expiring(id, clone.ID, role, "-INFINITY", now.Add(3*wait), nodeExpression(id+"-node", operation, node))
 	}
-	id := status.BanPrefix + clone.ID + "-restart"
+	id := settings.RestartBan(clone.ID)
 	if primary {
 		return banStep(node, ban(id, "eq", ""), ban(id+"-pin", "ne", "Promoted")), nil
 	}

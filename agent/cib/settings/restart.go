@@ -89,3 +89,6 @@ func changeMeta(r *cib.Resource, name, value string) cib.Change {
 	}
 	return cib.Change{SetMeta: set}
 }
+
+// RestartBan returns the ID of the constraint that stops an instance of a clone for its restart.
+func RestartBan(clone string) string { return "cli-ban-" + clone + "-restart" }
