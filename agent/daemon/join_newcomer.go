@@ -124,6 +124,9 @@ func (b backend) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply, 
 	return api.JoinReply{Cluster: f.Cluster, Node: f.Node, Address: f.Address, Role: n.role()}, nil
 }
 
+// slotWait is how long a join waits for the SBD devices. If they fail, `status` says so.
+const slotWait = 3 * time.Second
+
 // waitMember waits until this node is a full member: a coordinator gives it orders. A witness takes no orders; for it a
 // known leader is enough, and, where its vote would make their number even, so that it gets none, that it is heard.
 func (n *node) waitMember(ctx context.Context) error {
@@ -134,7 +137,9 @@ func (n *node) waitMember(ctx context.Context) error {
 	for {
 		// Without a coordinator all members are asked why: once, when the time is over.
 		name, _ := n.leadership.Coordinator()
-		if name != "" && n.notMember(ctx) == "" || n.spareWitness() && time.Since(began) > witnessVoteWait {
+		// The node takes its SBD slot once it is admitted, and cannot be fenced until it has reported that.
+		fenceable := n.file.Witness || n.guard.Station() == nil || n.exec.Announce().PillSet != "" || time.Since(began) > slotWait
+		if name != "" && fenceable && n.notMember(ctx) == "" || n.spareWitness() && time.Since(began) > witnessVoteWait {
 			return nil
 		}
 		if ctx.Err() != nil {
