@@ -26,10 +26,11 @@ var ErrUnidentified = errors.New("only a real fencing shows that this is the rig
 // OtherMachine is part of the result of such an order if the comparison failed.
 const OtherMachine = "it controls another machine"
 
-// IdentityCheck is part of the result of an order that the BMC has refused because it could not be identified.
+// IdentityCheck is part of the result of an order that has failed because the BMC could not be identified.
 const IdentityCheck = "identity check (see pcmk_identify)"
 
-// Match is the result of such an order if the comparison succeeded, and counts as a success. It has the fields of Device.Machine that the BMC has shown.
+// Match is the result of an order with IdentifyParameter if the comparison succeeded, and counts as a success. It has the fields of
+// Device.Machine that the BMC has shown.
 type Match string
 
 func (m Match) Error() string { return string(m) }
@@ -37,7 +38,7 @@ func (m Match) Error() string { return string(m) }
 // Matched ends Device.Machine if the node's BMC has shown a part of that identity before. An inconclusive comparison then fails the order.
 const Matched = "&matched"
 
-// Identifying returns the device for such an order. An operator turns the comparison off by setting IdentifyParameter to false.
+// Identifying returns the device for an order that compares. An operator turns the comparison off by setting IdentifyParameter to false.
 func Identifying(d Device) Device {
 	if NativeBMC(d.Agent) {
 		params := map[string]string{IdentifyParameter: "true"}
