@@ -168,9 +168,10 @@ func (n *node) reached() bool { return n.online && (!n.remote() || n.wasOnline) 
 func (n *node) operable() bool { return n != nil && n.online && !n.pending && !n.unclean }
 
 // usable tells whether anything may be placed on the node at all.
-func (n *node) usable() bool {
-	return n.operable() && !n.shutdown && !n.standby && !n.maintenance
-}
+func (n *node) usable() bool { return n.inService() && !n.maintenance }
+
+// inService reports whether the node may keep its resources.
+func (n *node) inService() bool { return n.operable() && !n.shutdown && !n.standby }
 
 // role is what an instance is or shall be.
 type role uint8

@@ -180,7 +180,12 @@ func (w *world) candidates(r *rsc) (list []*node, roomiest *node) {
 	if w.opts.placement != "default" {
 		list, roomiest = w.roomy(r, list)
 	}
-	w.sortNodes(list, r.scores, r.current())
+	w.sortNodes(list, r.current(), func(n *node) int {
+		if !n.usable() || !w.guestReady(n) {
+			return banned
+		}
+		return r.at(n)
+	})
 	return list, roomiest
 }
 
@@ -197,13 +202,7 @@ func (w *world) available(r *rsc, n *node) bool {
 
 // sortNodes orders nodes by score, then by what the placement strategy prefers, then by fewer instances, then the
 // current node, then by name. The strategy "minimal" fills the nodes by their names, so that few are used.
-func (w *world) sortNodes(list []*node, scores []int, current *node) {
-	value := func(n *node) int {
-		if !n.usable() || !w.guestReady(n) {
-			return banned
-		}
-		return max(banned, scores[n.idx])
-	}
+func (w *world) sortNodes(list []*node, current *node, value func(*node) int) {
 	sort.SliceStable(list, func(i, j int) bool {
 		a, b := list[i], list[j]
 		if x, y := value(a), value(b); x != y {

@@ -137,7 +137,12 @@ func (w *world) sortForPlacement(list []*rsc) {
 	nodes := lists.WithoutFunc(w.nodes, func(n *node) bool { // a move may restart a guest, and each attempt to connect makes a node look online
 		return n.kind == kindGuest || n.conn != nil && w.keepsFailing(n.conn)
 	})
-	w.sortNodes(nodes, make([]int, len(w.nodes)), nil)
+	w.sortNodes(nodes, nil, func(n *node) int {
+		if n.inService() { // maintenance must not change who gets the capacity of other nodes
+			return 0
+		}
+		return banned
+	})
 	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
 	for _, r := range list {
 		scores, hold := w.combinedScores(r), 0 // without stickiness, its rank does not change when it stops for a move
@@ -189,7 +194,7 @@ func (w *world) combinedScores(r *rsc) []int {
 			for i, score := range kid.scores {
 				switch {
 				case s[i] == absent || score == absent:
-				case !w.nodes[i].usable():
+				case !w.nodes[i].inService():
 					s[i] = banned
 				default:
 					s[i] = add(s[i], score)
