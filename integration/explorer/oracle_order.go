@@ -242,10 +242,22 @@ func (c *check) checkRemovedOrder() {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md
 		}
 		renamed := c.old.leafOf(c.service)
-		if c.old.leaves[baseID(y)] == nil || c.leaf == nil && renamed != nil && renamed.next != nil && renamed.next.service == y.service {
+		if c.old.leaves[baseID(y)] == nil && !c.isAdopted(y) || c.leaf == nil && renamed != nil && renamed.next != nil && renamed.next.service == y.service {
 			c.violate(RuleRemovedOrder, "%s, which followed it in its group, still runs there", y.resource)
 		}
 	}
+}
+
+// isAdopted reports whether an instance was renamed in maintenance, and is now recorded on this node under its new name only.
+func (c *check) isAdopted(y *instance) bool {
+	k, st := c.old.leafOf(y.service), c.then.NodeState(c.m.name)
+	if k == nil || st == nil {
+		return false
+	}
+	active := func(id string) bool {
+		return slices.ContainsFunc(outcome.StillActive(st), func(name string) bool { return cib.BaseID(name) == id })
+	}
+	return active(k.ID) && !active(baseID(y))
 }
 
 // plausible reports whether the cluster can have a reason to consider a service started or promoted: on a machine, or anywhere if on is nil.
