@@ -35,8 +35,12 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 		for _, e := range st.Fencing.Last {
 			// The clocks of the two coordinators may differ, so an event is new if the earlier history lacks it.
 			known := slices.ContainsFunc(before.Fencing.Last, func(k api.FenceEvent) bool { return k.Target == e.Target && k.Completed.Equal(e.Completed) })
-			if !known && e.Target == req.Node && e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off") {
+			switch {
+			case known || e.Target != req.Node:
+			case e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off"):
 				return in.awaitFailover(req, e, before, st.Revision)
+			case !e.OK && len(st.Fencing.Blocked) > 0: // a single failure may be that of the interrupted attempt
+				return nil, api.Errorf(api.CodeFailed, "fence "+req.Node, "%s", e.Detail).WithHint("`paceline status` shows how to unblock the failover")
 			}
 		}
 	}

@@ -12,19 +12,22 @@ import (
 )
 
 // The request to fence the coordinator loses its connection. The command reports the confirmation that follows, not an earlier one or a
-// failed attempt. For any other node, a lost connection stays an error.
+// failed attempt, unless that blocks the failover. For any other node, a lost connection stays an error.
 func TestFencingTheCoordinatorFollowsTheOutcome(t *testing.T) {
 	for _, c := range []struct {
-		args   string
-		status int
-		says   string
+		args    string
+		status  int
+		says    string
+		blocked bool
 	}{
-		{"node1", exitDone, "node1: reboot confirmed by second"},
-		{"node1 --wait", exitDone, "node1: reboot confirmed by second"},
-		{"node1 --action on", exitUnreachable, "lost the connection"},
-		{"node2", exitUnreachable, "lost the connection"},
+		{"node1", exitDone, "node1: reboot confirmed by second", false},
+		{"node1 --wait", exitDone, "node1: reboot confirmed by second", false},
+		{"node1 --action on", exitUnreachable, "lost the connection", false},
+		{"node1", exitFailed, "unblock the failover", true},
+		{"node2", exitUnreachable, "lost the connection", false},
 	} {
 		cluster, socket := serveFake(t, "node1", "node2", "node3")
+		blocked := c.blocked
 		record := func(device, state string, at time.Time) {
 			cluster.Do(func(c *apitest.Cluster) {
 				c.Change(cib.Change{RecordFence: &cib.RecordFence{Event: cib.FenceEvent{
@@ -37,7 +40,13 @@ func TestFencingTheCoordinatorFollowsTheOutcome(t *testing.T) {
 			conf.Resources = []*cib.Resource{{ID: "power", Kind: cib.KindPrimitive, Agent: cib.Agent{Class: "stonith", Type: "fence_x"}}}
 			c.Change(cib.Change{Configure: &cib.Configure{Configuration: conf}})
 			c.Fencer = func(api.FenceRequest) (api.FenceReply, error) {
-				time.AfterFunc(2*successorPoll, func() { record("second", "ok", time.Now()) })
+				if blocked {
+					cluster.Do(func(c *apitest.Cluster) {
+						c.State.Fencing = []api.FencePending{{Target: "node1", Action: "reboot", Attempt: 2, Detail: "refused"}}
+					})
+				} else {
+					time.AfterFunc(2*successorPoll, func() { record("second", "ok", time.Now()) })
+				}
 				record("first", "failed", time.Now().Add(time.Second))
 				return api.FenceReply{}, api.Errorf(api.CodeUnreachable, "", "lost the connection to the coordinator")
 			}
