@@ -263,6 +263,13 @@ func TestANodeWithoutSessionIsAProblem(t *testing.T) {
 	if !slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "no-session" && p.Object == "node2" }) {
 		t.Errorf("got problems %+v", st.Problems)
 	}
+	c.Do(func(c *apitest.Cluster) { c.State.Fencing = []api.FencePending{{Target: "node2", Action: "reboot"}} })
+	if st, err = client.Status(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "no-session" }) {
+		t.Errorf("a node that is being fenced has the problems %+v", st.Problems)
+	}
 }
 
 func TestLastCopyNeedsConfirmation(t *testing.T) {

@@ -79,6 +79,8 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 			if slices.ContainsFunc(live.Members, func(m Member) bool { return m.Name == n.Name && m.ID != n.ID && m.State == MemberAlive }) {
 				what = "a new machine at " + n.Address + " has the name " + n.Name + ", and is not admitted while the old one may still run resources"
 				hint = "power the old machine off, then run `paceline node fence --confirmed " + n.Name + "`; to keep it, stop pacelined on the new one, and restart it on the old one"
+			} else if fencePending(live, n.Name) {
+				continue // the coordinator has closed the connection
 			}
 			add("no-session", api.SeverityError, n.Name, what, hint)
 		}
