@@ -129,6 +129,9 @@ func (m *Machine) begin(now time.Time) []Effect {
 		return nil
 	}
 	text := "no fence device is configured"
+	if m.req.Action == On { // the request lacks those that restore the storage access of an offline node
+		text += " that switches power; access to shared storage is restored when the node rejoins"
+	}
 	if why := append(m.why, m.broken...); len(why) > 0 {
 		text = fmt.Sprintf("no fence device can fence %s: %s", m.req.Target, strings.Join(why, "; "))
 		if m.unfences() {

@@ -55,6 +55,7 @@ func TestEveryOption(t *testing.T) {
 		{"never the target itself", []Device{{ID: "a", Params: map[string]string{"pcmk_host_list": "n3"}, ActiveOn: []string{"n3"}}}, func(r *Request) { r.Live = []string{"n3"} }, "", "!no online node other than the target"},
 		{"the next attempt on another node", []Device{dev("a", "pcmk_host_list", "n3", "pcmk_off_retries", "0")}, func(r *Request) { r.Attempt = 2; r.Live = []string{"n1", "n2"} }, "", "a off on n2"},
 		{"no device", nil, nil, "", "!no fence device is configured"},
+		{"no device for on", nil, func(r *Request) { r.Action = On }, "", "!access to shared storage is restored when the node rejoins"},
 	}
 	for _, x := range tests {
 		req := Request{Number: 1, Term: 1, Target: "n3", Action: Off, Devices: x.devices, Live: []string{"n1"}, Self: "n1"}
