@@ -59,6 +59,11 @@ func (w *world) learnFromBlocks() {
 		case a.alone && a.task == taskPromote && a.need && instanceRole(r) != rolePromoted:
 			w.unready[[2]string{r.id + promotionPin, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
+		case a.task == taskPromote && a.done() && w.opts.placement != "default" && r.role == roleUnpromoted && !r.failed && needsAny(r, taskStop, a.node):
+			if r.parent.isGroup() {
+				r = r.parent
+			}
+			w.unready[[2]string{r.id + promotionPin, a.node.name}] = "its promotion score ends with its restart" // which its dependents may cause, by the capacity that they take
 		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
 			w.pinned[r.id] = "the load is balanced when the probes have answered"
 		case a.task == taskStop && w.voluntary(r) && r.isReplacedOn(a.node):
