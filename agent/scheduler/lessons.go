@@ -75,9 +75,9 @@ func (w *world) learnFromBlocks() {
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && slices.ContainsFunc(r.dependentList(), (*colocation).awaitsScores):
 			w.pinned[r.id] = "the instances that are starting may change where its dependent runs"
 		case a.task == taskStop && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
-			w.pinned[r.id] = "an instance of its dependent is restarting"
+			w.pinned[r.id] = "its dependent is restarting"
 		case a.task == taskDemote && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
-			w.pinned[r.id+promotionPin] = "an instance of its dependent is restarting"
+			w.pinned[r.id+promotionPin] = "its dependent is restarting"
 		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
 			w.starved[r.uber().id] = true
 		case !a.isBlocked():
@@ -107,8 +107,11 @@ func (w *world) learnFromBlocks() {
 	}
 }
 
+// dependentRestarts reports whether an operator restarts the dependent, or another resource that it must be with.
 func (w *world) dependentRestarts(c *colocation) bool {
-	return slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(c.dep.uber().id) })
+	restarts := func(l *rsc) bool { return settings.IsRestarting(l.meta) }
+	return c.dep.anyLeaf(restarts) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool { return k.score >= infinity && k.pri.anyLeaf(restarts) }) ||
+		slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(c.dep.uber().id) })
 }
 
 // isReplacedOn reports whether the plan puts another instance of r's anonymous clone, or another container of its bundle, on n.

@@ -25,6 +25,11 @@ func BeginRestart(r *cib.Resource, deadline time.Time) []cib.Change {
 	return []cib.Change{changeMeta(r, "target-role", RestartRole), changeMeta(r, restartMeta, deadline.UTC().Format(time.RFC3339Nano)+","+ownMeta(r, "target-role"))}
 }
 
+// IsRestarting reports whether a resource with these meta attributes is stopped for a restart.
+func IsRestarting(meta map[string]string) bool {
+	return meta["target-role"] == RestartRole && meta[restartMeta] != ""
+}
+
 // EndRestarts returns the changes that end the restarts with a selected deadline: their target roles, unless changed since, and their marks.
 func EndRestarts(c *cib.Configuration, selected func(deadline time.Time) bool) (roles, marks []cib.Change) {
 	for r := range c.Walk() {
