@@ -107,10 +107,13 @@ func (r *rsc) hasStarted() bool {
 }
 
 // sameService reports whether r has the parameters with which old runs on n (but for reloadable ones), one of its disks, its guest
-// node, or is a VM with its identity. With another agent, there must be parameters, and all must be equal.
+// node, is a VM with its identity, or has taken over one of its instances. With another agent, there must be parameters, and all must be equal.
 func (w *world) sameService(r, old *rsc, n *node) bool {
 	guest := w.byName[r.meta["remote-node"]]
 	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id || guest != nil && guest.attrs[facts.Container.Name] == old.id {
+		return true
+	}
+	if slices.ContainsFunc(r.running, func(m *node) bool { return serviceOf(r, m).origin == serviceOf(old, n).origin }) {
 		return true
 	}
 	return settings.DisksConflict(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
