@@ -505,13 +505,20 @@ func scale(score int, factor float64) int {
 	return -1
 }
 
-// isOverruled reports whether c, or a colocation that its dependent cannot run without, asks for what another one forbids.
+// isOverruled reports whether c, or a colocation that its dependent cannot run without, asks for what another one forbids. It is enough
+// that the other one outweighs c, if it has no influence that could cancel that of c.
 func (c *colocation) isOverruled() bool {
-	return slices.ContainsFunc(c.dep.with, func(p *colocation) bool {
+	outweighs := func(k *colocation) bool { return !k.influence && k.concernsSame(c) && (k.score+c.score)*c.score < 0 }
+	return slices.ContainsFunc(firstLeaf(c.dep).withListOfGroup(), outweighs) || slices.ContainsFunc(c.dep.with, func(p *colocation) bool {
 		return (p == c && p.score > 0 || p.score >= infinity && p.depRole == c.depRole) && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
-			return k.score <= banned && k.pri == p.pri && k.attr == p.attr && k.depRole == p.depRole && k.priRole == p.priRole
+			return k.score <= banned && k.concernsSame(p)
 		})
 	})
+}
+
+// concernsSame reports whether two colocations have the same primary, node attribute and roles.
+func (c *colocation) concernsSame(k *colocation) bool {
+	return k.pri == c.pri && k.attr == c.attr && k.depRole == c.depRole && k.priRole == c.priRole
 }
 
 // mustFollow reports whether r goes wherever another resource does, so that where it is now says nothing about that.
