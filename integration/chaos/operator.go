@@ -43,6 +43,12 @@ func (r *run) command(ctx context.Context, input string, args ...string) (string
 // operate does something as a person, and undoes it when the fault's time is over.
 func (r *run) operate(ctx context.Context, f Fault, node string) (func(context.Context) error, string, error) {
 	do := func(args ...string) (string, error) { return r.command(ctx, "", args...) }
+	edit := func(args ...string) error { // not between another operator's change and its `configure undo`, which would revert this instead
+		r.writer.hold()
+		defer r.writer.release()
+		_, err := do(args...)
+		return err
+	}
 	undo := func(args ...string) func(context.Context) error {
 		return func(ctx context.Context) error { return r.undo(ctx, args) }
 	}
@@ -55,13 +61,13 @@ func (r *run) operate(ctx context.Context, f Fault, node string) (func(context.C
 	}
 	switch f.Way {
 	case "standby":
-		_, err := do("node", "standby", node, "--yes")
+		err := edit("node", "standby", node, "--yes")
 		return undo("node", "online", node), said(err), nil
 	case "move":
-		_, err := do("resource", "move", "web", node, "--yes")
+		err := edit("resource", "move", "web", node, "--yes")
 		return undo("resource", "clear", "web"), said(err), nil
 	case "ban":
-		_, err := do("resource", "ban", "first", node, "--yes")
+		err := edit("resource", "ban", "first", node, "--yes")
 		return undo("resource", "clear", "first"), said(err), nil
 	case "unmanage", "maintenance", "node in maintenance":
 		args := map[string][2][]string{
@@ -82,7 +88,7 @@ func (r *run) operate(ctx context.Context, f Fault, node string) (func(context.C
 		_, err := do("resource", "restart", "second", "--yes", "--wait=8s") // by default, it outlasts the check of a fence device that hangs
 		return nil, said(err), nil
 	case "stop and start":
-		_, err := do("resource", "stop", "archive", "--yes")
+		err := edit("resource", "stop", "archive", "--yes")
 		return undo("resource", "start", "archive"), said(err), nil
 	case "fence":
 		_, err := do("node", "fence", node, "--yes")
@@ -99,6 +105,8 @@ func (r *run) operate(ctx context.Context, f Fault, node string) (func(context.C
 
 // undo runs a command that takes something back. One that can not be just then is run again while rest is waited for.
 func (r *run) undo(ctx context.Context, args []string) error {
+	r.writer.hold() // see edit
+	defer r.writer.release()
 	if _, err := r.command(ctx, "", args...); err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
