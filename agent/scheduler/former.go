@@ -152,6 +152,8 @@ func (w *world) removalRemedy(old *rsc, n *node) string {
 type RemovedCopy struct {
 	Resource, Node string
 	Agent          cib.Agent
+	// Recognized is true if a configured resource appears to be the same service.
+	Recognized bool
 }
 
 // Unstopped lists the removed resources that stay active, except for fence devices and connections to remote nodes.
@@ -165,7 +167,8 @@ func (r *Result) Unstopped() []RemovedCopy {
 			continue
 		}
 		for _, n := range old.running {
-			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent})
+			succeeds := func(next *rsc) bool { return !next.removed && next.primitive() && r.world.sameService(next, old, n) }
+			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent, Recognized: slices.ContainsFunc(r.world.all, succeeds)})
 		}
 	}
 	return out

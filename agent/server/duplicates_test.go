@@ -12,7 +12,12 @@ import (
 )
 
 func TestRenameWithOtherParametersInMaintenanceNeedsConfirmation(t *testing.T) {
-	const inMaintenance = "node n1: n1 attributes maintenance=true\n"
+	const (
+		inMaintenance = "node n1: n1 attributes maintenance=true\n"
+		inCluster     = "node n1: n1\nproperty maintenance-mode=true\n"
+		starts        = "shop would start while the removed resource web stays active on n1"
+		differs       = "web stays active on n1 with other parameters than shop"
+	)
 	now := time.Unix(1900000000, 0)
 	configure := func(c cib.CIB, text string) *cib.CIB {
 		conf, err := crm.Parse("property stonith-enabled=false\nnode n2: n2\n" + text)
@@ -34,19 +39,21 @@ func TestRenameWithOtherParametersInMaintenanceNeedsConfirmation(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name, old, next string
-		asks            bool
+		asks            string
 	}{
-		{"renamed and changed", inMaintenance + "primitive web ocf:test:svc params port=1", inMaintenance + "primitive shop ocf:test:svc params port=2", true},
-		{"removed earlier", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=2", true},
-		{"recognized, so it waits", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=1", false},
-		{"another agent", inMaintenance, inMaintenance + "primitive shop ocf:test:other", false},
-		{"stopped first", "node n1: n1", "node n1: n1\nprimitive shop ocf:test:svc params port=2", false},
+		{"renamed and changed", inMaintenance + "primitive web ocf:test:svc params port=1", inMaintenance + "primitive shop ocf:test:svc params port=2", starts},
+		{"removed earlier", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=2", starts},
+		{"recognized, so it waits", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=1", ""},
+		{"changed, then renamed", inCluster + "primitive web ocf:test:svc params port=2", inCluster + "primitive shop ocf:test:svc params port=2", differs},
+		{"only renamed", inCluster + "primitive web ocf:test:svc params port=1", inCluster + "primitive shop ocf:test:svc params port=1", ""},
+		{"another agent", inMaintenance, inMaintenance + "primitive shop ocf:test:other", ""},
+		{"stopped first", "node n1: n1", "node n1: n1\nprimitive shop ocf:test:svc params port=2", ""},
 	} {
 		old, next := configure(*running, test.old), configure(*running, test.next)
 		why := strings.Join(dangers(edit{}, status.Preview{
 			Old: &old.Configuration, Next: &next.Configuration, Before: status.PlanBySchedule(old, now), After: status.PlanBySchedule(next, now),
 		}), "; ")
-		if strings.Contains(why, "shop would start while the removed resource web stays active on n1") != test.asks {
+		if !strings.Contains(why, test.asks) || test.asks == "" && strings.Contains(why, "stays active") {
 			t.Errorf("%s: the confirmation is %q", test.name, why)
 		}
 	}
