@@ -122,18 +122,23 @@ func (s *handler) forward(ctx, search context.Context, route Route, q *request) 
 }
 
 // errReplaced ends a request that waits for a node that coordinates no more.
-var errReplaced = errors.New("another node has become the coordinator")
+var errReplaced = errors.New("it is no longer the coordinator")
 
-// whileLeads returns a context that ends when another node than the one that a request was passed to coordinates. A coordinator that lost its
+// vacancyMax is how long a forwarded request waits while this node knows no coordinator. Of two nodes, there is no successor if fencing fails.
+const vacancyMax = 30 * time.Second
+
+// whileLeads returns a context that ends when the node that a request was passed to no longer coordinates. A coordinator that lost its
 // power says nothing more, and its connection does not end by itself.
 func (s *handler) whileLeads(ctx context.Context, route Route) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for look := time.Tick(leadsEvery); clock.Wait(ctx, look); {
+		for look, seen := time.Tick(leadsEvery), time.Now(); clock.Wait(ctx, look); {
 			brief, done := context.WithTimeout(ctx, leadsEvery)
 			now, err := s.Peers.Route(brief)
 			done()
-			if err == nil && now.Coordinator != route.Coordinator {
+			if err == nil && now.Coordinator == route.Coordinator {
+				seen = time.Now()
+			} else if err == nil || time.Since(seen) > vacancyMax {
 				cancel(errReplaced)
 			}
 		}

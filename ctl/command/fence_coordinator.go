@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,18 +30,19 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 	in.notef("%s was the coordinator: waiting for the next one to confirm the fencing", req.Node)
 	for deadline := time.Now().Add(successorMax); time.Now().Before(deadline) && clock.Sleep(in.ctx, successorPoll); {
 		st, failed := in.status()
-		if failed != nil || st.Stale {
+		if failed != nil {
 			continue
 		}
 		for _, e := range st.Fencing.Last {
 			// The clocks of the two coordinators may differ, so an event is new if the earlier history lacks it.
 			known := slices.ContainsFunc(before.Fencing.Last, func(k api.FenceEvent) bool { return k.Target == e.Target && k.Completed.Equal(e.Completed) })
-			switch {
-			case known || e.Target != req.Node:
-			case e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off"):
+			if !known && !st.Stale && e.Target == req.Node && e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off") {
 				return in.awaitFailover(req, e, before, st.Revision)
-			case !e.OK && len(st.Fencing.Blocked) > 0: // a single failure may be that of the interrupted attempt
-				return nil, api.Errorf(api.CodeFailed, "fence "+req.Node, "%s", e.Detail).WithHint("`paceline status` shows how to unblock the failover")
+			}
+		}
+		for _, p := range st.Fencing.Pending {
+			if p.Target == req.Node && p.Action != "on" && (p.Blocked != "" || p.Attempt > 1) {
+				return nil, api.Errorf(api.CodeFailed, "fence "+req.Node, "%s", cmp.Or(p.Blocked, p.Detail)).WithHint("`paceline status` shows how to unblock the failover")
 			}
 		}
 	}
