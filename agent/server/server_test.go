@@ -830,7 +830,7 @@ func TestARequestDoesNotOutliveItsCoordinator(t *testing.T) {
 		})}, nil
 	}
 	_, err := serve(t, c).Fence(t.Context(), api.FenceRequest{Node: "node2"})
-	refused(t, err, api.CodeUnreachable, "another node has become the coordinator", "may or may not have been applied")
+	refused(t, err, api.CodeUnreachable, "no longer the coordinator", "may or may not have been applied")
 }
 
 type roundTrip func(*http.Request) (*http.Response, error)
