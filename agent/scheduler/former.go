@@ -152,8 +152,8 @@ func (w *world) removalRemedy(old *rsc, n *node) string {
 type RemovedCopy struct {
 	Resource, Node string
 	Agent          cib.Agent
-	// Recognized is true if a configured resource appears to be the same service.
-	Recognized bool
+	// Unmatched is true if it is promoted, and no configured resource appears to be the same service.
+	Unmatched bool
 }
 
 // Unstopped lists the removed resources that stay active, except for fence devices and connections to remote nodes.
@@ -168,7 +168,7 @@ func (r *Result) Unstopped() []RemovedCopy {
 		}
 		for _, n := range old.running {
 			succeeds := func(next *rsc) bool { return !next.removed && next.primitive() && r.world.sameService(next, old, n) }
-			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent, Recognized: slices.ContainsFunc(r.world.all, succeeds)})
+			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent, Unmatched: old.role == rolePromoted && !slices.ContainsFunc(r.world.all, succeeds)})
 		}
 	}
 	return out

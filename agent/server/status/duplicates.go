@@ -9,7 +9,7 @@ import (
 )
 
 // PossibleDuplicates describes the resources that a change adds or unblocks, and starts while a removed one of the same agent stays active. The scheduler
-// holds back those that it recognizes as the same service. Of the others, only the operator can tell. That includes a rename of a service that still
+// holds back those that it recognizes as the same service. Of the others, only the operator can tell. That includes a rename of a primary that still
 // runs with earlier parameters.
 func (p Preview) PossibleDuplicates() []string {
 	if p.After.Made == nil {
@@ -30,13 +30,13 @@ func (p Preview) PossibleDuplicates() []string {
 	for _, old := range unstopped {
 		for id, r := range after {
 			switch {
-			case !starts[id] && (before[id] != nil || old.Recognized) || settings.Of(p.Next).Agent(r) != old.Agent:
+			case !starts[id] && (before[id] != nil || !old.Unmatched) || settings.Of(p.Next).Agent(r) != old.Agent:
 			case starts[id]:
 				out = append(out, fmt.Sprintf("%s would start while the removed resource %s stays active on %s: if they are the same service, it would run twice",
 					id, old.Resource, old.Node))
-			default: // its probe may find the removed one, whose stop then ends it unnoticed
-				out = append(out, fmt.Sprintf("the removed resource %s stays active on %s with other parameters than %s: if they are the same service, "+
-					"it could run twice or fail, so end the maintenance before you rename it", old.Resource, old.Node, id))
+			default: // it takes over the replicas without a start
+				out = append(out, fmt.Sprintf("the removed resource %s stays promoted on %s with other parameters than %s: if they are the same service, "+
+					"it could have two primaries, so end the maintenance first", old.Resource, old.Node, id))
 			}
 		}
 	}
