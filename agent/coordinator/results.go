@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -138,6 +139,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 
 	}
 	good, premature := outcome.Succeeded(r), c.isPremature(st, r)
+	stale := outcome.ReprobeFound(c.snap.CIB, st, r)
 	recorded := func(now time.Time, err error) {
 		if err != nil {
 			if action != nil {
@@ -172,6 +174,9 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 		if r.Operation == "delete" && c.snap.CIB.Configuration.Resource(cib.BaseID(r.Resource)) != nil {
 			c.resume(text) // its agent has changed, and the new one must probe before a start
 		}
+		if len(stale) > 0 {
+			c.replan(text)
+		}
 		switch {
 		case good && outcome.Forced(r.Operation, r.ExitReason):
 			text = r.Resource + " on " + r.Node + " was " + r.ExitReason
@@ -190,7 +195,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			c.happened(HappenedFailure, now, r.Node, r.Resource, text)
 		}
 	}
-	changes := append(outcome.Changes(c.snap.CIB, st, r, now), outcome.Rejected(c.snap.CIB, r)...)
+	changes := slices.Concat(outcome.Changes(c.snap.CIB, st, r, now), outcome.Rejected(c.snap.CIB, r), stale)
 	if premature && outcome.IsFailure(r) {
 		changes = nil // it may be the operator's work
 	} else if premature {

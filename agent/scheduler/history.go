@@ -445,6 +445,13 @@ func (w *world) orderFormer() {
 		}
 		for _, stop := range old.acting(taskStop) {
 			for _, r := range configured {
+				if old.removed && r.isOnlyFoundOn(stop.node) { // the stop may end it, and is followed by another probe
+					for _, a := range r.acts {
+						if a.node == stop.node && (a.interval > 0 && a.task == taskMonitor || a.task == taskPromote) {
+							w.order(stop, a, 0)
+						}
+					}
+				}
 				if r == old || stop.node.hangsOn(r) && stop.node.isDetached() || r.agent != agent && (!old.removed || len(r.hist.nodes) > 0 && !r.isFirstProbedOn(stop.node)) {
 					continue
 				}
@@ -464,6 +471,11 @@ func (w *world) orderFormer() {
 			}
 		}
 	}
+}
+
+// isOnlyFoundOn reports whether only probes show that r is active on n.
+func (r *rsc) isOnlyFoundOn(n *node) bool {
+	return r.isRunningOn(n) && !slices.ContainsFunc(sinceStop(r, n), func(k *record) bool { return !k.probe() })
 }
 
 func (r *rsc) isFirstProbedOn(n *node) bool { return r.probed.has(n) && len(r.hist.on(n)) == 0 }

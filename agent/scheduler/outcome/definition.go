@@ -79,6 +79,20 @@ func reprobeOrigin(st *cib.NodeState, last *cib.OpRecord) (out []cib.Change) {
 	return out
 }
 
+// ReprobeFound returns the changes that follow the stop of a removed resource: what only a probe has found running on its node is probed again,
+// because it may have been the same service.
+func ReprobeFound(c *cib.CIB, st *cib.NodeState, r transition.Result) (out []cib.Change) {
+	if r.Operation != resources.Stop || c.Configuration.Resource(cib.BaseID(r.Resource)) != nil {
+		return nil
+	}
+	for _, h := range st.Resources {
+		if f := instance.Of(h); IsConfigured(c, h) && f.MayBeActive() && f.Last != nil && f.Last.Operation == resources.Monitor && len(f.Monitors) == 0 && h.Agent != settings.RemoteAgent {
+			out = append(out, Reprobe(st, h))
+		}
+	}
+	return out
+}
+
 func isPending(op *cib.OpRecord) bool { return op.OpStatus == strconv.Itoa(cib.OpPending) }
 
 func isStopped(op *cib.OpRecord) bool {
