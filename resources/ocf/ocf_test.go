@@ -223,7 +223,8 @@ sleep 551004
 func TestCgroup(t *testing.T) {
 	nstest.NeedRoot(t)
 	base := nstest.Cgroup(t)
-	r := agents(t, map[string]string{"hide": "#!/bin/bash\n(env -i setsid sleep 551006 &)\nsleep 0.1; echo ready >$OCF_RESKEY_ready\n[ $1 = start ] && sleep 551007\nexit 0\n"})
+	r := agents(t, map[string]string{"hide": "#!/bin/bash\n(env -i setsid sleep 551006 &)\nsleep 0.1; echo ready >$OCF_RESKEY_ready\n[ $1 = start ] && sleep 551007\nexit 0\n",
+		"plain": "#!/bin/sh\nexit 0\n"})
 	var err error
 	if r.groups, err = cgroup.NewParent(base, "op"); err != nil {
 		t.Fatal(err)
@@ -237,11 +238,13 @@ func TestCgroup(t *testing.T) {
 	// The group outlasts its release if a killed process is still exiting. It can be removed only once it is empty.
 	left, _ := filepath.Glob(base + "/op-*")
 	for _, path := range left {
-		for end := time.Now().Add(5 * time.Second); os.Remove(path) != nil; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("processes remain in %s", path)
-			}
-		}
+		removeWhenEmpty(t, path)
+	}
+	if res := run(t, r, request("plain", "monitor")); res.Code != 0 {
+		t.Fatalf("got %+v", res)
+	}
+	if es, _ := filepath.Glob(base + "/op-*"); len(es) > 0 {
+		t.Errorf("left behind: %v", es)
 	}
 	// What is left in the background on purpose keeps its cgroup, until it ends.
 	req = request("hide", "monitor", "ready", ready)
@@ -253,8 +256,31 @@ func TestCgroup(t *testing.T) {
 		t.Fatalf("cgroups are %v", es)
 	}
 	cgroup.Kill(es[0])
-	for end := time.Now().Add(5 * time.Second); os.Remove(es[0]) != nil && time.Now().Before(end); {
-		runtime.Gosched()
+	removeWhenEmpty(t, es[0])
+}
+
+// removeWhenEmpty removes a cgroup when the kernel reports that its last process has exited.
+func removeWhenEmpty(t *testing.T, path string) {
+	t.Helper()
+	fd, err := unix.Open(path+"/cgroup.events", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = unix.Close(fd) }()
+	for events := make([]byte, 256); ; {
+		n, err := unix.Pread(fd, events, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if bytes.Contains(events[:n], []byte("populated 0")) {
+			break
+		}
+		if ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLPRI}}, 5000); ready == 0 && err == nil {
+			t.Fatalf("processes remain in %s", path)
+		}
+	}
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
 	}
 }
 
