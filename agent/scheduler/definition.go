@@ -210,7 +210,7 @@ func (w *world) definitionUpdates() (changes []cib.Change) {
 				continue
 			}
 			old, next := transition.DefinitionOf(op), w.configured(r)
-			if next.Disks, next.Origin, next.MigratedAt = old.Disks, old.Origin, old.MigratedAt; old.Disks == nil { // an earlier release may have started it
+			if next.Disks, next.Origins, next.MigratedAt = old.Disks, old.Origins, old.MigratedAt; old.Disks == nil { // an earlier release may have started it
 				next.Disks = w.disksOf(r)
 			}
 			if next.Equal(old) {

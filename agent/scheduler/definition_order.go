@@ -1,9 +1,9 @@
 package scheduler
 
 import (
-	"cmp"
 	"slices"
 
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -77,38 +77,48 @@ func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*
 		surplusPrimary := on.role == rolePromoted && d.On == on.ref() && d.Flags&transition.DependencyOnPromoted != 0 // its clone has shrunk
 		return surplusPrimary || slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
 			due := next.inClone() == nil || next.assigned == n || next.probed.has(n)
-			return due && next.agent == on.agent && !w.ranBeside(next, on) && w.sameService(next, on, n)
+			return due && next.agent == on.agent && !w.ranBeside(next, on) && (next.isFirstProbedOn(n) || w.sameService(next, on, n))
 		})
 	})
 }
 
-// activeService is what is active on a node, under one name or several.
-type activeService struct {
-	origin transition.Ref
-	node   *node
+// aliases returns the names under which the service of an instance may be active on n.
+func (r *rsc) aliases(n *node) []transition.Ref {
+	return append(r.runsWith(n).Origins, transition.RefOf(r.nameOn(n)))
 }
 
-func serviceOf(r *rsc, n *node) activeService {
-	return activeService{cmp.Or(r.runsWith(n).Origin, transition.RefOf(r.nameOn(n))), n}
-}
+// sharesService reports whether two instances may be one service on n.
+func sharesService(a, b *rsc, n *node) bool { return lists.Overlap(a.aliases(n), b.aliases(n)) }
 
 // hasFormerName reports whether the service of r is also active on n as a removed resource.
 func (r *rsc) hasFormerName(n *node) bool {
-	return slices.ContainsFunc(n.running, func(old *rsc) bool { return old.removed && serviceOf(old, n) == serviceOf(r, n) })
+	return slices.ContainsFunc(n.running, func(old *rsc) bool { return old.removed && sharesService(r, old, n) })
 }
 
 // orderRenamed restarts a service that is active under both its new and its removed name, because the stop of either ends it. The new name
 // stops first, so that no plan finds it recorded as running afterwards. If the removed name waits for the maintenance of another node, the new
 // one takes the service over.
 func (w *world) orderRenamed() {
-	removed := map[activeService][]*rsc{}
+	type hosted struct {
+		name transition.Ref
+		node *node
+	}
+	removed := map[hosted][]*rsc{}
+	formerNames := func(r *rsc, n *node) (out []*rsc) {
+		for _, name := range r.aliases(n) {
+			out = append(out, lists.Without(removed[hosted{name, n}], out...)...)
+		}
+		return out
+	}
 	for _, r := range w.all {
 		for i := 0; r.removed && i < len(r.running); i++ {
-			s := serviceOf(r, r.running[i])
-			for _, other := range removed[s] {
-				w.orderNames(r, other, s.node)
+			n := r.running[i]
+			for _, other := range formerNames(r, n) {
+				w.orderNames(r, other, n)
 			}
-			removed[s] = append(removed[s], r)
+			for _, name := range r.aliases(n) {
+				removed[hosted{name, n}] = append(removed[hosted{name, n}], r)
+			}
 		}
 	}
 	for _, r := range w.all {
@@ -116,7 +126,7 @@ func (w *world) orderRenamed() {
 			continue
 		}
 		for _, n := range r.running {
-			for _, old := range removed[serviceOf(r, n)] {
+			for _, old := range formerNames(r, n) {
 				w.orderNames(r, old, n)
 				held := slices.ContainsFunc(old.running, func(m *node) bool { return m.maintenance })
 				if held && r.spreads() && r.managed && !old.blocked && n.checked() { // the other instances of a clone do not wait for that maintenance
@@ -146,16 +156,17 @@ func (w *world) orderRenamed() {
 
 // orderNames serializes the demotions and stops of a service that has two names on a node.
 func (w *world) orderNames(first, then *rsc, n *node) {
+	flags := asStarted | flagIf(len(first.runsWith(n).Origins) > 1 || len(then.runsWith(n).Origins) > 1, yields) // it may be another service
 	stop, demote := w.existing(first, taskStop, n), w.existing(then, taskDemote, n)
-	w.order(w.existing(first, taskDemote, n), demote, asStarted|forcesFirst)
-	w.order(demote, stop, asStarted)
+	w.order(w.existing(first, taskDemote, n), demote, flags|forcesFirst)
+	w.order(demote, stop, flags)
 	last := w.existing(then, taskStop, n)
 	for _, e := range last.in {
-		if e.first.task == taskStop && e.first.rsc != first { // of a dependent, or of its guest's connection
-			w.order(e.first, stop, e.flags|asStarted)
+		if e.first.task == taskStop && (e.first.rsc == nil || !sharesService(e.first.rsc, then, n)) { // of a dependent, or of its guest's connection
+			w.order(e.first, stop, e.flags|flags)
 		}
 	}
-	w.order(stop, last, asStarted|forcesFirst)
+	w.order(stop, last, flags|forcesFirst)
 	w.order(last, stop, needsFirst|hidden) // both names stop, or neither does
 }
 

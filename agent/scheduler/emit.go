@@ -146,7 +146,7 @@ func (w *world) weight(e *edge, loop []*edge) int {
 	if e.awaitsOtherNodes() {
 		return -3
 	}
-	if e.flags == yields {
+	if e.flags&yields != 0 {
 		return -2
 	}
 	if t.rsc != nil && t.rsc != f.rsc && (f.rsc != nil && f.rsc.migrating && f.task == taskStop && beginning(t.task) == taskStop && !e.protectsSource(f) ||

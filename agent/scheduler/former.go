@@ -7,6 +7,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // awaitFormerCopy keeps the service of a removed resource from starting under another name until old has stopped. Unlike the orderings of
@@ -17,7 +18,10 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 		for _, n := range old.running {
 			sibling := r.base == oldBase && r.inClone() != nil // another instance of its clone competes only for the promotion
 			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return sibling && a.task != taskPromote })
-			if len(held) == 0 || r.base != oldBase && !w.sameService(r, old, n) {
+			if len(held) > 0 && r.base != oldBase && !w.sameService(r, old, n) {
+				held = slices.DeleteFunc(held, func(a *action) bool { return !w.mayTakeOver(a, old, n) })
+			}
+			if len(held) == 0 {
 				continue
 			}
 			if !r.hasStarted() { // its failed probe may have found old
@@ -38,16 +42,23 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	for _, r := range configured {
-		if !w.sameService(r, old, old.unanswered) || w.isNeededToReach(old.unanswered, r) {
-			continue
-		}
+		same := w.sameService(r, old, old.unanswered)
 		for _, a := range r.acts {
-			if why := w.unconfirmed(old, a.task); why != "" && a.need && r.roleIsVacant(a.task) {
+			why := w.unconfirmed(old, a.task)
+			if why != "" && a.need && r.roleIsVacant(a.task) && (same || w.mayTakeOver(a, old, old.unanswered)) && !w.isNeededToReach(old.unanswered, r) {
 				r.formerWhy = "as " + old.id + ", " + why
 				a.block(r.formerWhy)
 			}
 		}
 	}
+}
+
+// mayTakeOver reports whether an action is a promotion or the first start of a resource that is new to a node which cannot be probed. Whatever its
+// definition, it may be the new name of a service that is left there.
+func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
+	r := a.rsc
+	return !n.online && w.unsearched(r, n) && !r.stale.has(n) && !r.isDevice() && !w.isNeededToReach(n, r) &&
+		(a.task == taskPromote || r.agent == old.agent || !r.hist.has(func(k *record) bool { return !k.probe() }))
 }
 
 // awaitFormerDefinition is awaitFormerCopy for a resource that still runs as it was defined earlier, as when its name was given to another
@@ -113,7 +124,7 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 	if r.agent == settings.VMAgent && w.paramsOn(r, n)["identity"] == old.id || guest != nil && guest.attrs[facts.Container.Name] == old.id {
 		return true
 	}
-	if slices.ContainsFunc(r.running, func(m *node) bool { return serviceOf(r, m).origin == serviceOf(old, n).origin }) {
+	if slices.ContainsFunc(r.running, func(m *node) bool { return lists.Overlap(r.aliases(m), old.aliases(n)) }) {
 		return true
 	}
 	return settings.DisksConflict(old.runsWith(n).Disks, w.disksOf(r)) || slices.ContainsFunc(old.hist.on(n), func(k *record) bool {
@@ -123,7 +134,7 @@ func (w *world) sameService(r, old *rsc, n *node) bool {
 }
 
 func (w *world) formerCopyText(old *rsc, n *node) string {
-	return fmt.Sprintf("the removed resource %s is still active on %s and appears to be the same service, so it must stop first: %s", old.id, n.name, w.removalRemedy(old, n))
+	return fmt.Sprintf("the removed resource %s is still active on %s and may be the same service, so it must stop first: %s", old.id, n.name, w.removalRemedy(old, n))
 }
 
 // removalRemedy says what ends the wait for a removed resource that the cluster does not stop.
@@ -152,8 +163,6 @@ func (w *world) removalRemedy(old *rsc, n *node) string {
 type RemovedCopy struct {
 	Resource, Node string
 	Agent          cib.Agent
-	// Unmatched is true if it is promoted, and no configured resource appears to be the same service.
-	Unmatched bool
 }
 
 // Unstopped lists the removed resources that stay active, except for fence devices and connections to remote nodes.
@@ -167,8 +176,7 @@ func (r *Result) Unstopped() []RemovedCopy {
 			continue
 		}
 		for _, n := range old.running {
-			succeeds := func(next *rsc) bool { return !next.removed && next.primitive() && r.world.sameService(next, old, n) }
-			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent, Unmatched: old.role == rolePromoted && !slices.ContainsFunc(r.world.all, succeeds)})
+			out = append(out, RemovedCopy{Resource: old.id, Node: n.name, Agent: old.agent})
 		}
 	}
 	return out

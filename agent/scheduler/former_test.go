@@ -148,7 +148,7 @@ func TestRenamedCloneIsManagedOnNodesThatAreNotInMaintenance(t *testing.T) {
 		t.Fatal(err)
 	}
 	state = owned(probed)
-	transition.Definition{Origin: transition.RefOf("x")}.Store(instance.On(state.NodeState("n2"), "y").Last) // as the coordinator records it
+	transition.Definition{Origins: []transition.Ref{transition.RefOf("x")}}.Store(instance.On(state.NodeState("n2"), "y").Last) // as the coordinator records it
 	if got := activeText(reconfigured(t, state, n1Maintenance+clone("y"))); got != "x@n1 y@n2*" {
 		t.Errorf("active are %s", got)
 	}

@@ -447,8 +447,8 @@ func (w *world) orderFormer() {
 			for _, r := range configured {
 				if old.removed && r.isOnlyFoundOn(stop.node) { // the stop may end it, and is followed by another probe
 					for _, a := range r.acts {
-						if a.node == stop.node && (a.interval > 0 && a.task == taskMonitor || a.task == taskPromote) {
-							w.order(stop, a, 0)
+						if a.node == stop.node {
+							w.order(stop, a, yields)
 						}
 					}
 				}

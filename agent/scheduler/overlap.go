@@ -225,7 +225,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	for _, r := range instances {
 		if unplanned || r.removed {
 			h.addFrom(o.onNode[n], func(a *action) bool { // it may be another name of r
-				return endsRole(a) && (a.rsc.removed && a.rsc.agent == r.agent || serviceOf(a.rsc, n) == serviceOf(r, n))
+				return endsRole(a) && (a.rsc.removed && a.rsc.agent == r.agent || sharesService(a.rsc, r, n))
 			})
 		}
 		if unplanned {

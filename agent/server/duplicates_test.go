@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,12 +12,7 @@ import (
 )
 
 func TestRenameWithOtherParametersInMaintenanceNeedsConfirmation(t *testing.T) {
-	const (
-		inMaintenance = "node n1: n1 attributes maintenance=true\n"
-		inCluster     = "node n1: n1\nproperty maintenance-mode=true\n"
-		starts        = "shop would start while the removed resource web stays active on n1"
-		differs       = "db stays promoted on n1 with other parameters than sql"
-	)
+	const inMaintenance = "node n1: n1 attributes maintenance=true\n"
 	now := time.Unix(1900000000, 0)
 	configure := func(c cib.CIB, text string) *cib.CIB {
 		conf, err := crm.Parse("property stonith-enabled=false\nnode n2: n2\n" + text)
@@ -28,11 +22,7 @@ func TestRenameWithOtherParametersInMaintenanceNeedsConfirmation(t *testing.T) {
 		c.Configuration = *conf
 		return &c
 	}
-	clone := func(id string, port int) string {
-		return fmt.Sprintf("primitive %s ocf:test:db params port=%d\nclone db-clone %[1]s meta promotable=true\n", id, port)
-	}
-	running := configure(cib.CIB{}, "node n1: n1\nprimitive web ocf:test:svc params port=1\nlocation l web inf: n1\n"+
-		clone("db", 1)+"location p db-clone rule role=Promoted 100: #uname eq n1")
+	running := configure(cib.CIB{}, "node n1: n1\nprimitive web ocf:test:svc params port=1\nlocation l web inf: n1")
 	running.Header.HaveQuorum = "1"
 	for _, name := range []string{"n1", "n2"} {
 		running.Status.Nodes = append(running.Status.Nodes,
@@ -44,22 +34,19 @@ func TestRenameWithOtherParametersInMaintenanceNeedsConfirmation(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name, old, next string
-		asks            string
+		asks            bool
 	}{
-		{"renamed and changed", inMaintenance + "primitive web ocf:test:svc params port=1", inMaintenance + "primitive shop ocf:test:svc params port=2", starts},
-		{"removed earlier", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=2", starts},
-		{"recognized, so it waits", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=1", ""},
-		{"changed, then renamed", inCluster + clone("db", 2), inCluster + clone("sql", 2), differs},
-		{"only renamed", inCluster + clone("db", 1), inCluster + clone("sql", 1), ""},
-		{"not promoted", inCluster, inCluster + "primitive shop ocf:test:svc params port=2", ""},
-		{"another agent", inMaintenance, inMaintenance + "primitive shop ocf:test:other", ""},
-		{"stopped first", "node n1: n1", "node n1: n1\nprimitive shop ocf:test:svc params port=2", ""},
+		{"renamed and changed", inMaintenance + "primitive web ocf:test:svc params port=1", inMaintenance + "primitive shop ocf:test:svc params port=2", true},
+		{"removed earlier", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=2", true},
+		{"recognized, so it waits", inMaintenance, inMaintenance + "primitive shop ocf:test:svc params port=1", false},
+		{"another agent", inMaintenance, inMaintenance + "primitive shop ocf:test:other", false},
+		{"stopped first", "node n1: n1", "node n1: n1\nprimitive shop ocf:test:svc params port=2", false},
 	} {
 		old, next := configure(*running, test.old), configure(*running, test.next)
 		why := strings.Join(dangers(edit{}, status.Preview{
 			Old: &old.Configuration, Next: &next.Configuration, Before: status.PlanBySchedule(old, now), After: status.PlanBySchedule(next, now),
 		}), "; ")
-		if !strings.Contains(why, test.asks) || test.asks == "" && strings.Contains(why, "removed resource") {
+		if strings.Contains(why, "shop would start while the removed resource web stays active on n1") != test.asks {
 			t.Errorf("%s: the confirmation is %q", test.name, why)
 		}
 	}

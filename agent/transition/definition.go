@@ -20,8 +20,8 @@ type Definition struct {
 	UsesCapacity bool
 	// Disks are the settings.DiskDigests that a VM or a mount was started with.
 	Disks []string
-	// Origin is the resource that started the service, if a probe found it running after a rename.
-	Origin Ref
+	// Origins are the resources that may have started the service, if a probe found it running, as after a rename.
+	Origins []Ref
 	// MigratedAt is the revision of the configuration with which a migration began, until its target knows the service; else 0.
 	MigratedAt uint64
 }
@@ -86,7 +86,9 @@ func DefinitionOf(op *cib.OpRecord) (d Definition) {
 		case disksAttribute:
 			d.Disks = strings.Fields(a.Value)
 		case originAttribute:
-			d.Origin = Ref(a.Value)
+			for field := range strings.FieldsSeq(a.Value) {
+				d.Origins = append(d.Origins, Ref(field))
+			}
 		case migratedAttribute:
 			d.MigratedAt, _ = strconv.ParseUint(a.Value, 10, 64)
 		}
@@ -104,7 +106,7 @@ func (d Definition) Store(op *cib.OpRecord) {
 
 // Equal reports whether two definitions are the same.
 func (d Definition) Equal(o Definition) bool {
-	return d.StopTimeoutMS == o.StopTimeoutMS && d.DemoteTimeoutMS == o.DemoteTimeoutMS && d.UsesCapacity == o.UsesCapacity && d.Origin == o.Origin &&
+	return d.StopTimeoutMS == o.StopTimeoutMS && d.DemoteTimeoutMS == o.DemoteTimeoutMS && d.UsesCapacity == o.UsesCapacity && slices.Equal(d.Origins, o.Origins) &&
 		d.SparesNode == o.SparesNode && slices.Equal(d.Dependencies, o.Dependencies) && slices.Equal(d.Disks, o.Disks)
 }
 
@@ -116,13 +118,16 @@ func (d Definition) attributes() []cib.Attr {
 			op.Extra = append(op.Extra, cib.Attr{Name: name, Value: value})
 		}
 	}
-	var dependencies []string
+	var dependencies, origins []string
+	for _, r := range d.Origins {
+		origins = append(origins, string(r))
+	}
 	for _, k := range d.Dependencies {
 		dependencies = append(dependencies, string(k.On)+":"+strconv.Itoa(int(k.Flags)))
 	}
 	add(dependenciesAttribute, dependencies...)
 	add(disksAttribute, d.Disks...)
-	add(originAttribute, string(d.Origin))
+	add(originAttribute, origins...)
 	if d.MigratedAt > 0 {
 		add(migratedAttribute, strconv.FormatUint(d.MigratedAt, 10))
 	}

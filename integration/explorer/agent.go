@@ -30,7 +30,7 @@ func (a agent) alive() bool { return a.m.powered && a.m.boots == a.boot }
 
 var agentMetaData = &resources.MetaData{
 	Name: "S", OCFVersion: "1.1",
-	Parameters: []resources.Parameter{{Name: "svc"}, {Name: "place"}, {Name: "disk"}, {Name: "tune", Reloadable: true}},
+	Parameters: []resources.Parameter{{Name: "svc"}, {Name: "place"}, {Name: "disk"}, {Name: "mode"}, {Name: "tune", Reloadable: true}},
 	Actions:    []resources.Action{{Name: resources.Start}, {Name: resources.Stop}, {Name: resources.Monitor}, {Name: resources.ReloadAgent}},
 }
 
@@ -118,7 +118,7 @@ func (op *operation) begin() {
 	w.checkOperation(op, x)
 	switch {
 	case op.Operation == resources.Start && !x.running() && op.failure != "5" && op.failure != "6": // not installed, not configured
-		x = &instance{identity: op.identity, resource: op.Resource, configured: op.Params["svc"] != "", guest: op.Meta["remote_node"], ordered: op.Revision}
+		x = &instance{identity: op.identity, resource: op.Resource, mode: op.Params["mode"], configured: op.Params["svc"] != "", guest: op.Meta["remote_node"], ordered: op.Revision}
 		if l := w.layout(w.states[op.Revision]).leaves[cib.BaseID(op.Resource)]; l != nil && l.previous != nil {
 			x.uses = l.previous.service
 		}

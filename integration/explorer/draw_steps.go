@@ -200,7 +200,14 @@ func (s subject) rename() {
 	if s.top.kind == bundleTop {
 		return
 	}
-	s.do(words("edit rename", primitive, primitive+"x"))
+	switch rename := words("edit rename", primitive, primitive+"x"); s.IntN(6) { // an agent finds its service whatever mode it has
+	case 0:
+		s.do(words("param", primitive, "mode v1"), rename)
+	case 1:
+		s.do(rename, words("param", primitive+"x", "mode v2"))
+	default:
+		s.do(rename)
+	}
 	if s.ids[s.service] += "x"; s.top.id == primitive {
 		s.top.id += "x"
 	}

@@ -39,7 +39,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 // recordChange adds an operation to the episode.
 func (c *check) recordChange() {
 	w, s := c.w, c.service
-	healthy := c.x.healthy() && (c.leaf == nil || c.x.place == c.old.Params(c.leaf.Resource)["place"])
+	healthy := c.x.healthy() && (c.leaf == nil || c.x.place == c.old.Params(c.leaf.Resource)["place"] && c.x.mode == c.old.Params(c.leaf.Resource)["mode"])
 	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, c.Revision, &c.failure})
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0

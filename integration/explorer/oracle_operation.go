@@ -129,7 +129,7 @@ func (w *world) checkOperation(op *operation, x *instance) {
 
 func (c *check) checkCount() {
 	paused := c.service.paused
-	if paused != nil && paused.place != c.place && baseID(paused) != c.leaf.ID { // with another name and other parameters, it is another service
+	if paused != nil && (paused.place != c.place || paused.mode != c.Params["mode"]) && baseID(paused) != c.leaf.ID { // no probe links it to its new name and parameters
 		paused = nil
 	}
 	if paused != nil && baseID(paused) != c.leaf.ID && c.leaf.single() && !c.w.layout(c.w.states[paused.ordered]).leafOf(c.service).single() {

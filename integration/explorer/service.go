@@ -61,6 +61,7 @@ type instance struct {
 	identity
 	on         *machine
 	resource   string
+	mode       string     // a parameter that needs a restart, but does not identify the service
 	configured bool       // a primitive of the scenario manages it, as opposed to a device or a bundle's container
 	guest      string     // the guest node that it provides
 	uses       *service   // the previous member of its group when it was started

@@ -91,7 +91,11 @@ func (w *world) changeByHand(s Step) error {
 	dormant := w.inMaintenance(c, m) && !left && w.inFlight == 0 && (len(others) == 0 && s.arg(0) == "start" || s.arg(0) == "promote")
 	switch action := s.arg(0); {
 	case (action == "start" || patched) && x == nil:
-		x = &instance{identity: identity{service: service, place: layout.Params(l.Resource)["place"]}, resource: l.ID, configured: true, started: true, foreign: true, unseen: left || patched}
+		params := layout.Params(l.Resource)
+		x = &instance{
+			identity: identity{service: service, place: params["place"]}, resource: l.ID, mode: params["mode"],
+			configured: true, started: true, foreign: true, unseen: left || patched,
+		}
 		if l.previous != nil {
 			x.uses = l.previous.service
 		}

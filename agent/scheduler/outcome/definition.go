@@ -1,12 +1,13 @@
 package outcome
 
 import (
-	"cmp"
+	"slices"
 	"strconv"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -35,7 +36,7 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	}
 	found := instance.StateAfter(rec) != instance.Failed || rec.RC == "9" // no other failure shows that the service is there
 	if rec.Operation == resources.Monitor && found && (isStopped(last) || NewestCall(st, resource) == 0) {
-		d.Origin = origin(c, st, resource, agent, rec)
+		d.Origins = origins(c, st, resource, agent, rec)
 	}
 	if rec.Operation != resources.MigrateTo && !isPending(rec) && !isFailure(rec) {
 		d.MigratedAt = 0
@@ -48,32 +49,41 @@ func Define(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, con
 	d.Store(rec)
 }
 
-// origin returns the resource that started a service which a probe has discovered: a removed one that is active on the node with the same agent
-// and parameters, reloadable ones aside. The agent may differ if there are parameters, and all are equal.
-func origin(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, probe *cib.OpRecord) transition.Ref {
+// origins returns the resources that may have started a service which a probe has discovered: those that are active on the node with its agent and
+// parameters. A removed one may differ in reloadable parameters, or in the agent if there are parameters. If none matches and the resource is new
+// to the node, it may be any removed one of its agent, renamed and given other parameters.
+func origins(c *cib.CIB, st *cib.NodeState, resource string, agent cib.Agent, probe *cib.OpRecord) []transition.Ref {
+	var same, possible []transition.Ref
 	base, configured := cib.BaseID(resource), c.Configuration.ResourcesByID()
+	equal := func(op *cib.OpRecord) bool { return op.OpDigest == probe.OpDigest }
+	distinctive := probe.OpDigest != "" && probe.OpDigest != cib.ParametersDigest(nil)
 	for _, h := range st.Resources {
-		old := cib.BaseID(h.ID)
-		if r := configured[old]; r != nil && r.Kind == cib.KindPrimitive || h.ID[len(old):] != resource[len(base):] {
+		old, alike := cib.BaseID(h.ID), h.Agent == agent
+		removed := configured[old] == nil || configured[old].Kind != cib.KindPrimitive
+		if old == base || h.ID[len(old):] != resource[len(base):] || !removed && (!alike || !distinctive || !slices.ContainsFunc(h.Ops, equal)) {
 			continue
 		}
-		if op := Defining(c, st, h.ID); op != nil && !isStopped(op) {
-			equal, reloadable := op.OpDigest == probe.OpDigest, op.ForceRestart != "" && op.RestartDigest == probe.RestartDigest
-			if h.Agent == agent && (equal || reloadable) || equal && op.OpDigest != "" && op.OpDigest != cib.ParametersDigest(nil) {
-				return cmp.Or(transition.DefinitionOf(op).Origin, transition.RefOf(h.ID))
-			}
+		op := Defining(c, st, h.ID)
+		switch names := append(transition.DefinitionOf(op).Origins, transition.RefOf(h.ID)); {
+		case op == nil || isStopped(op):
+		case equal(op) && (alike || distinctive), removed && alike && op.ForceRestart != "" && op.RestartDigest == probe.RestartDigest:
+			same = append(same, names...)
+		case removed && alike:
+			possible = append(possible, names...)
 		}
 	}
-	return ""
+	if same == nil && NewestCall(st, resource) == 0 {
+		same = possible
+	}
+	return lists.SortUnique(same)
 }
 
-// reprobeOrigin marks the former name of a service as stale when the service stops, because an undo may bring that name back.
-func reprobeOrigin(st *cib.NodeState, last *cib.OpRecord) (out []cib.Change) {
-	if ref := transition.DefinitionOf(last).Origin; ref != "" {
-		for _, h := range st.Resources {
-			if transition.RefOf(h.ID) == ref {
-				out = append(out, Reprobe(st, h))
-			}
+// reprobeOrigins marks the former names of a service as stale when the service stops, because an undo may bring one back.
+func reprobeOrigins(st *cib.NodeState, last *cib.OpRecord) (out []cib.Change) {
+	names := transition.DefinitionOf(last).Origins
+	for _, h := range st.Resources {
+		if len(names) > 0 && slices.Contains(names, transition.RefOf(h.ID)) {
+			out = append(out, Reprobe(st, h))
 		}
 	}
 	return out

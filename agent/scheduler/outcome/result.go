@@ -101,7 +101,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 	case r.Operation == resources.ReloadAgent:
 		reloaded(f.Last, r, &rec)
 	case instance.StateAfter(&rec) == instance.Stopped:
-		stopped, out = true, reprobeOrigin(st, f.Last)
+		stopped, out = true, reprobeOrigins(st, f.Last)
 	case r.Unasked && r.Operation == resources.Monitor && f.Last != nil && f.Last.OpDigest == rec.OpDigest && f.Last.ForceRestart != "":
 		rec.ForceRestart, rec.RestartDigest = f.Last.ForceRestart, f.Last.RestartDigest // without them, every change would restart the resource
 	}
