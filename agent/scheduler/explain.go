@@ -172,6 +172,7 @@ func (w *world) explainMove(r *rsc, from, to *node) {
 }
 
 func (w *world) explainStay(r *rsc, n *node) {
+	promote := w.existing(r, taskPromote, n)
 	stop, start := w.existing(r, taskStop, n), w.existing(r, taskStart, n)
 	switch {
 	case stop != nil && stop.done() && start != nil && !start.runnable:
@@ -180,6 +181,8 @@ func (w *world) explainStay(r *rsc, n *node) {
 		w.say(r.id, n, "%s should restart on %s but cannot: %s", r.id, n.name, stop.blocked)
 	case stop != nil && stop.need:
 		w.say(r.id, n, "%s restarts on %s: %s", r.id, n.name, cmp.Or(stop.why, "a resource it depends on is changing"))
+	case r.role != rolePromoted && promote != nil && promote.blocked != "":
+		w.say(r.id, n, "%s is not promoted on %s: %s", r.id, n.name, promote.blocked)
 	case r.role != r.next && r.next == rolePromoted:
 		w.say(r.id, n, "%s is promoted on %s", r.id, n.name)
 	case r.role == rolePromoted && r.next != rolePromoted:

@@ -124,9 +124,6 @@ func (s *handler) forward(ctx, search context.Context, route Route, q *request) 
 // errReplaced ends a request that waits for a node that coordinates no more.
 var errReplaced = errors.New("it is no longer the coordinator")
 
-// vacancyMax is how long a forwarded request waits while this node knows no coordinator. Of two nodes, there is no successor if fencing fails.
-const vacancyMax = 30 * time.Second
-
 // whileLeads returns a context that ends when the node that a request was passed to no longer coordinates. A coordinator that lost its
 // power says nothing more, and its connection does not end by itself.
 func (s *handler) whileLeads(ctx context.Context, route Route) (context.Context, func()) {

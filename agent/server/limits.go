@@ -5,6 +5,8 @@ import "time"
 const (
 	// leadsEvery is how often a forwarded request checks that its target is still the coordinator.
 	leadsEvery = 500 * time.Millisecond
+	// vacancyMax is how long a forwarded request waits while this node knows no coordinator. Of two nodes, there is no successor if fencing fails.
+	vacancyMax = 30 * time.Second
 	// WatchElsewhere is the poll interval of a stream on a follower, which is not notified of the coordinator's in-memory changes.
 	WatchElsewhere = 500 * time.Millisecond
 	// WatchGap coalesces changes, so that a burst of results does not cause a burst of status updates.

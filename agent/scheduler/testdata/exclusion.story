@@ -201,8 +201,8 @@ blocked: promote db:1 on b: disk:1 promote is blocked: disk:0 cannot be demoted 
 # no resources are placed on a: it is in maintenance, so its resources are left as they are
 # disk:0 is left as it is on a: it is not managed
 # db:0 is left as it is on a: it is not managed
-# disk:1 is promoted on b
-# db:1 is promoted on b
+# disk:1 is not promoted on b: disk:0 cannot be demoted on a
+# db:1 is not promoted on b: disk:1 promote is blocked: disk:0 cannot be demoted on a
 
 # No instance is promoted beside one whose demotion failed, and that cannot be stopped.
 anew
@@ -220,7 +220,7 @@ nothing to do
 blocked: promote db:1 on b: db:0 cannot be demoted on a
 # no resources are placed on a: it is in maintenance, so its resources are left as they are
 # db:0 is left as it is on a: it is not managed
-# db:1 is promoted on b
+# db:1 is not promoted on b: db:0 cannot be demoted on a
 
 # A guest that fails takes its services down without an ordering loop, although they are ordered after its container.
 anew

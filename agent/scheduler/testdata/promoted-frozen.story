@@ -18,7 +18,7 @@ blocked: stop db:2 on c: c must be fenced first, which is not possible: there is
 blocked: demote db:2 on c: c must be fenced first, which is not possible: there is no quorum
 # no resources are placed on c: its state is unknown (peer is no longer part of the cluster)
 # power stays on a: no node is preferred, and this one is the least loaded
-# db:0 is promoted on a
+# db:0 is not promoted on a: there is no quorum, and no-quorum-policy is freeze
 # db:1 stays on b: it is the only eligible node
 # db:2 stops on c: no node can run it (a: another instance is already placed there; b: another instance is already placed there; c: its state is unknown (peer is no longer part of the cluster))
 

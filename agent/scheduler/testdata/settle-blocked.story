@@ -63,7 +63,7 @@ plan
 monitor db:0 every 10000ms on a: it is not monitored yet
 blocked: promote db:0 on a: base start is blocked: there is no node to run it on
 # base is not running: its target-role is Stopped
-# db:0 is promoted on a
+# db:0 is not promoted on a: base start is blocked: there is no node to run it on
 
 # That monitor is not cancelled for the promotion.
 do
@@ -72,7 +72,7 @@ plan
 nothing to do
 blocked: promote db:0 on a: base start is blocked: there is no node to run it on
 # base is not running: its target-role is Stopped
-# db:0 is promoted on a
+# db:0 is not promoted on a: base start is blocked: there is no node to run it on
 
 # So is a primary that cannot be demoted.
 anew
