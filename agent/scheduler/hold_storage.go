@@ -4,7 +4,7 @@ import "slices"
 
 // holdStorage blocks a stop or demotion under a dependent on the same node that cannot stop, as in maintenance, if either is an instance of a clone
 // or bundle, or the dependent is a VM. The ordering alone would not. Under a VM that keeps running, it also blocks a stop that only a
-// blocked start has caused. Nor does a resource start where the instance that it must be with cannot.
+// blocked start has caused, and an instance's while the VM waits for its migration. Nor does a resource start where the instance that it must be with cannot.
 // It also abandons migrations to a node whose storage stops, and reports whether it changed anything.
 func (w *world) holdStorage() (held bool) {
 	for _, o := range w.orderings {
@@ -21,7 +21,7 @@ func (w *world) holdStorage() (held bool) {
 				continue
 			}
 			for _, under := range leafActions(o.then, o.thenTask) {
-				if under.done() && !under.pseudo && under.place() == stop.place() && (unable || under.isForBlockedStart()) &&
+				if under.done() && !under.pseudo && under.place() == stop.place() && (unable || stop.rsc.kept != "" && o.then.hasInstances() || under.isForBlockedStart()) &&
 					(!under.rsc.failed || under.task == taskStop && stop.task == taskStop) {
 					under.block(stop.rsc.id + " still runs there, and cannot be stopped")
 					if stop.isBlocked() && under.task == taskStop && under.rsc.assigned == under.node && o.then.hasInstances() { // only its start has required that stop
@@ -33,7 +33,7 @@ func (w *world) holdStorage() (held bool) {
 		}
 	}
 	for _, c := range w.colocations {
-		if c.score < infinity || !c.pri.hasInstances() || c.attr != "#uname" {
+		if c.score < infinity || !c.pri.hasInstances() || c.attr != "#uname" || c.depRole == rolePromoted {
 			continue
 		}
 		for _, start := range leafActions(c.dep, taskStart) {
