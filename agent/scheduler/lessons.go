@@ -74,8 +74,10 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "what it would move for cannot run anyway"
 		case a.task == taskStop && w.voluntary(r) && r.at(a.node) <= banned && slices.ContainsFunc(r.dependentList(), (*colocation).awaitsScores):
 			w.pinned[r.id] = "the instances that are starting may change where its dependent runs"
-		case a.task == taskStop && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
+		case a.task == taskStop && w.voluntary(r) && slices.ContainsFunc(slices.Concat(r.dependentList(), r.uber().dependents), w.dependentRestarts):
 			w.pinned[r.id] = "its dependent is restarting"
+		case a.task == taskStop && r.changesFreely() && slices.ContainsFunc(slices.Concat(r.withList(), r.uber().with), w.rivalRestarts):
+			w.pinned[r.id] = "a resource that it avoids is restarting"
 		case a.task == taskDemote && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
 			w.pinned[r.id+promotionPin] = "its dependent is restarting"
 		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
@@ -109,9 +111,16 @@ func (w *world) learnFromBlocks() {
 
 // dependentRestarts reports whether an operator restarts the dependent, or another resource that it must be with.
 func (w *world) dependentRestarts(c *colocation) bool {
-	restarts := func(l *rsc) bool { return settings.IsRestarting(l.meta) }
-	return c.dep.anyLeaf(restarts) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool { return k.score >= infinity && k.pri.anyLeaf(restarts) }) ||
-		slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(c.dep.uber().id) })
+	return w.isRestarting(c.dep) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool { return k.score >= infinity && w.isRestarting(k.pri) })
+}
+
+// rivalRestarts reports whether an operator restarts the resource that the dependent avoids.
+func (w *world) rivalRestarts(c *colocation) bool { return c.score < 0 && w.isRestarting(c.pri) }
+
+// isRestarting reports whether an operator restarts r, or one of its members or instances.
+func (w *world) isRestarting(r *rsc) bool {
+	return r.anyLeaf(func(l *rsc) bool { return settings.IsRestarting(l.meta) }) ||
+		slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(r.uber().id) })
 }
 
 // isReplacedOn reports whether the plan puts another instance of r's anonymous clone, or another container of its bundle, on n.

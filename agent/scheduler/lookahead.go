@@ -27,12 +27,16 @@ const (
 	finished                  // the plan has run
 )
 
-// voluntary reports whether the plan moves a healthy primitive from a node where it may stay, or demotes it, and other resources may be the reason.
-func (w *world) voluntary(r *rsc) bool {
+// changesFreely reports whether the plan moves a healthy primitive from a node where it may stay, or demotes it.
+func (r *rsc) changesFreely() bool {
 	n := r.current()
 	return n.usable() && r.assigned != nil && !r.failed && r.managed &&
-		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted) &&
-		(w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance || len(forcedStops(r)) > 0)
+		(r.assigned != n && (r.mayStay || r.at(n) >= 0) || r.role == rolePromoted && r.next == roleUnpromoted)
+}
+
+// voluntary reports whether a primitive changes freely, and other resources may be the reason.
+func (w *world) voluntary(r *rsc) bool {
+	return r.changesFreely() && (w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance || len(forcedStops(r)) > 0)
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"paceline/agent/cib"
 )
 
 // Each host has capacity for two VMs. x and y belong together, and go to the host of z, which must make way.
@@ -26,5 +28,15 @@ func TestColocatedVMsKeepTheirCapacity(t *testing.T) {
 				w.fail("a VM was stopped; the VMs end up on %v", w.guests)
 			}
 		})
+	}
+}
+
+func TestResourceDoesNotTakeTheNodeOfARestartingRival(t *testing.T) {
+	const rest = "\nprimitive b ocf:test:svc\nlocation la a 1000: n1\nlocation lb b 100: n1\ncolocation k -inf: b a"
+	for meta, want := range map[string]string{"target-role=STOPPED paceline-restart=2100-01-01T00:00:00Z,": "b@n2", "target-role=Stopped": "b@n1"} {
+		p := reconfigured(t, &cib.CIB{}, n1Online+"primitive a ocf:test:svc"+rest, n1Online+"primitive a ocf:test:svc meta "+meta+rest)
+		if got := activeText(p); got != want {
+			t.Errorf("with %s, active are %s", meta, got)
+		}
 	}
 }
