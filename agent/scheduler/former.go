@@ -53,12 +53,17 @@ func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 	}
 }
 
-// mayTakeOver reports whether an action is a promotion or the first start of a resource that is new to a node which cannot be probed. Whatever its
-// definition, it may be the new name of a service that is left there.
+// mayTakeOver reports whether an action of a resource with another definition than old must wait for it all the same. A promotion waits for a
+// primary of its agent, unless the two have run side by side. If n cannot be probed for a new resource, so do any promotion, any first start,
+// and the starts with old's agent.
 func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
 	r := a.rsc
-	return !n.online && w.unsearched(r, n) && !r.stale.has(n) && !r.isDevice() && !w.isNeededToReach(n, r) &&
-		(a.task == taskPromote || r.agent == old.agent || !r.hist.has(func(k *record) bool { return !k.probe() }))
+	if !n.online && w.unsearched(r, n) && !r.stale.has(n) {
+		return !r.isDevice() && !w.isNeededToReach(n, r) && (a.task == taskPromote || r.agent == old.agent || !r.hist.has(func(k *record) bool { return !k.probe() }))
+	}
+	return a.task == taskPromote && r.agent == old.agent && old.promotedOn.has(n) && !slices.ContainsFunc(r.equivalents(), func(l *rsc) bool {
+		return !sharesService(l, old, n) && slices.ContainsFunc(l.hist.on(n), func(k *record) bool { return k.started() || k.task == taskStop })
+	})
 }
 
 // awaitFormerDefinition is awaitFormerCopy for a resource that still runs as it was defined earlier, as when its name was given to another

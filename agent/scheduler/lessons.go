@@ -97,7 +97,7 @@ func (w *world) learnFromBlocks() {
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
 		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
 			w.crowding[[2]string{r.base, a.node.name}] = true
-		case a.task == taskStart && crowded && len(r.util) > 0:
+		case a.task == taskStart && crowded && (len(r.util) > 0 || r.isRemote && r.guest == nil):
 			w.starved[r.uber().id] = true
 		case a.task == taskStop && r.assigned != nil && r.assigned != a.node && a.node.usable() && r.isRunningOn(a.node),
 			a.task == taskStart && a.node.remote() && r.current().usable() && !r.isRunningOn(a.node):

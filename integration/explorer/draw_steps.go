@@ -200,9 +200,9 @@ func (s subject) rename() {
 	if s.top.kind == bundleTop {
 		return
 	}
-	switch rename := words("edit rename", primitive, primitive+"x"); s.IntN(6) { // an agent finds its service whatever mode it has
+	switch rename := words("edit rename", primitive, primitive+"x"); s.IntN(6) { // an agent finds its service whatever mode it has, but only in its place
 	case 0:
-		s.do(words("param", primitive, "mode v1"), rename)
+		s.do(words("param", primitive, s.of("mode", "mode", "place"), "v1"), rename)
 	case 1:
 		s.do(rename, words("param", primitive+"x", "mode v2"))
 	default:

@@ -107,6 +107,8 @@ func (w *world) layout(c *cib.CIB) *layout {
 		// Nor do instances change nodes for a dependent that cannot follow them.
 		sparse := slices.ContainsFunc(l.under[a.with], l.isPartial)
 		sparse = sparse || a.withRole == "Promoted" && slices.ContainsFunc(l.under[a.resource], func(x *leaf) bool { return !x.single() })
+		rival := func(b colocation) bool { return b.with == a.with && b.resource != a.resource } // or so that their primary can follow, too
+		sparse = sparse || a.role == "Promoted" && slices.ContainsFunc(l.under[a.resource], l.isPartial) && slices.ContainsFunc(l.colocations, rival)
 		l.pathDependent = l.pathDependent || sparse || fixed && slices.ContainsFunc(l.colocations, second)
 	}
 	// An interleaved instance runs only beside its counterpart, which need not be everywhere, and is not placed for its sake.

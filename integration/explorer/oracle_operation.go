@@ -75,7 +75,7 @@ func (c *check) others() []*instance {
 			slices.ContainsFunc(c.w.running(c.service), func(z *instance) bool {
 				return c.w.isMaintained(c.then, z.on) || z.isLeftRunning() || c.isLeftOnRecord(z)
 			})
-		redefined := y.unseen && y.place != c.place
+		redefined := y.unseen && y.place != c.place && (c.Operation != resources.Promote || y.foreign || baseID(y) == c.leaf.ID)
 		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed || c.old.isUnsearched(c.then, y)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/mirrors"
 	"paceline/agent/sys/lists"
@@ -180,7 +181,7 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	var unclean []string
 	for _, n := range st.Nodes {
 		switch {
-		case n.Role == api.RoleWitness:
+		case n.Role == api.RoleWitness, n.State == api.NodeOnline && facts.Container.Has(c.NodeState(n.Name)): // a guest fails with its host
 		case slices.ContainsFunc(live.Members, func(m Member) bool { return m.Name == n.Name && (m.StoreFailed || m.CannotReadLog) }) && n.State == api.NodeOnline:
 		case n.State == api.NodeOnline:
 			able++
