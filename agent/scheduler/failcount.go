@@ -199,7 +199,7 @@ func (w *world) clearFailures(r *rsc, n *node) {
 	w.needOp(a, why)
 	if r.removed {
 		w.orderAfter(a, r.acting(taskStop), yields)
-	} else if (r.failedOn[n] || r.changedOn.has(n)) && !isRemoteAgent(r.agent) {
+	} else if (r.failedOn[n] || r.changedOn.has(n)) && (!isRemoteAgent(r.agent) || r.guest != nil) {
 		w.order(w.existing(r, taskStop, n), a, needsFirst) // until then, the failure is the only reason to recover it, or would recur
 	}
 	if r.isRemote {

@@ -31,8 +31,12 @@ func (w *world) expectReaction(within time.Duration) {
 func (w *world) settle() {
 	began, transitions := time.Now(), w.transitions
 	for pause := 300 * time.Millisecond; w.violation == nil; pause = min(pause*3/2, 3*time.Second) {
+		before := w.transitions
 		w.sleep(pause)
 		w.checkRepetition()
+		if plans := w.transitions - before; plans > plansMax {
+			w.violate(RuleEndless, w.lastInput, "the coordinator has made %d plans in %v", plans, pause)
+		}
 		if w.atRest() {
 			w.checkConnections()
 			return
