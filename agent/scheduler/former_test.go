@@ -311,3 +311,18 @@ func TestARenameKeepsTheHoldOfALostNode(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedPrimaryHoldsOnlyClonesThatMayRunOnItsNode(t *testing.T) {
+	clone := func(id string) string {
+		return "primitive " + id + " ocf:test:db params name=" + id + "\nclone c" + id + " " + id + " meta promotable=true\n"
+	}
+	for constraint, promoted := range map[string]bool{"": false, "location cli-ban-cy-on-n1 cy -inf: n1": false, "location away cy -inf: n1": true} {
+		state := &cib.CIB{}
+		reconfigured(t, state)
+		state.Status.Nodes[0].Attributes, state.Status.Nodes[1].Attributes = meta("master-x", "5"), meta("master-y", "5")
+		got := activeText(reconfigured(t, state, n1Online+clone("x")+"location only cx -inf: n2", n1Maintenance+clone("y")+constraint))
+		if want := map[bool]string{false: "x@n1* y@n2", true: "x@n1* y@n2*"}[promoted]; got != want {
+			t.Errorf("with %q, active are %s", constraint, got)
+		}
+	}
+}

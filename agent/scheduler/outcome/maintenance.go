@@ -1,6 +1,8 @@
 package outcome
 
 import (
+	"slices"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
@@ -25,6 +27,23 @@ func isUnwatched(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.R
 		maintained = maintained || p.ID == cib.BaseID(r.Resource) && s.MetaTrue(p, ancestors, "maintenance", false)
 	})
 	return maintained
+}
+
+// isLate reports whether a node may have made an observation while it left the resource to an operator, although that has ended since.
+func isLate(c *cib.CIB, st *cib.NodeState, r transition.Result) bool {
+	id := cib.BaseID(r.Resource)
+	return r.Unasked && r.Operation == resources.Monitor && settings.IsLeftAlone(facts.LeftAlone.Of(st), id) && !slices.Contains(settings.Unmanaged(c, st.Uname), id)
+}
+
+// recheck returns the changes that replace a late failure by a probe. The monitors are ordered again, because they report only changes.
+func recheck(st *cib.NodeState, h *cib.ResourceHistory, f instance.Facts) []cib.Change {
+	var drop []string
+	for _, m := range f.Monitors {
+		drop = append(drop, m.ID)
+	}
+	stale := Reprobe(st, h, drop...)
+	stale.RecordOp.Record.Extra = []cib.Attr{instance.ResumedNote}
+	return append(keepCall(st, h.ID, func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }), stale)
 }
 
 // isUnanswered reports whether a failed probe is the last one on a leaving node, where the instance was stopped. Its state is then unknown, which

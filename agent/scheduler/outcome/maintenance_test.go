@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
 )
 
@@ -45,6 +47,20 @@ func TestFailureWhileUnmanagedGivesWayToTheProbe(t *testing.T) {
 		c = after(t, c, Resumed(c.Status.Nodes[0], nil))
 		if f := instance.On(c.Status.Nodes[0], "web"); (f.Failure == nil) != (maintenance == "true") || !f.Stale || !f.MayBeActive() {
 			t.Errorf("maintenance-mode=%s: %+v", maintenance, f)
+		}
+	}
+}
+
+// The node was unreachable when the maintenance ended, so its record still lists what it leaves alone.
+func TestFailureFromMaintenanceThatArrivesLateGivesWayToAProbe(t *testing.T) {
+	for leftAlone, late := range map[string]bool{"web": true, settings.Everything: true, "other": false} {
+		c := withWeb(t, "maintenance-mode=false", webPrimitive, started)
+		monitor := transition.Result{Node: "a", Resource: "web", Agent: c.Status.Nodes[0].Resources[0].Agent, Operation: "monitor", IntervalMS: 10000, CallID: 8}
+		c = after(t, c, append(Changes(c, c.Status.Nodes[0], monitor, at), facts.LeftAlone.Set("1", leftAlone)))
+		monitor.CallID, monitor.RC, monitor.Unasked = 9, 7, true
+		c = after(t, c, Changes(c, c.Status.Nodes[0], monitor, at))
+		if f := instance.On(c.Status.Nodes[0], "web"); (f.Failure == nil) != late || f.Stale != late || late && len(f.Monitors) > 0 {
+			t.Errorf("with %q left alone: %+v", leftAlone, f)
 		}
 	}
 }

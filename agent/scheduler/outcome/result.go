@@ -39,6 +39,9 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 		return []cib.Change{unknown}
 	}
+	if failed && isLate(c, st, r) {
+		return recheck(st, h, f)
+	}
 	if failed && isUnwatched(c, st, f, r) {
 		if r.Unasked {
 			return nil
