@@ -104,12 +104,15 @@ func (w *world) layout(c *cib.CIB) *layout {
 			return !x.single() || l.number(x.Resource, "resource-stickiness", 0) >= cib.Infinity
 		})
 		second := func(b colocation) bool { return l.outermost(b.resource) == l.outermost(a.resource) && b.with != a.with }
+		follows := slices.ContainsFunc(l.under[a.resource], func(x *leaf) bool { // its group is its second partner
+			return x.ID == a.resource && x.previous != nil && l.number(x.previous.Resource, "resource-stickiness", 0) >= cib.Infinity
+		})
 		// Nor do instances change nodes for a dependent that cannot follow them.
 		sparse := slices.ContainsFunc(l.under[a.with], l.isPartial)
 		sparse = sparse || a.withRole == "Promoted" && slices.ContainsFunc(l.under[a.resource], func(x *leaf) bool { return !x.single() })
 		rival := func(b colocation) bool { return b.with == a.with && b.resource != a.resource } // or so that their primary can follow, too
 		sparse = sparse || a.role == "Promoted" && slices.ContainsFunc(l.under[a.resource], l.isPartial) && slices.ContainsFunc(l.colocations, rival)
-		l.pathDependent = l.pathDependent || sparse || fixed && slices.ContainsFunc(l.colocations, second)
+		l.pathDependent = l.pathDependent || sparse || fixed && (follows || slices.ContainsFunc(l.colocations, second))
 	}
 	// An interleaved instance runs only beside its counterpart, which need not be everywhere, and is not placed for its sake.
 	l.pathDependent = l.pathDependent || slices.ContainsFunc(l.orders, func(o ordering) bool {
