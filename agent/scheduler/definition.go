@@ -128,6 +128,9 @@ func (r *rsc) isLive() bool { return len(r.running) > 0 || r.assigned != nil }
 
 // through returns the dependency that follows from one on a resource, and one of that resource. It orders stops, and forces none.
 func through(first, next transition.Dependency) transition.Dependency {
+	if next.Flags&transition.DependencyOfPromoted != 0 && first.Flags&transition.DependencyOnPromoted == 0 {
+		next.Flags &^= transition.DependencyOnPromoted // what precedes a stop need not precede the demotion
+	}
 	next.Flags &= transition.DependencyOnEarlierNodes | transition.DependencyOnPromoted | transition.DependencyLapsed | first.Flags&transition.DependencyLocal
 	next.Flags |= first.Flags & (transition.DependencyOnEarlierNodes | transition.DependencyOfPromoted | transition.DependencyLapsed)
 	return next
