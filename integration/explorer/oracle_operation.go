@@ -210,7 +210,7 @@ func (w *world) checkFencing(m *machine) {
 	if w.layout(c).ticketFences && w.ticketLost {
 		return
 	}
-	if began := fencer.PendingSince(c, m.name); m.member && !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && c.NodeState(m.name).Boot != m.bootID() {
+	if began := fencer.PendingSince(c, m.name); !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && c.NodeState(m.name).Boot != m.bootID() {
 		return // the attempt began before this boot, which is not admitted until it has ended
 	}
 	if m.fenceAsked {
