@@ -3,7 +3,6 @@ package scheduler
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
@@ -55,18 +54,21 @@ func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
 }
 
 // mayTakeOver reports whether an action of a resource with another definition than old must wait for it all the same. A promotion waits for a
-// primary of its agent, unless the two have run side by side, or a constraint excludes n. If n cannot be probed for a new resource, so do any promotion, any first start,
+// primary of its agent, unless the two have existed side by side. If n cannot be probed for a new resource, so do any promotion, any first start,
 // and the starts with old's agent.
 func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
 	r := a.rsc
 	if !n.online && w.unsearched(r, n) && !r.stale.has(n) {
 		return !r.isDevice() && !w.isNeededToReach(n, r) && (a.task == taskPromote || r.agent == old.agent || !r.hist.has(func(k *record) bool { return !k.probe() }))
 	}
-	excludes := func(l *location) bool { // `resource move` and `ban` do not show where a service belongs
-		return l.rsc == r.uber() && l.role != rolePromoted && l.scores[n] <= banned && !strings.HasPrefix(l.id, "cli-")
-	}
-	return a.task == taskPromote && r.agent == old.agent && old.promotedOn.has(n) && !slices.ContainsFunc(w.locations, excludes) && !slices.ContainsFunc(r.equivalents(), func(l *rsc) bool {
-		return !sharesService(l, old, n) && slices.ContainsFunc(l.hist.on(n), func(k *record) bool { return k.started() || k.task == taskStop })
+	return a.task == taskPromote && r.agent == old.agent && old.promotedOn.has(n) &&
+		!slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l.existedBeside(old, n) })
+}
+
+// existedBeside reports whether the history shows that r is another service than old: it has run on old's node, or is older than old's promotion.
+func (r *rsc) existedBeside(old *rsc, n *node) bool {
+	return !sharesService(r, old, n) && r.hist.has(func(k *record) bool {
+		return k.node == n && (k.started() || k.task == taskStop) || old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
 	})
 }
 

@@ -312,17 +312,26 @@ func TestARenameKeepsTheHoldOfALostNode(t *testing.T) {
 	}
 }
 
-func TestRemovedPrimaryHoldsOnlyClonesThatMayRunOnItsNode(t *testing.T) {
-	clone := func(id string) string {
-		return "primitive " + id + " ocf:test:db params name=" + id + "\nclone c" + id + " " + id + " meta promotable=true\n"
+func TestRemovedPrimaryHoldsOnlyNewerClones(t *testing.T) {
+	clone := func(id, banned string) string {
+		return fmt.Sprintf("primitive %s ocf:test:db params name=%[1]s\nclone c%[1]s %[1]s meta promotable=true\nlocation l%[1]s c%[1]s -inf: %s\n", id, banned)
 	}
-	for constraint, promoted := range map[string]bool{"": false, "location cli-ban-cy-on-n1 cy -inf: n1": false, "location away cy -inf: n1": true} {
+	for graph, want := range map[string]string{"1": "x@n1* y@n2*", "3": "x@n1* y@n2"} {
 		state := &cib.CIB{}
 		reconfigured(t, state)
-		state.Status.Nodes[0].Attributes, state.Status.Nodes[1].Attributes = meta("master-x", "5"), meta("master-y", "5")
-		got := activeText(reconfigured(t, state, n1Online+clone("x")+"location only cx -inf: n2", n1Maintenance+clone("y")+constraint))
-		if want := map[bool]string{false: "x@n1* y@n2", true: "x@n1* y@n2*"}[promoted]; got != want {
-			t.Errorf("with %q, active are %s", constraint, got)
+		state.Status.Nodes[0].Attributes = meta("master-x", "5")
+		reconfigured(t, state, n1Online+clone("x", "n2"), n1Maintenance+clone("y", "n1"))
+		order := func(node, id, graph string) { // a test's plans all have the same number
+			for _, op := range instance.History(state.NodeState(node), id).Ops {
+				op.TransitionKey = "1:" + graph + ":" + op.RC + ":paceline-1"
+			}
+		}
+		order("n1", "x", "2")
+		order("n1", "y", "3")
+		order("n2", "y", graph)
+		state.Status.Nodes[1].Attributes = meta("master-y", "5")
+		if got := activeText(reconfigured(t, state, n1Maintenance+clone("y", "n1"))); got != want {
+			t.Errorf("started in transition %s, active are %s", graph, got)
 		}
 	}
 }

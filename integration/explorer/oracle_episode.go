@@ -80,7 +80,8 @@ func (c *check) isolatedCase() bool {
 // checkEpisode judges all that one step has caused between two rests.
 func (w *world) checkEpisode(step Step) {
 	l := w.layout(w.state())
-	if l.limited && slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 || x.clone != nil }) {
+	attracts := step.Verb == "attr" && step.arg(1) == "#health-disk" && step.arg(2) == "green" // all services to one node
+	if l.limited && (attracts || slices.ContainsFunc(l.list, func(x *leaf) bool { return len(w.running(x.service)) == 0 || x.clone != nil })) {
 		return // they may compete for capacity, and the plans of one step need not agree on the loser
 	}
 	if slices.ContainsFunc(w.episode, l.causesTimedStandby) {
