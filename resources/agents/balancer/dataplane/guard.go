@@ -30,7 +30,7 @@ func openGuard(t nftables.Table, held netip.Addr) *nftables.Conn {
 	}
 	s := newScript(conn, &t)
 	s.hook("keep-nat", nat, prerouting, afterOthers)
-	rule := part{ct(expr.CtKeySTATE), bit(expr.CtStateBitNEW | expr.CtStateBitINVALID), not(noMark)}
+	rule := inState(expr.CtStateBitNEW | expr.CtStateBitINVALID)
 	if held.IsValid() {
 		s.rule(s.hook("unbalanced", filter, input, mangle+1), s.to(held), part{tag(), not(native(tagBalanced))}, rule, drop)
 	} else {

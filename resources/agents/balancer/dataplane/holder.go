@@ -139,8 +139,7 @@ func (s *script) directReturn(h Holder) {
 		}
 		nodes = append(nodes, nftables.SetElement{Key: m.Address.AsSlice()})
 	}
-	macs = unique(macs)
-	peers := s.set(&nftables.Set{Name: "peers", KeyType: nftables.TypeEtherAddr}, macs)
+	peers := s.set(&nftables.Set{Name: "peers", KeyType: nftables.TypeEtherAddr}, unique(macs))
 	own := s.set(&nftables.Set{Name: "nodes", KeyType: address}, nodes)
 
 	pre := s.hook("prerouting", filter, prerouting, *nftables.ChainPriorityRaw)
@@ -158,7 +157,7 @@ func (s *script) directReturn(h Holder) {
 	// Accept what another node forwarded, whatever the local table says, so that no packet is forwarded twice. This excludes a node's own
 	// traffic.
 	s.rule(pre, part{
-		&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: r0}, is(nativeShort(unix.ARPHRD_ETHER)),
+		meta(expr.MetaKeyIIFTYPE, r0), is(nativeShort(unix.ARPHRD_ETHER)),
 		payload(expr.PayloadBaseLLHeader, 6, 6, r0), in(peers, false), s.source(r0), in(own, true),
 	}, accept)
 	for _, p := range h.Service.Ports {

@@ -106,5 +106,5 @@ func (s *script) secondChance(c *nftables.Chain, m Member, p pool.Port) {
 		r = slices.Concat(r, part{constant(a.AsSlice(), r0)}, dup(m.Link))
 	}
 	s.rule(c, s.to(m.Service.Address), port(p), flags(syn, expr.CmpOpEq, 0),
-		part{ct(expr.CtKeySTATE), bit(expr.CtStateBitNEW), not(noMark)}, r, drop)
+		inState(expr.CtStateBitNEW), r, drop)
 }

@@ -34,7 +34,7 @@ func (s *script) translate(h Holder) {
 		active = s.hook("active", filter, prerouting, mangle)
 	}
 	leave := s.chain("leave")
-	s.rule(leave, part{&expr.Meta{Key: expr.MetaKeyOIFTYPE, Register: r0}, is(nativeShort(unix.ARPHRD_LOOPBACK))}, accept) // a local backend
+	s.rule(leave, part{meta(expr.MetaKeyOIFTYPE, r0), is(nativeShort(unix.ARPHRD_LOOPBACK))}, accept) // a local backend
 	s.rule(leave, part{s.destination(r0), record(left, evidenceTime)})
 	if !h.Service.NoSNAT { // backends see the holder as their client, and reply to it
 		s.rule(leave, part{constant(virtual.AsSlice(), r0), &expr.NAT{Type: expr.NATTypeSourceNAT, Family: uint32(s.table.Family), RegAddrMin: r0}})
@@ -57,7 +57,7 @@ func (s *script) translate(h Holder) {
 		s.rule(out, called, port(p), jump(to))
 		s.rule(post, calling(virtual), portIn(ct(expr.CtKeyPROTODST), p), jump(leave))
 		if refresh != nil {
-			s.rule(active, called, port(p), part{ct(expr.CtKeySTATE), bit(expr.CtStateBitESTABLISHED), not(noMark)}, refresh)
+			s.rule(active, called, port(p), inState(expr.CtStateBitESTABLISHED), refresh)
 		}
 	}
 	s.rule(stray, called, drop)

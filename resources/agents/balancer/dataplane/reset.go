@@ -129,7 +129,7 @@ func readFlow(key []byte, four bool) (flow, bool) {
 		return flow{}, false
 	}
 	client, _ := netip.AddrFromSlice(key[12 : 12+n])
-	return flow{client, key[0], binary.BigEndian.Uint16(key[4:]), binary.BigEndian.Uint16(key[8:])}, true
+	return flow{client, key[0], bigEndian.Uint16(key[4:]), bigEndian.Uint16(key[8:])}, true
 }
 
 // provoke sends each client a bare ACK with wrong sequence numbers. The client replies with the right ones (RFC 9293, 3.10.7.4).

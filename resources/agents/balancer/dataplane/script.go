@@ -175,6 +175,14 @@ func portIn(load expr.Any, p pool.Port) part {
 // ct loads a property of the connection. Addresses and ports are those that the client used.
 func ct(key expr.CtKey) expr.Any { return &expr.Ct{Key: key, Register: r0} }
 
+// inState matches a packet whose connection is in one of the conntrack states.
+func inState(states uint32) part { return part{ct(expr.CtKeySTATE), bit(states), not(noMark)} }
+
+// meta loads a property of the packet.
+func meta(key expr.MetaKey, register uint32) expr.Any {
+	return &expr.Meta{Key: key, Register: register}
+}
+
 // to matches a destination address.
 func (s *script) to(a netip.Addr) part { return part{s.destination(r0), is(a.AsSlice())} }
 
@@ -192,17 +200,17 @@ const (
 	tagBalanced  = 0x70610030 // a packet for the virtual IP that the holder's rules have left on this node
 )
 
-func tag() expr.Any { return &expr.Meta{Key: expr.MetaKeyPRIORITY, Register: r0} }
+func tag() expr.Any { return meta(expr.MetaKeyPRIORITY, r0) }
 
 func tagAs(tag uint32) part {
 	return part{constant(native(tag), r0), &expr.Meta{Key: expr.MetaKeyPRIORITY, SourceRegister: true, Register: r0}}
 }
 
 // external matches packets that came from another host.
-var external = part{&expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: r0}, not(nativeShort(unix.ARPHRD_LOOPBACK))}
+var external = part{meta(expr.MetaKeyIIFTYPE, r0), not(nativeShort(unix.ARPHRD_LOOPBACK))}
 
 func protocolOf(register uint32) expr.Any {
-	return &expr.Meta{Key: expr.MetaKeyL4PROTO, Register: register}
+	return meta(expr.MetaKeyL4PROTO, register)
 }
 
 // The flags of TCP.
@@ -223,7 +231,7 @@ func flags(of byte, op expr.CmpOp, with byte) part {
 	}
 }
 
-func mark(register uint32) expr.Any { return &expr.Meta{Key: expr.MetaKeyMARK, Register: register} }
+func mark(register uint32) expr.Any { return meta(expr.MetaKeyMARK, register) }
 
 var setMark = &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: r0}
 
