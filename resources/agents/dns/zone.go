@@ -99,14 +99,14 @@ func makeZoneNear(c *names.Zone, resource string, s cluster.State, sites []strin
 	}
 	for _, n := range s.On(resource) {
 		if host := c.Host(n); host != "" && heard[n] {
-			z.add(&dns.NS{Hdr: header(c.Origin, dns.TypeNS, hostTTL), Ns: host})
+			z.addNS(host)
 		}
 	}
 	for _, a := range c.Servers(s) { // a resolver that caches this site's NS set needs the others when this site fails
 		if host := c.Host(a.Node); host != "" && a.IP.IsValid() {
 			z.add(address(host, hostTTL, a.IP))
 			if a.Why == "" {
-				z.add(&dns.NS{Hdr: header(c.Origin, dns.TypeNS, hostTTL), Ns: host})
+				z.addNS(host)
 			}
 		}
 	}
@@ -258,11 +258,9 @@ func (z *zone) reply(packet []byte, w queryContext) []byte {
 	}
 	if err := q.Unpack(packet); err != nil {
 		// Only the header can be trusted: echo the ID and opcode.
-		return []byte{packet[0], packet[1], 0x80 | packet[2]&0x79, dns.RcodeFormatError, 0, 0, 0, 0, 0, 0, 0, 0}
+		return headerReply(packet, dns.RcodeFormatError)
 	}
-	m := new(dns.Msg)
-	m.SetReply(&q)
-	m.Rcode = dns.RcodeSuccess
+	m := new(dns.Msg).SetReply(&q)
 	size := dns.MinMsgSize
 	opt, signature := q.IsEdns0(), q.IsTsig()
 	if opt != nil {
@@ -293,7 +291,7 @@ func (z *zone) reply(packet []byte, w queryContext) []byte {
 	m.Compress = m.IsTsig() == nil
 	b, err := m.Pack()
 	if err != nil {
-		return []byte{packet[0], packet[1], 0x80 | packet[2]&0x79, dns.RcodeServerFailure, 0, 0, 0, 0, 0, 0, 0, 0}
+		return headerReply(packet, dns.RcodeServerFailure)
 	}
 	return b
 }
@@ -423,4 +421,13 @@ func (z *zone) addGlue(m *dns.Msg, name string) {
 		}
 	}
 	m.Extra = append(more, m.Extra...) // EDNS stays last
+}
+
+// headerReply returns a response that has only a header, with the ID and opcode of the query.
+func headerReply(query []byte, rcode byte) []byte {
+	return []byte{query[0], query[1], 0x80 | query[2]&0x79, rcode, 0, 0, 0, 0, 0, 0, 0, 0}
+}
+
+func (z *zone) addNS(host string) {
+	z.add(&dns.NS{Hdr: header(z.origin, dns.TypeNS, hostTTL), Ns: host})
 }
