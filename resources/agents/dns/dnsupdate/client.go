@@ -22,6 +22,8 @@ type client struct {
 	now func() time.Time
 }
 
+func clientFor(c config) client { return client{config: c, now: time.Now} }
+
 // read queries the given RRsets. One that only a wildcard answers for is empty.
 func (c client) read(ctx context.Context, spots []rrsetKey) (map[rrsetKey]records, error) {
 	out := map[rrsetKey]records{}

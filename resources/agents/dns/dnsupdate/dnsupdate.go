@@ -139,7 +139,7 @@ func (r *Runner) validate(ctx context.Context, req resources.Request) resources.
 		}
 	}
 	native.Doing(ctx, "querying %s", c.server)
-	return supervisor.Result((client{config: c, now: time.Now}).checkAccess(ctx))
+	return supervisor.Result(clientFor(c).checkAccess(ctx))
 }
 
 func (r *Runner) start(ctx context.Context, req resources.Request) resources.Result {

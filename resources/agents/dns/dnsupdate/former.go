@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"paceline/resources/agents/dns/names"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 
@@ -110,7 +109,7 @@ func (v *updater) tryRemoveFormer(ctx context.Context) bool {
 
 // remove deletes the records, unless the new location is the same one under another name. done reports that nothing is left to do.
 func (f *former) remove(ctx context.Context, c config, s cluster.State) (done bool, err error) {
-	old, now := client{config: f.config, now: time.Now}, client{config: c, now: time.Now}
+	old, now := clientFor(f.config), clientFor(c)
 	if f.config.zone.Origin == c.zone.Origin {
 		if sameHost(ctx, f.config.server, c.server) {
 			return true, nil
@@ -146,9 +145,7 @@ func (f *former) clear(ctx context.Context, srv server, s cluster.State) error {
 			k.ours[at] = written{Sets: [][]string{is.data}}
 		}
 	}
-	nothing := &names.Zone{Origin: f.config.zone.Origin, TTL: f.config.zone.TTL}
-	_, err = k.sync(ctx, srv, nothing, cluster.State{}, true)
-	return err
+	return k.clear(ctx, srv, f.config.zone)
 }
 
 // rrsets lists all RRsets that the configuration may have created.

@@ -144,3 +144,9 @@ func describeConflicts(others []conflict) string {
 	}
 	return strings.Join(list, "; ") + ": delete the record on the server so that paceline can create its own, or remove the name from the records parameter"
 }
+
+// clear deletes the records that paceline wrote in a zone.
+func (k *syncer) clear(ctx context.Context, srv server, z *names.Zone) error {
+	_, err := k.sync(ctx, srv, &names.Zone{Origin: z.Origin, TTL: z.TTL}, cluster.State{}, true)
+	return err
+}

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/agents/dns/names"
 	"paceline/resources/cluster"
 	"paceline/resources/host/watch"
 )
@@ -102,7 +101,7 @@ func (v *updater) updateServer(ctx context.Context, s cluster.State, refresh boo
 	v.mu.Unlock()
 	within, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
-	others, err := v.syncer.sync(within, client{config: c, now: time.Now}, c.zone, s, refresh)
+	others, err := v.syncer.sync(within, clientFor(c), c.zone, s, refresh)
 	switch {
 	case ctx.Err() != nil: // canceled: the outcome is unknown
 	case err != nil:
@@ -157,7 +156,5 @@ func (v *updater) change(change func()) {
 func (v *updater) clear(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
-	nothing := &names.Zone{Origin: v.config.zone.Origin, TTL: v.config.zone.TTL}
-	_, err := v.syncer.sync(ctx, client{config: v.config, now: time.Now}, nothing, cluster.State{}, true)
-	return err
+	return v.syncer.clear(ctx, clientFor(v.config), v.config.zone)
 }
