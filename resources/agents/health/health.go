@@ -152,14 +152,12 @@ func (l *load) look(ctx context.Context) error {
 	}
 	words := strings.Fields(string(b))
 	column := map[string]int{"1": 0, "5": 1, "15": 2}[l.Period]
-	if len(words) <= column {
-		return fmt.Errorf("%s has unexpected content %q", l.file, b)
+	if column < len(words) {
+		if value, err := strconv.ParseFloat(words[column], 64); err == nil {
+			return l.tell(ctx, value/float64(l.processors), warn, bad)
+		}
 	}
-	value, err := strconv.ParseFloat(words[column], 64)
-	if err != nil {
-		return fmt.Errorf("%s has unexpected content %q", l.file, b)
-	}
-	return l.tell(ctx, value/float64(l.processors), warn, bad)
+	return fmt.Errorf("%s has unexpected content %q", l.file, b)
 }
 
 // disk is the agent diskmonitor.
