@@ -18,7 +18,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"sync"
 	"syscall"
 	"time"
 
@@ -62,8 +61,7 @@ type Client struct {
 	ended   chan struct{}
 
 	turn chan struct{} // holds one token, which serializes calls
-	once sync.Once
-	last int // ID of the last command; guarded by turn
+	last int           // ID of the last command; guarded by turn
 }
 
 // message is a line from QEMU: a greeting, an answer or an event.
@@ -151,12 +149,12 @@ func (c *Client) PID() (pid int) {
 func (c *Client) read() {
 	defer close(c.ended)
 	defer close(c.events)
+	defer c.conn.Close()
 	lines := bufio.NewScanner(c.conn)
 	lines.Buffer(nil, messageMax)
 	for lines.Scan() {
 		m, err := parse(lines.Bytes())
 		if err != nil {
-			c.conn.Close()
 			return
 		}
 		if m.Event != "" {
@@ -175,7 +173,6 @@ func (c *Client) read() {
 		}
 		c.answers <- m
 	}
-	c.conn.Close()
 }
 
 // Do runs a command and reads its answer into result, which may be nil.
@@ -279,6 +276,6 @@ func (c *Client) Ended() <-chan struct{} { return c.ended }
 
 // Close ends the connection. It may be called again.
 func (c *Client) Close() {
-	c.once.Do(func() { c.conn.Close() })
+	c.conn.Close()
 	<-c.ended
 }
