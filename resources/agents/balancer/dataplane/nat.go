@@ -67,9 +67,9 @@ func (s *script) translate(h Holder) {
 			local = append(local, m.Address)
 		}
 	}
-	if s.rewrite && len(local) > 0 {
-		s.complete(prerouting, virtual, slices.Compact(local)...)
-		s.complete(output, virtual, slices.Compact(local)...)
+	if local = slices.Compact(local); s.rewrite && len(local) > 0 {
+		s.complete(prerouting, virtual, local...)
+		s.complete(output, virtual, local...)
 	}
 }
 
