@@ -48,6 +48,8 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		if n.kind == kindGuest && c.container != nil && c.container.managed && !n.unclean {
 			n.needsReset = true
 		}
+	case c.container != nil && len(c.container.running) == 0 && len(c.container.dangling) > 0:
+		n.online, n.needsReset, n.uncleanWhy = false, true, "its container "+c.container.id+" was lost in a migration"
 	case c.role < roleStarted || c.container != nil && c.container.role < roleStarted:
 		n.online, n.needsReset = false, false
 	case host != nil && host.unclean && (!host.online || c.container != nil && c.container.isRunningOn(host)):
