@@ -30,9 +30,11 @@ func isUnwatched(c *cib.CIB, st *cib.NodeState, f instance.Facts, r transition.R
 }
 
 // isLate reports whether a node may have made an observation while it left the resource to an operator, although that has ended since.
+// The coordinator's own observations have no new call number, and planning may wait for them.
 func isLate(c *cib.CIB, st *cib.NodeState, r transition.Result) bool {
 	id := cib.BaseID(r.Resource)
-	return r.Unasked && r.Operation == resources.Monitor && settings.IsLeftAlone(facts.LeftAlone.Of(st), id) && !slices.Contains(settings.Unmanaged(c, st.Uname), id)
+	return r.Unasked && r.Operation == resources.Monitor && settings.IsLeftAlone(facts.LeftAlone.Of(st), id) &&
+		r.CallID > NewestCall(st, r.Resource) && !slices.Contains(settings.Unmanaged(c, st.Uname), id)
 }
 
 // recheck returns the changes that replace a late failure by a probe. The monitors are ordered again, because they report only changes.

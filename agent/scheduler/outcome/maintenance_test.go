@@ -53,11 +53,16 @@ func TestFailureWhileUnmanagedGivesWayToTheProbe(t *testing.T) {
 
 // The node was unreachable when the maintenance ended, so its record still lists what it leaves alone.
 func TestFailureFromMaintenanceThatArrivesLateGivesWayToAProbe(t *testing.T) {
-	for leftAlone, late := range map[string]bool{"web": true, settings.Everything: true, "other": false} {
+	for _, k := range []struct {
+		leftAlone string
+		call      int64
+		late      bool
+	}{{"web", 9, true}, {settings.Everything, 9, true}, {"other", 9, false}, {"web", 8, false}} { // the last is the coordinator's own
+		leftAlone, late := k.leftAlone, k.late
 		c := withWeb(t, "maintenance-mode=false", webPrimitive, started)
 		monitor := transition.Result{Node: "a", Resource: "web", Agent: c.Status.Nodes[0].Resources[0].Agent, Operation: "monitor", IntervalMS: 10000, CallID: 8}
 		c = after(t, c, append(Changes(c, c.Status.Nodes[0], monitor, at), facts.LeftAlone.Set("1", leftAlone)))
-		monitor.CallID, monitor.RC, monitor.Unasked = 9, 7, true
+		monitor.CallID, monitor.RC, monitor.Unasked = k.call, 7, true
 		c = after(t, c, Changes(c, c.Status.Nodes[0], monitor, at))
 		if f := instance.On(c.Status.Nodes[0], "web"); (f.Failure == nil) != late || f.Stale != late || late && len(f.Monitors) > 0 {
 			t.Errorf("with %q left alone: %+v", leftAlone, f)
