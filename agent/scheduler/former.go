@@ -62,13 +62,15 @@ func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
 		return !r.isDevice() && !w.isNeededToReach(n, r) && (a.task == taskPromote || r.agent == old.agent || !r.hist.has(func(k *record) bool { return !k.probe() }))
 	}
 	return a.task == taskPromote && r.agent == old.agent && old.promotedOn.has(n) &&
-		!slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l.existedBeside(old, n) })
+		!slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return w.existedBeside(l, old, n) })
 }
 
-// existedBeside reports whether the history shows that r is another service than old: it has run on old's node, or is older than old's promotion.
-func (r *rsc) existedBeside(old *rsc, n *node) bool {
+// existedBeside reports whether the history shows that r is another service than old: it is older than old's promotion, or has run on
+// old's node. The latter proves nothing if r may have started there while old waited for the maintenance of another node.
+func (w *world) existedBeside(r, old *rsc, n *node) bool {
 	return !sharesService(r, old, n) && r.hist.has(func(k *record) bool {
-		return k.node == n && (k.started() || k.task == taskStop) || old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
+		return k.node == n && (k.started() || k.task == taskStop) && (n.maintenance || !w.opts.stopRemoved) ||
+			old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
 	})
 }
 

@@ -226,7 +226,10 @@ func (c *check) checkRemovedOrder() {
 			c.violate(RuleRemovedOrder, "%s, which was moved there with it, still runs", y.resource)
 		}
 	}
-	if !c.ends() || c.Operation != resources.Stop {
+	replaced := func(z *instance) bool { // its new name has started in another place while maintenance held it, and the group uses that
+		return z != c.x && z.service == c.service && z.number == c.number && z.running()
+	}
+	if !c.ends() || c.Operation != resources.Stop || c.leaf == nil && slices.ContainsFunc(c.m.instances, replaced) {
 		return
 	}
 	for _, y := range c.m.instances {
