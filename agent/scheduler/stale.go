@@ -42,7 +42,7 @@ func (w *world) markUnreachable() {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
-			returned := hidden && n.stat.InCCM == "true" && n.conn != nil && w.keepsFailing(n.conn) // the coordinator reaches it again, so it will be probed
+			returned := hidden && n.stat.InCCM == "true" && n.conn != nil && w.keepsFailing(n.conn)                                                                          // the coordinator reaches it again, so it will be probed
 			if hidden && w.opts.fencing && !n.maintenance && !returned && (n.conn.active(false) || n.conn.failed || w.keepsFailing(n.conn) && !r.answeredSinceFailures(n)) { // a stopped connection is no sign of a failure
 				w.lostWith(n, r)
 			} else if hidden {
