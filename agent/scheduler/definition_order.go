@@ -177,7 +177,7 @@ func (w *world) skipLateProbes() {
 	var todo []*action
 	late, seen := map[*action]bool{}, map[*action]bool{}
 	for _, a := range w.actions {
-		if a.task == taskStop && a.rsc != nil && a.rsc.outdated() && a.done() {
+		if endsRole(a) && a.rsc != nil && a.rsc.outdated() && a.done() {
 			todo = append(todo, a)
 			for _, e := range a.out {
 				late[e.then] = e.then.isProbe()

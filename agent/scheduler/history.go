@@ -443,7 +443,7 @@ func (w *world) orderFormer() {
 		if old.removed && len(old.running) > 0 {
 			w.awaitFormerCopy(old, configured)
 		}
-		for _, stop := range old.acting(taskStop) {
+		for _, stop := range slices.Concat(old.acting(taskStop), old.acting(taskDemote)) { // the stop may be blocked
 			for _, r := range configured {
 				if old.removed && r.isOnlyFoundOn(stop.node) { // the stop may end it, and is followed by another probe
 					for _, a := range r.acts {

@@ -222,6 +222,9 @@ func (w *world) planMigrations() {
 		if n := w.byName[r.id]; n != nil && n.conn == r && n.needsReset { // the migration would fail, and get the node fenced again
 			continue
 		}
+		if slices.ContainsFunc(to.running, func(old *rsc) bool { return old.removed && w.sameService(r, old, to) }) { // its former name must stop first
+			continue
+		}
 		if w.circular[r.id] {
 			r.stayWhy = "it would have to wait for a resource that waits for it to leave"
 			continue

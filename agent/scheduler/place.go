@@ -20,6 +20,7 @@ func (w *world) placeAll() {
 	}
 	for _, r := range order {
 		if r.isRemote || r.guest != nil {
+			w.placeSuperiors(r.container, order)
 			w.place(r, r.partialTo)
 		}
 	}

@@ -185,6 +185,15 @@ func (w *world) placePrerequisites(r *rsc) {
 	}
 }
 
+// placeSuperiors places the resources with a higher priority than a starved container. Guests are placed first, and their prerequisites must not inherit that rank.
+func (w *world) placeSuperiors(container *rsc, order []*rsc) {
+	for _, r := range order {
+		if container != nil && w.starved[container.uber().id] && r.priority > container.uber().priority {
+			w.place(r, nil)
+		}
+	}
+}
+
 // combinedScores are the scores of r with those of all that is placed in relation to it.
 func (w *world) combinedScores(r *rsc) []int {
 	s := slices.Clone(r.scores)

@@ -25,13 +25,17 @@ delete db on a
 plan
 ----
 monitor db2 on a: its state there is unknown
+    after demote db on a
     after stop db on a
 monitor other on a: its state there is unknown
+    after demote db on a
     after stop db on a
 start db2 on a: it is the only eligible node
+    after demote db on a
     after monitor db2 on a
     after stop db on a
 start other on a: it is the only eligible node
+    after demote db on a
     after monitor other on a
     after stop db on a
 stop db on a: it is no longer configured
