@@ -102,7 +102,7 @@ func (c *check) checkStopOrder(o ordering) {
 			removed := baseID(y) != k.ID || k.clone == nil && y.resource != k.ID // the latter was an instance of a unique clone
 			excused = excused || removed && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || c.isLeftOnRecord(y) || !c.w.wasOrdered(baseID(y), o))
 			// What the connection needs is recovered first: docs/how-to/remote-nodes.md.
-			excused = excused || c.old.connectionNeeds(c.leaf) && !(isConnected(c.then) && isConnected(c.now)) && c.stopsThroughRemote(k, y)
+			excused = excused || c.old.connectionNeeds(c.leaf) && (!isConnected(c.then) || !isConnected(c.now)) && c.stopsThroughRemote(k, y)
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
