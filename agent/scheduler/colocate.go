@@ -295,6 +295,9 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	if src.merging || src.givenUp() || c.depRole == rolePromoted && firstLeaf(src).target == roleUnpromoted || c.score < 0 && (src.mustFollow(target) || src.mustFollow(c.pri)) || c.isOverruled() {
 		return scores
 	}
+	if g := src.parent; g.isGroup() && g.colocated && c.score >= infinity && !g.merging && !inside(c.pri, g) { // a member takes its group along
+		src = g
+	}
 	if src.isGroup() {
 		return w.mergeGroup(scores, src, target, c, factor, positive)
 	}
