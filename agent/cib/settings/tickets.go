@@ -177,6 +177,12 @@ func Ticket(c *cib.CIB, id string) *cib.TicketState {
 	return &cib.TicketState{ID: id}
 }
 
+// HoldsTicket reports whether a ticket is granted to this site and not in standby.
+func HoldsTicket(c *cib.CIB, id string) bool {
+	t := Ticket(c, id)
+	return True(t.Granted, false) && !True(t.Standby, false)
+}
+
 // GrantSkewMax is how far ahead of the local clock the time of a grant may be. One that is further ahead comes from a wrong clock.
 const GrantSkewMax = 2 * time.Hour
 

@@ -130,7 +130,7 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		h.degraded[d.resource] = append(h.degraded[d.resource], d.node)
 	}
 	for _, d := range settings.Covered(c) {
-		if t := settings.Ticket(c, d.Ticket); !settings.True(t.Granted, false) || settings.True(t.Standby, false) {
+		if !settings.HoldsTicket(c, d.Ticket) {
 			h.tickets[d.Resource] = append(h.tickets[d.Resource], d)
 		}
 	}

@@ -62,7 +62,7 @@ func newIntent(c *cib.CIB, p Plan) *intent {
 		}
 	}
 	for _, d := range settings.Covered(c) {
-		if t := settings.Ticket(c, d.Ticket); !settings.True(t.Granted, false) || settings.True(t.Standby, false) {
+		if !settings.HoldsTicket(c, d.Ticket) {
 			i.noPromotion[d.Resource], i.noStart[d.Resource] = true, i.noStart[d.Resource] || !d.Promoted
 		}
 	}

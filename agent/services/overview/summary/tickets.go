@@ -13,7 +13,7 @@ import (
 func ticketsOf(c *cib.CIB, s cluster.State) []cluster.Ticket {
 	var out []cluster.Ticket
 	add := func(ticket, resource, role string) {
-		t := cluster.Ticket{Name: ticket, Held: held(c, ticket), Resource: resource}
+		t := cluster.Ticket{Name: ticket, Held: settings.HoldsTicket(c, ticket), Resource: resource}
 		if strings.EqualFold(role, "Promoted") || strings.EqualFold(role, "Master") {
 			t.Role = "Promoted"
 		}
@@ -38,9 +38,4 @@ func ticketsOf(c *cib.CIB, s cluster.State) []cluster.Ticket {
 		}
 	}
 	return out
-}
-
-func held(c *cib.CIB, ticket string) bool {
-	t := settings.Ticket(c, ticket)
-	return settings.True(t.Granted, false) && !settings.True(t.Standby, false)
 }
