@@ -12,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 )
 
@@ -63,11 +64,7 @@ func (m *monCall) history(c *cib.CIB) *etree.Element {
 				continue
 			}
 			ops := slices.Clone(h.Ops)
-			slices.SortStableFunc(ops, func(a, b *cib.OpRecord) int {
-				x, _ := strconv.Atoi(a.CallID)
-				y, _ := strconv.Atoi(b.CallID)
-				return cmp.Compare(x, y)
-			})
+			slices.SortStableFunc(ops, func(a, b *cib.OpRecord) int { return cmp.Compare(instance.Call(a), instance.Call(b)) })
 			for _, op := range ops {
 				e.AddChild(operation(op))
 			}

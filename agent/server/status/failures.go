@@ -17,7 +17,7 @@ import (
 type failure struct {
 	api.Failure
 	instance string
-	call     int
+	call     int64
 	absent   bool // a probe found no agent
 	harmless bool // the resource runs on as before: a node did not take it by live migration
 }
@@ -117,7 +117,7 @@ func failed(op *cib.OpRecord) (failure, bool) {
 	case status == cib.OpDone && target < 0 && (rc == 0 || rc == 8):
 		return f, false
 	}
-	f.call, _ = strconv.Atoi(op.CallID) // none: older than all that have one
+	f.call = instance.Call(op) // none: older than all that have one
 	f.Operation, f.IntervalMS, f.RC, f.RCText = op.Operation, interval, rc, api.RCText(rc)
 	f.Output = op.Output()
 	f.Status, f.Reason, f.harmless = statusTexts[status], op.ExitReason, len(op.Refusals()) > 0

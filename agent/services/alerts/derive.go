@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/sys/lists"
 )
@@ -83,11 +84,7 @@ func operations(old, n *cib.NodeState) []Event {
 			seen[key] = true
 			if e, ok := operation(n, h.ID, op); ok {
 				e.Output = outputOf(h, key)
-				call, err := strconv.ParseInt(op.CallID, 10, 64)
-				if err != nil {
-					call = 0
-				}
-				list = append(list, result{call, e})
+				list = append(list, result{instance.Call(op), e})
 			}
 		}
 	}
