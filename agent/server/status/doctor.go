@@ -203,15 +203,7 @@ func (p DoctorInput) inspectedNodes() []string { return slices.Sorted(maps.Keys(
 
 // rules reports constraints left over from moves and bans.
 func (p DoctorInput) rules() api.Check {
-	c := api.Check{Name: "rules", Text: "no constraints are left over from a move or ban"}
-	for _, l := range p.Status.Leftovers {
-		until := ""
-		if !l.Expires.IsZero() {
-			until = ", until " + stamp(l.Expires)
-		}
-		add(&c, api.SeverityWarning, "leftover-constraint", l.ID, "paceline resource clear "+l.Resource, "%s%s", l.Text, until)
-	}
-	return c
+	return api.Check{Name: "rules", Text: "no constraints are left over from a move or ban", Findings: leftoverProblems(p.Status.Leftovers)}
 }
 
 func (p DoctorInput) agents() api.Check {
@@ -273,13 +265,7 @@ func Units(c *cib.Configuration) []string {
 
 func (p DoctorInput) versions() api.Check {
 	c := api.Check{Name: "versions"}
-	by := map[string][]string{}
-	for _, n := range p.Status.Nodes {
-		if n.Version == "" || !n.Online {
-			continue
-		}
-		by[n.Version] = append(by[n.Version], n.Name)
-	}
+	by := nodesByVersion(p.Status.Nodes)
 	all := slices.Sorted(maps.Keys(by))
 	if len(all) < 2 {
 		c.Text = "all nodes run the same version"

@@ -182,17 +182,12 @@ func (x explainer) causes(t Target) {
 		}
 		x.would("paceline resource start " + by)
 	}
-	var inside func(r *cib.Resource)
-	inside = func(r *cib.Resource) {
-		for _, c := range r.Children {
-			if Stopped(c.Meta) {
-				x.say("Its resource " + c.ID + " is disabled: target-role of " + c.ID + " is Stopped.")
-				x.would("paceline resource start " + c.ID)
-			}
-			inside(c)
+	for c := range (&cib.Configuration{Resources: t.Resource.Children}).Walk() {
+		if Stopped(c.Meta) {
+			x.say("Its resource " + c.ID + " is disabled: target-role of " + c.ID + " is Stopped.")
+			x.would("paceline resource start " + c.ID)
 		}
 	}
-	inside(t.Resource)
 	if st.Maintenance {
 		x.say("The cluster is in maintenance mode, so it takes no action.")
 	}

@@ -27,7 +27,7 @@ func ForgetAll(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Cha
 			continue
 		}
 		for _, h := range ns.Resources {
-			if !all && !wanted[h.ID] && !wanted[BaseID(h.ID)] {
+			if !selects(wanted, h.ID) {
 				continue
 			}
 			if changes := refresh(c, ns, h); len(changes) > 0 {
@@ -35,8 +35,7 @@ func ForgetAll(c *cib.CIB, node string, wanted map[string]bool) (batch []cib.Cha
 			}
 		}
 		for _, name := range transientNames(ns) {
-			res, ok := failAttribute(name)
-			if ok && (all || wanted[res] || wanted[BaseID(res)]) {
+			if res, ok := failAttribute(name); ok && selects(wanted, res) {
 				batch = append(batch, cib.TransientChange(ns.ID, name, nil))
 			}
 		}
@@ -116,7 +115,7 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 			continue
 		}
 		for _, h := range ns.Resources {
-			if len(wanted) > 0 && !wanted[h.ID] && !wanted[BaseID(h.ID)] || !failed[[2]string{ns.Uname, h.ID}] {
+			if !selects(wanted, h.ID) || !failed[[2]string{ns.Uname, h.ID}] {
 				continue
 			}
 			if changes := outcome.Cleanup(c, ns, h); len(changes) > 0 {
@@ -127,7 +126,7 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 		}
 		for _, name := range transientNames(ns) {
 			res, ok := failAttribute(name)
-			if !ok || len(wanted) > 0 && !wanted[res] && !wanted[BaseID(res)] || slices.Contains(kept, res+" on "+ns.Uname) {
+			if !ok || !selects(wanted, res) || slices.Contains(kept, res+" on "+ns.Uname) {
 				continue
 			}
 			batch = append(batch, cib.TransientChange(ns.ID, name, nil))
@@ -137,4 +136,9 @@ func ForgetFailures(c *cib.CIB, node string, wanted map[string]bool) (batch []ci
 		}
 	}
 	return batch, names, kept
+}
+
+// selects reports whether an instance is among the wanted resources. An empty set selects all.
+func selects(wanted map[string]bool, instance string) bool {
+	return len(wanted) == 0 || wanted[instance] || wanted[BaseID(instance)]
 }

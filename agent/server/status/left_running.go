@@ -8,7 +8,6 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler/outcome"
-	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -38,7 +37,7 @@ func (p Preview) Fenced() []string {
 		if p.Before.Nodes[node] == string(api.NodeUnclean) || p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
 			continue
 		}
-		active := slices.Sorted(maps.Keys(bases(lists.WithoutFunc(p.After.Active, func(at Placement) bool { return at.Node != node }))))
+		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
 		switch {
 		case len(active) == 0:
 		case offline && slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }):

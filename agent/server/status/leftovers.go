@@ -47,3 +47,15 @@ func Leftovers(c *cib.Configuration) []api.Constraint {
 	}
 	return out
 }
+
+func leftoverProblems(leftovers []api.Constraint) (out []api.Problem) {
+	add := appendTo(&out)
+	for _, l := range leftovers {
+		text := l.Text
+		if !l.Expires.IsZero() {
+			text += ", until " + stamp(l.Expires)
+		}
+		add("leftover-constraint", api.SeverityWarning, l.ID, text, "paceline resource clear "+l.Resource)
+	}
+	return out
+}

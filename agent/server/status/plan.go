@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -40,13 +41,13 @@ func PlanBySchedule(c *cib.CIB, now time.Time) Plan { return Planned(scheduler.P
 
 // Planned converts a scheduler result to a Plan.
 func Planned(r *scheduler.Result) Plan {
-	p := Plan{Active: placements(r.Initial), Wanted: placements(r.Placements), Blocked: map[string]string{}, Problems: r.Problems, Made: r}
-	p.Active, p.Wanted = append(p.Active, placements(r.InitialInside)...), append(p.Wanted, placements(r.PlacementsInside)...)
+	p := Plan{
+		Active: placements(slices.Concat(r.Initial, r.InitialInside)), Wanted: placements(slices.Concat(r.Placements, r.PlacementsInside)),
+		Blocked: map[string]string{}, Problems: r.Problems, Made: r, Reasons: r.Reasons, Why: r.Why,
+	}
 	for _, a := range r.Graph.Sequence() {
 		p.Actions = append(p.Actions, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, Reason: a.Reason})
 	}
-	p.Reasons = r.Reasons
-	p.Why = r.Why
 	p.Nodes, p.NodeWhy = map[string]string{}, map[string]string{}
 	for _, n := range r.Nodes {
 		p.Nodes[n.Name], p.NodeWhy[n.Name] = n.State, n.Why

@@ -41,10 +41,7 @@ func (p Preview) Leaving(node string) []string {
 	if node == "" {
 		return nil
 	}
-	there := func(list []Placement) map[string]bool {
-		return bases(lists.WithoutFunc(list, func(p Placement) bool { return p.Node != node }))
-	}
-	now, then := there(p.Before.Active), there(p.After.Wanted)
+	now, then := basesOn(p.Before.Active, node), basesOn(p.After.Wanted, node)
 	places, held, still := map[string][]string{}, map[[2]string]bool{}, bases(p.After.Wanted)
 	for _, b := range p.Before.Active {
 		held[[2]string{BaseID(b.Resource), b.Node}] = true
@@ -87,6 +84,11 @@ func bases(list []Placement) map[string]bool {
 		}
 	}
 	return m
+}
+
+// basesOn is bases for the placements on one node.
+func basesOn(list []Placement, node string) map[string]bool {
+	return bases(lists.Filter(list, func(p Placement) bool { return p.Node == node }))
 }
 
 // Differences describes the differences between two configurations.

@@ -51,13 +51,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 		add("maintenance", api.SeverityWarning, "", "the whole cluster is in maintenance mode: nothing is monitored or recovered",
 			endMaintenanceHint(c))
 	}
-	for _, l := range st.Leftovers {
-		text := l.Text
-		if !l.Expires.IsZero() {
-			text += ", until " + stamp(l.Expires)
-		}
-		add("leftover-constraint", api.SeverityWarning, l.ID, text, "paceline resource clear "+l.Resource)
-	}
+	out = append(out, leftoverProblems(st.Leftovers)...)
 	for _, m := range live.Missing {
 		then := "fenced, and its resources fail over"
 		if !st.Fencing.Enabled {
@@ -122,13 +116,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 				"upgrade paceline on "+m.Name)
 		}
 	}
-	versions := map[string]bool{}
-	for _, n := range st.Nodes {
-		if n.Version != "" && n.Online {
-			versions[n.Version] = true
-		}
-	}
-	if len(versions) > 1 {
+	if len(nodesByVersion(st.Nodes)) > 1 {
 		add("versions-differ", api.SeverityWarning, "", "the nodes run different versions of paceline", "finish the upgrade")
 	}
 	for _, text := range p.Problems {
@@ -236,4 +224,15 @@ func appendTo(list *[]api.Problem) addProblem {
 	return func(name, severity, object, what, hint string) {
 		*list = append(*list, api.Problem{Name: name, Severity: severity, Object: object, What: what, Hint: hint})
 	}
+}
+
+// nodesByVersion lists the online nodes by the version that they report.
+func nodesByVersion(nodes []api.Node) map[string][]string {
+	by := map[string][]string{}
+	for _, n := range nodes {
+		if n.Version != "" && n.Online {
+			by[n.Version] = append(by[n.Version], n.Name)
+		}
+	}
+	return by
 }
