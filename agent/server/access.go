@@ -190,7 +190,7 @@ func (r *authorizer) filterReply(v any) (any, error) {
 		return nil, err
 	}
 	if reply, ok := v.(*api.ChangeReply); ok {
-		reply.Failures = withoutOutput(api.Status{Failures: reply.Failures}).Failures
+		reply.Failures = withoutOutput(reply.Failures)
 	}
 	return access.Filter(m, v), nil
 }
@@ -200,7 +200,8 @@ func (r *authorizer) filterStatus(st *api.Status) (*api.Status, error) {
 	if !r.limited {
 		return st, nil
 	}
-	out := withoutOutput(*st)
+	out := *st
+	out.Failures = withoutOutput(st.Failures)
 	if st.LastChange != nil {
 		c, err := r.history().filterCommit(*st.LastChange)
 		if err != nil {

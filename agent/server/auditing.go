@@ -136,7 +136,7 @@ func (s *handler) auditPartOf(ctx context.Context, who identity, route Route) (*
 // apart says how far this node's clock is ahead of another's, and how far that may be wrong. The other one was read at some time between the
 // question and the answer; what it says of its own work in between is known.
 func apart(asked, answered time.Time, reply *api.AuditPartReply) (offset, unsure time.Duration) {
-	heard, told := time.Unix(0, int64(reply.Part.Now)), time.Unix(0, int64(reply.Part.Now))
+	heard, told := moment(reply.Part.Now), moment(reply.Part.Now)
 	if reply.Heard != nil && reply.Answered != nil {
 		heard, told = *reply.Heard, *reply.Answered
 	}

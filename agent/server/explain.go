@@ -52,7 +52,7 @@ func (s *handler) explain(ctx context.Context, q *request) (any, error) {
 	}
 	st := s.summarize(snap, live, p, now)
 	if q.may.limited {
-		*st = withoutOutput(*st)
+		st.Failures = withoutOutput(st.Failures)
 	}
 	return status.Explain(snap, t, node, p, st, commits), nil
 }

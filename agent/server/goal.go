@@ -22,11 +22,7 @@ func (s *handler) goalOf(e edit, c status.Commit, revision uint64) *api.Goal {
 }
 
 func knownFailures(c *cib.CIB) []api.Failure {
-	list := status.Failures(c)
-	for i := range list {
-		list[i].Output = "" // not every caller may read it
-	}
-	return list
+	return withoutOutput(status.Failures(c)) // not every caller may read it
 }
 
 // conclude does the waiting that an edit asks for, or leaves it to the client.

@@ -158,11 +158,11 @@ func (s *handler) nodeLog(ctx context.Context, q *request, c *cib.CIB, node stri
 	return page, nil
 }
 
-// withoutOutput returns a status without the output of failures, which cannot be filtered by permission.
-func withoutOutput(st api.Status) api.Status {
-	st.Failures = slices.Clone(st.Failures)
-	for i := range st.Failures {
-		st.Failures[i].Output = ""
+// withoutOutput returns a copy of the failures without their output, which cannot be filtered by permission.
+func withoutOutput(failures []api.Failure) []api.Failure {
+	failures = slices.Clone(failures)
+	for i := range failures {
+		failures[i].Output = ""
 	}
-	return st
+	return failures
 }

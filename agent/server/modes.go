@@ -76,13 +76,10 @@ func (s *handler) hands(ctx context.Context, q *request, name, value string, bac
 		}
 	}
 	reply, err := s.commit(ctx, q, resourceEdit(q, r, cib.Change{Batch: batch}))
-	if err != nil || !back {
-		return reply, err
-	}
-	if settings.Of(cfg).Maintenance() {
+	if err == nil && back && settings.Of(cfg).Maintenance() {
 		reply.Notes = append(reply.Notes, "the whole cluster is in maintenance mode: `paceline maintenance off` ends it")
 	}
-	return reply, nil
+	return reply, err
 }
 
 // ban keeps a resource away from a node until it is cleared, or for a time. Without a node it is the one it runs on.

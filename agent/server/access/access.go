@@ -249,8 +249,8 @@ func (r Rights) ForPast(now *cib.CIB, earlier []*cib.Configuration) Rights {
 	root := cibxml.Tree(&cib.CIB{Configuration: now.Configuration})
 	m, hidden := r.judge(root), map[string]bool{}
 	walk(root, func(e *etree.Element) {
-		if id := value(e, "id"); id != "" && !refers(e) && !m.reads(e) {
-			hidden[e.Tag+" "+id] = true
+		if value(e, "id") != "" && !refers(e) && !m.reads(e) {
+			hidden[ownerKey(e)] = true
 		}
 	})
 	if r.hasDeny() {

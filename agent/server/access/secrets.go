@@ -64,8 +64,8 @@ func escalation(before, after *etree.Element, old, new modes) (object *etree.Ele
 func byID(root *etree.Element) map[string]*etree.Element {
 	out := map[string]*etree.Element{}
 	walkConfiguration(root, func(e *etree.Element) {
-		if id := value(e, "id"); id != "" && !refers(e) {
-			out[e.Tag+" "+id] = e
+		if value(e, "id") != "" && !refers(e) {
+			out[ownerKey(e)] = e
 		}
 	})
 	return out
