@@ -152,10 +152,7 @@ func promotedRole(role string) bool {
 // bar says that a resource, and all that is in it, may not be on a node.
 func (c *Config) bar(r *cib.Resource, node string) {
 	if r.Kind == cib.KindPrimitive {
-		if c.Barred[r.ID] == nil {
-			c.Barred[r.ID] = map[string]bool{}
-		}
-		c.Barred[r.ID][node] = true
+		places(c.Barred).add(r.ID, node)
 	}
 	for _, child := range r.Children {
 		c.bar(child, node)
