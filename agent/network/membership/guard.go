@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/serf/serf"
+
+	"paceline/agent/sys/lists"
 )
 
 // Kinds of problems.
@@ -116,16 +119,10 @@ func (p *problems) udpWorks(name string) {
 func (p *problems) all() []Problem {
 	p.mu.Lock()
 	p.expire(time.Now())
-	list := slices.DeleteFunc(slices.Clone(p.list), func(o Problem) bool { return !o.real() })
+	list := lists.Filter(p.list, Problem.real)
 	p.mu.Unlock()
 	slices.SortFunc(list, func(a, b Problem) int {
-		if c := strings.Compare(a.Kind, b.Kind); c != 0 {
-			return c
-		}
-		if c := strings.Compare(a.Remote, b.Remote); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Text, b.Text)
+		return cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Remote, b.Remote), strings.Compare(a.Text, b.Text))
 	})
 	return list
 }

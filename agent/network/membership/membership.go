@@ -125,7 +125,7 @@ func Start(c Config) (*Membership, error) {
 	if err != nil {
 		close(m.drained)
 		m.running.Wait()
-		return nil, fmt.Errorf("membership: gossip on %s: %w", net.JoinHostPort(c.Address, strconv.Itoa(c.Port)), err)
+		return nil, fmt.Errorf("membership: gossip on %s: %w", endpoint(m.guard.self), err)
 	}
 	m.serf = s
 	m.pace.begin(internalsOf(s.Memberlist()))
