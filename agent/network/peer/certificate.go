@@ -24,9 +24,9 @@ type Identity struct {
 // uriScheme starts the subject alternative name that carries the identity: "paceline:node?cluster=c&id=i".
 const uriScheme = "paceline"
 
-func (id Identity) uri() *url.URL {
+func (id Identity) uri(kind string) *url.URL {
 	q := url.Values{"cluster": {id.Cluster}, "id": {id.ID}}
-	return &url.URL{Scheme: uriScheme, Opaque: "node", RawQuery: q.Encode()}
+	return &url.URL{Scheme: uriScheme, Opaque: kind, RawQuery: q.Encode()}
 }
 
 // identityOf reads the identity of a certificate whose chain was verified.
@@ -84,7 +84,7 @@ func (a *authority) issue(id Identity, now time.Time) (*tls.Certificate, error) 
 		NotAfter:    now.Add(certificateLife),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		URIs:        []*url.URL{id.uri()},
+		URIs:        []*url.URL{id.uri("node")},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, public, a.private)
 	if err != nil {

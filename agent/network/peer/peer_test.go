@@ -348,7 +348,7 @@ func TestRefusalsAreBounded(t *testing.T) {
 			lines++
 		}
 	}
-	if lines != refusalLinesMax || len(r.list) != refusalsMax || len(r.logged) != refusalsMax {
+	if lines != refusalLinesMax || len(r.list) != refusalsMax {
 		t.Errorf("%d lines, %d kept", lines, len(r.list))
 	}
 	if _, log := r.add("10.0.0.1", "later", now.Add(time.Minute)); !log {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"paceline/agent/sys/lists"
 )
 
 // HungUp is the Reason for a host that closed its connection before the handshake was complete.
@@ -17,12 +19,13 @@ type Refusal struct {
 	Count  int    // how often
 	First  time.Time
 	Last   time.Time
+
+	logged time.Time
 }
 
 // refusals remembers the latest refusals, and when each was logged.
 type refusals struct {
-	list   []Refusal
-	logged []time.Time // parallel to list
+	list []Refusal
 	// lines were logged since window began: who makes up new reasons all the time does not fill the log.
 	window time.Time
 	lines  int
@@ -37,11 +40,11 @@ func (r *refusals) add(host, reason string, now time.Time) (count int, log bool)
 		}
 		e.Count++
 		e.Last = now
-		if now.Sub(r.logged[i]) < refusalLogGap {
+		if now.Sub(e.logged) < refusalLogGap {
 			return e.Count, false
 		}
 		if log = r.allow(now); log {
-			r.logged[i] = now
+			e.logged = now
 		}
 		return e.Count, log
 	}
@@ -53,10 +56,8 @@ func (r *refusals) add(host, reason string, now time.Time) (count int, log bool)
 			}
 		}
 		r.list = slices.Delete(r.list, oldest, oldest+1)
-		r.logged = slices.Delete(r.logged, oldest, oldest+1)
 	}
-	r.list = append(r.list, Refusal{Host: host, Reason: reason, Count: 1, First: now, Last: now})
-	r.logged = append(r.logged, now)
+	r.list = append(r.list, Refusal{Host: host, Reason: reason, Count: 1, First: now, Last: now, logged: now})
 	return 1, r.allow(now)
 }
 
@@ -83,7 +84,7 @@ func (p *Peer) refuse(host, reason string) {
 func (p *Peer) Refusals() []Refusal {
 	now := time.Now()
 	p.mu.Lock()
-	list := slices.DeleteFunc(slices.Clone(p.refused.list), func(r Refusal) bool { return now.Sub(r.Last) > refusalKeep })
+	list := lists.WithoutFunc(p.refused.list, func(r Refusal) bool { return now.Sub(r.Last) > refusalKeep })
 	p.mu.Unlock()
 	slices.SortFunc(list, func(a, b Refusal) int {
 		return cmp.Or(strings.Compare(a.Host, b.Host), strings.Compare(a.Reason, b.Reason))

@@ -83,14 +83,14 @@ func (p *Peer) IssueRemote(node string, public ed25519.PublicKey) ([]RemoteCerti
 	if err != nil {
 		return nil, err
 	}
-	q := url.Values{"cluster": {p.config.Identity.Cluster}, "id": {node}}
+	id := Identity{Cluster: p.config.Identity.Cluster, ID: node}
 	var out []RemoteCertificate
 	for i, a := range by {
 		template := &x509.Certificate{
 			Subject: pkix.Name{CommonName: node}, NotBefore: authorityFrom,
 			NotAfter: time.Now().Add(remoteLife),
 			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-			URIs: []*url.URL{{Scheme: uriScheme, Opaque: remoteKind, RawQuery: q.Encode()}},
+			URIs: []*url.URL{id.uri(remoteKind)},
 		}
 		der, err := x509.CreateCertificate(rand.Reader, template, a.cert, public, a.private)
 		if err != nil {
