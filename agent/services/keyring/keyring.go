@@ -278,19 +278,17 @@ func (k *Keyring) Problems() []api.Problem {
 	return out
 }
 
-type member struct{ name, address string }
-
 func (k *Keyring) hasLivePeer() bool {
 	return len(lists.Without(k.Node.View().Alive(), k.File.Node)) > 0
 }
 
 // members lists the other live members, and the configured nodes and witnesses that are offline.
-func (k *Keyring) members() (there []member, absent []string) {
+func (k *Keyring) members() (there []membership.Member, absent []string) {
 	alive := map[string]bool{k.File.Node: true}
 	for _, m := range k.Node.View().Members {
 		if m.Status == membership.Alive && m.Name != k.File.Node {
 			alive[m.Name] = true
-			there = append(there, member{m.Name, m.PeerAddress()})
+			there = append(there, m)
 		}
 		if m.Role == membership.RoleWitness && m.Status == membership.Failed {
 			absent = append(absent, m.Name)
@@ -327,8 +325,8 @@ func (k *Keyring) Rotate(ctx context.Context, req api.KeyRotateRequest) (api.Key
 			break
 		}
 		for _, m := range there {
-			if _, err := k.ask(ctx, m.address, &s); err != nil {
-				return fail(fmt.Sprintf("%s the new key on %s", s.Step, m.name), err)
+			if _, err := k.ask(ctx, m.PeerAddress(), &s); err != nil {
+				return fail(fmt.Sprintf("%s the new key on %s", s.Step, m.Name), err)
 			}
 		}
 		if _, err := k.Apply(s); err != nil {
@@ -341,7 +339,7 @@ func (k *Keyring) Rotate(ctx context.Context, req api.KeyRotateRequest) (api.Key
 		}
 	}
 	for _, m := range there {
-		reply.Nodes = append(reply.Nodes, m.name)
+		reply.Nodes = append(reply.Nodes, m.Name)
 	}
 	reply.Nodes = append(reply.Nodes, k.File.Node)
 	slices.Sort(reply.Nodes)
@@ -349,12 +347,12 @@ func (k *Keyring) Rotate(ctx context.Context, req api.KeyRotateRequest) (api.Key
 }
 
 // nextKey returns the key of a rotation in progress, or generates one.
-func (k *Keyring) nextKey(ctx context.Context, there []member) (peer.Key, error) {
+func (k *Keyring) nextKey(ctx context.Context, there []membership.Member) (peer.Key, error) {
 	rings := []peer.Ring{k.Current()}
 	for _, m := range there {
-		r, err := k.ask(ctx, m.address, nil)
+		r, err := k.ask(ctx, m.PeerAddress(), nil)
 		if err != nil {
-			return peer.Key{}, fmt.Errorf("%s: %w", m.name, err)
+			return peer.Key{}, fmt.Errorf("%s: %w", m.Name, err)
 		}
 		rings = append(rings, r)
 	}

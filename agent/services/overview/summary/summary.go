@@ -24,21 +24,20 @@ func Of(c *cib.CIB, plan *scheduler.Result, now time.Time) cluster.State {
 	conf, config := settings.Of(&c.Configuration), extension.NewConfig(c, now)
 	s := cluster.State{Nodes: []cluster.Node{}, Instances: []cluster.Instance{}, Resources: resourcesOf(c, conf, config.Params)}
 	s.Tickets = ticketsOf(c, s)
+	maintained := map[string]bool{}
 	for _, n := range plan.Nodes {
 		attribute := func(name string) string {
 			value, _ := conf.NodeAttribute(c.NodeByName(n.Name), c.NodeState(n.Name), name)
 			return value
 		}
+		maintained[n.Name] = settings.True(attribute("maintenance"), false)
 		s.Nodes = append(s.Nodes, cluster.Node{
 			Name: n.Name, State: n.State, Public: attribute("dns-address"), Weight: attribute("dns-weight"), Site: attribute("site"),
 			Load: cmp.Or(attribute("site-weight"), attribute("#health-load")),
 		})
 	}
 	ending, failed := endings(plan), failures(config.Outermost(), plan)
-	unmanaged, maintained := lists.Set(settings.Unmanaged(c, "")), map[string]bool{}
-	for _, n := range plan.Nodes {
-		maintained[n.Name] = conf.NodeTrue(c.NodeByName(n.Name), c.NodeState(n.Name), "maintenance")
-	}
+	unmanaged := lists.Set(settings.Unmanaged(c, ""))
 	for _, p := range plan.Initial {
 		s.Instances = append(s.Instances, cluster.Instance{
 			Resource: p.Resource, Node: p.Node, Role: p.Role, Ending: ending[p], Failed: ending[p] && failed(p),
