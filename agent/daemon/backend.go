@@ -122,7 +122,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	name, local := n.leadership.Coordinator()
 	v, view := n.leadership.Verdict(), n.View()
 	l := status.Live{
-		Node: n.file.Node, Cluster: n.file.Cluster, Version: b.d.opt.Version, Profile: n.file.Profile,
+		Node: n.file.Node, Cluster: n.file.Cluster, Version: b.d.opt.Version,
 		Coordinator: name, Term: n.leadership.Term(), Unheard: !n.leadership.Heard(),
 	}
 	l.Quorum = api.Quorum{Quorate: v.Quorate, Reason: v.Reason, Votes: v.Votes, Total: v.Total, Needed: v.Needed}

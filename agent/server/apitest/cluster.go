@@ -57,7 +57,7 @@ func New(nodes ...string) *Cluster {
 		configs: map[uint64]*cib.Configuration{}, Fails: map[string]bool{}, Now: time.Now,
 	}
 	c.Snap = status.Snapshot{Revision: 1, ConfigRevision: 1, CIB: &cib.CIB{}}
-	c.State = status.Live{Version: "0.1", Profile: "lan", Term: 1, Planned: 1, Transition: api.Transition{Idle: true}}
+	c.State = status.Live{Version: "0.1", Term: 1, Planned: 1, Transition: api.Transition{Idle: true}}
 	if len(nodes) == 0 {
 		return c // unconfigured
 	}

@@ -26,7 +26,6 @@ type Live struct {
 	Node    string // this node's name
 	Cluster string // empty: not configured
 	Version string
-	Profile string // lan, fast, wan
 
 	Coordinator string // empty: none known
 	Term        uint64
