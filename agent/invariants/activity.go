@@ -163,17 +163,13 @@ func orderKept() check {
 				}
 				v.must(len(started[first]) > 0 || f.predates(since[[2]string{first, f.Resource}]), "%s starts on %s, but %s, which must start first, is not started on any node", f.Resource, f.Node, first)
 			}
-		case f.Kind == Begin && f.Operation == resources.Stop:
-			if !f.Unasked {
-				for then, firsts := range a.config.After {
-					if slices.Contains(firsts, f.Resource) && started[f.Resource][f.Node] && len(started[f.Resource]) == 1 {
-						v.must(len(a.at[then]) == 0 || f.predates(since[[2]string{f.Resource, then}]), "%s is stopped on %s while %s, which is ordered after it, may be active on %v", f.Resource, f.Node, then, a.at.list(then))
-					}
+		case f.Kind == Begin && f.Operation == resources.Stop && !f.Unasked:
+			for then, firsts := range a.config.After {
+				if slices.Contains(firsts, f.Resource) && started[f.Resource][f.Node] && len(started[f.Resource]) == 1 {
+					v.must(len(a.at[then]) == 0 || f.predates(since[[2]string{f.Resource, then}]), "%s is stopped on %s while %s, which is ordered after it, may be active on %v", f.Resource, f.Node, then, a.at.list(then))
 				}
 			}
-			if !f.Unasked {
-				started.drop(f.Resource, f.Node)
-			}
+			started.drop(f.Resource, f.Node)
 		}
 	}
 }
