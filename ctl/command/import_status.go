@@ -32,16 +32,14 @@ func omittedStatus(state *cib.CIB, here *cib.Configuration) (notes []string) {
 	}
 	read := placementAttributes(&state.Configuration)
 	for _, n := range state.Status.Nodes {
-		for _, set := range n.Attributes {
-			for _, p := range set.Pairs {
-				switch failed, isCount := strings.CutPrefix(p.Name, "fail-count-"); {
-				case isCount && p.Value != "0":
-					failed, _, _ = strings.Cut(failed, "#")
-					notes = append(notes, fmt.Sprintf("the fail count of %s on %s is not imported, so it may be placed there again", failed, n.Uname))
-				case read[p.Name], strings.HasPrefix(p.Name, "#health"), (p.Name == "standby" || p.Name == "maintenance") && settings.True(p.Value, false):
-					notes = append(notes, fmt.Sprintf("transient attribute %s of %s is not imported; unless an agent sets it, run `paceline node attribute %s set %s %s --until-reboot`",
-						p.Name, n.Uname, cib.ShellWord(n.Uname), cib.ShellWord(p.Name), cib.ShellWord(p.Value)))
-				}
+		for p := range cib.Pairs(n.Attributes) {
+			switch failed, isCount := strings.CutPrefix(p.Name, "fail-count-"); {
+			case isCount && p.Value != "0":
+				failed, _, _ = strings.Cut(failed, "#")
+				notes = append(notes, fmt.Sprintf("the fail count of %s on %s is not imported, so it may be placed there again", failed, n.Uname))
+			case read[p.Name], strings.HasPrefix(p.Name, "#health"), (p.Name == "standby" || p.Name == "maintenance") && settings.True(p.Value, false):
+				notes = append(notes, fmt.Sprintf("transient attribute %s of %s is not imported; unless an agent sets it, run `paceline node attribute %s set %s %s --until-reboot`",
+					p.Name, n.Uname, cib.ShellWord(n.Uname), cib.ShellWord(p.Name), cib.ShellWord(p.Value)))
 			}
 		}
 	}

@@ -21,6 +21,11 @@ func agentFile(root, name string) string {
 	return filepath.Join(append([]string{root, "resource.d"}, parts...)...)
 }
 
+var agentTestFlags = []flag{
+	{name: "timeout", kind: flagDuration, def: "0s", usage: "`TIME` limit for each operation; 0 uses the agent's recommended timeouts"},
+	{name: "verbose", usage: "also list the checks that passed"}, flagJSON,
+}
+
 var raTestCommand = command{
 	path: "ra test", short: "test an agent by running it on this machine", run: runAgentTest,
 	long: "Runs every operation in the sequences that a cluster uses: double start, double stop, monitor while stopped, a start\n" +
@@ -28,11 +33,8 @@ var raTestCommand = command{
 		"addresses and files. The agent is a file, or ocf:PROVIDER:TYPE for an installed agent. The test really starts and stops\n" +
 		"the resource on this machine, outside the cluster, so use parameters that nothing else uses. Exits with status 1 if a\n" +
 		"check fails; warnings do not count as failures.",
-	args: []arg{{name: "AGENT", kind: argFile}, {name: "NAME=VALUE", optional: true, repeat: true}},
-	flags: []flag{
-		{name: "timeout", kind: flagDuration, def: "0s", usage: "`TIME` limit for each operation; 0 uses the agent's recommended timeouts"},
-		{name: "verbose", usage: "also list the checks that passed"}, flagJSON,
-	},
+	args:     []arg{{name: "AGENT", kind: argFile}, {name: "NAME=VALUE", optional: true, repeat: true}},
+	flags:    agentTestFlags,
 	examples: []string{"paceline ra test ./my-agent port=8080", "paceline ra test ocf:heartbeat:Dummy"},
 }
 

@@ -49,7 +49,7 @@ var configureRsctestCommand = command{
 		"resource must not be running anywhere: stop it first with 'resource stop'. To test on another node, run the command\n" +
 		"there.",
 	args:     []arg{{name: "PRIMITIVE", kind: argResource, repeat: true}},
-	flags:    []flag{{name: "timeout", kind: flagDuration, def: "0s", usage: "`TIME` limit for each operation; 0 uses the agent's recommended timeouts"}, {name: "verbose", usage: "also list the checks that passed"}, flagJSON},
+	flags:    agentTestFlags,
 	examples: []string{"paceline configure rsctest web"},
 }
 

@@ -151,13 +151,8 @@ func (m *monCall) instance(r api.Resource, in *api.Instance, id string, s *api.S
 		"active", active, "orphaned", r.Orphan, "blocked", r.Blocked != "",
 		"managed", r.Managed, "failed", failed, "failure_ignored", "false", "nodes_running_on", count(active))
 	if in != nil {
-		node := ""
-		for _, n := range s.Nodes {
-			if n.Name == in.Node {
-				node = n.ID
-			}
-		}
-		addElement(e, "node", "name", in.Node, "id", node, "cached", "true")
+		node := cmp.Or(extension.FindNode(s.Nodes, in.Node), &api.Node{})
+		addElement(e, "node", "name", in.Node, "id", node.ID, "cached", "true")
 	}
 	return e
 }
