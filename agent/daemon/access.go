@@ -2,12 +2,12 @@ package daemon
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/peer"
+	"paceline/agent/sys/lists"
 )
 
 // serveAccess answers people and programs outside the cluster, while there is a token with which they may ask: without one
@@ -75,9 +75,8 @@ func (n member) BrowsersAuthority(context.Context) (string, error) {
 func (n member) IssueAccess(_ context.Context, expires time.Time) (text, hash string, err error) {
 	addresses := []string{n.file.PeerAddress()}
 	for _, m := range n.othersAlive() {
-		a := m.PeerAddress()
-		if !slices.Contains(addresses, a) && len(addresses) < accessAddresses {
-			addresses = append(addresses, a)
+		if len(addresses) < accessAddresses {
+			addresses = lists.AppendNew(addresses, m.PeerAddress())
 		}
 	}
 	t, err := peer.NewToken(addresses, n.keys.Current().Current, expires)

@@ -250,13 +250,13 @@ func (n member) At(_ context.Context, revision uint64) (*cib.Configuration, erro
 }
 
 // Token issues a join token.
-func (n member) Token(ctx context.Context, req api.TokenRequest) (api.TokenReply, error) {
+func (n member) Token(_ context.Context, req api.TokenRequest) (api.TokenReply, error) {
 	ttl := time.Duration(req.TTL)
 	if ttl <= 0 {
 		ttl = tokenTTLDefault
 	}
 	if req.RemoteNode != "" {
-		return n.tokenForRemote(ctx, req.RemoteNode, ttl)
+		return n.tokenForRemote(req.RemoteNode, ttl)
 	}
 	t, err := n.token(ttl)
 	return api.TokenReply{Token: t.Encode(), Expires: t.Expires}, err

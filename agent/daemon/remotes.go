@@ -196,7 +196,7 @@ func (n *node) remoteLeaves(ctx context.Context, name string) error {
 }
 
 // tokenForRemote issues a remote node's token.
-func (n *node) tokenForRemote(ctx context.Context, name string, ttl time.Duration) (api.TokenReply, error) {
+func (n *node) tokenForRemote(name string, ttl time.Duration) (api.TokenReply, error) {
 	what := "create a token for remote node " + name
 	if !config.ValidName(name) {
 		return api.TokenReply{}, api.Errorf(api.CodeUsage, what, "invalid node name: use at most 63 letters, digits, dots, dashes and underscores")

@@ -98,8 +98,8 @@ func (n siteNode) Migrating(ctx context.Context) (ids []string, planned bool) {
 func (n siteNode) Addresses() []string {
 	out := n.addressesWithPort(n.file.PeerPort)
 	for _, m := range n.View().Members {
-		if at := m.PeerAddress(); m.ID != n.id.ID && m.Status != membership.Left && !slices.Contains(out, at) {
-			out = append(out, at)
+		if m.ID != n.id.ID && m.Status != membership.Left {
+			out = lists.AppendNew(out, m.PeerAddress())
 		}
 	}
 	return out
