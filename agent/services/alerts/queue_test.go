@@ -56,7 +56,7 @@ func TestWants(t *testing.T) {
 		{"people hear of failures, and of what is found", Receiver{Path: cib.AlertMail, findings: true}, []int{0, 1, 3, 5}},
 		{"who selects resources hears of all of them", Receiver{Path: cib.AlertMail, selected: &cib.AlertSelect{Resources: true}}, []int{2, 3}},
 		{"all attributes", Receiver{Path: "/x", selected: &cib.AlertSelect{HasAttributes: true}}, []int{4}},
-		{"other attributes", Receiver{Path: "/x", attributes: []string{"x"}, selected: &cib.AlertSelect{HasAttributes: true, Fencing: true}}, []int{1}},
+		{"other attributes", Receiver{Path: "/x", selected: &cib.AlertSelect{HasAttributes: true, Attributes: []cib.Attr{{Value: "x"}}, Fencing: true}}, []int{1}},
 	} {
 		var got []int
 		for i, e := range all {

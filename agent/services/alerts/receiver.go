@@ -28,10 +28,9 @@ type Receiver struct {
 	Timeout   time.Duration
 	Timestamp string // time format, as for date(1)
 
-	selected   *cib.AlertSelect
-	attributes []string // empty with selected attributes: all
-	findings   bool
-	secrets    []string // the credentials of the delivery in progress
+	selected *cib.AlertSelect
+	findings bool
+	secrets  []string // the credentials of the delivery in progress
 }
 
 // IsAgent reports whether the receiver is an alert agent.
@@ -63,11 +62,6 @@ func Receivers(c *cib.Configuration) []Receiver {
 				r.Timestamp = f
 			}
 			r.findings = settings.True(meta["findings"], !r.IsAgent())
-			if a.Select != nil {
-				for _, attr := range a.Select.Attributes {
-					r.attributes = append(r.attributes, attr.Value)
-				}
-			}
 			out = append(out, r.byAddress()...)
 		}
 	}
@@ -108,7 +102,7 @@ func (r *Receiver) Wants(e Event) bool {
 	case KindResource:
 		return s == nil && (r.IsAgent() || e.Failed) || s != nil && s.Resources
 	case KindAttribute:
-		return s != nil && s.HasAttributes && (len(r.attributes) == 0 || slices.Contains(r.attributes, e.Attribute))
+		return s != nil && s.HasAttributes && (len(s.Attributes) == 0 || slices.ContainsFunc(s.Attributes, func(a cib.Attr) bool { return a.Value == e.Attribute }))
 	}
 	return false
 }
