@@ -17,8 +17,9 @@ func joinPrimaries(plan *Result) *Result {
 		if !r.primitive() || r.assigned != nil || r.inClone() != nil || r.target == roleStopped || w.opts.placement != "default" {
 			continue
 		}
-		for _, c := range r.rivalPrimaries() {
-			if plan.world.all[i].assigned == nil && tries < joinTriesMax {
+		rivals := r.rivalPrimaries()
+		for _, c := range rivals {
+			if plan.world.all[i].assigned == nil && tries < joinTriesMax && !slices.ContainsFunc(rivals, (*colocation).isHalfRestarted) {
 				tries++
 				l := newLessons()
 				l.leading = append(slices.Clip(plan.world.leading), c.pri.uber().id)
@@ -42,4 +43,11 @@ func (r *rsc) rivalPrimaries() []*colocation {
 		r = firstLeaf(with[0].pri)
 	}
 	return nil
+}
+
+// isHalfRestarted reports whether the primary is the promoted role of a clone whose restart has begun. The instances that still run are
+// then the only ones with a promotion score, which is no reason to call off what restarts them.
+func (c *colocation) isHalfRestarted() bool {
+	return c.priRole == rolePromoted && instanceRole(c.pri) != rolePromoted && needsAny(c.pri, taskStop, nil) &&
+		c.pri.anyLeaf(func(l *rsc) bool { return l.assigned != nil && l.running == nil })
 }
