@@ -406,15 +406,7 @@ func (c *controller) setUpReplication(ctx context.Context, state cluster.State) 
 		if err := c.r.c.Host.SetPermanent(ctx, c.self, "master-"+c.s.resource, ""); err != nil {
 			return err
 		}
-		// pg_rewind needs a checkpoint on the new timeline; it runs in the background
-		go func() {
-			if d, err := c.s.connectLocal(ctx, forSQL); err == nil {
-				defer d.close()
-				if _, err := d.conn.Exec(ctx, "checkpoint").ReadAll(); err != nil && ctx.Err() == nil {
-					c.log.Warn("checkpoint failed on the new primary", "err", err)
-				}
-			}
-		}()
+		go c.s.execute(ctx, c.log, "checkpoint failed on the new primary", "checkpoint") // pg_rewind needs one on the new timeline
 	}
 	_ = c.s.mark(c.record.System) // a full disk must not stop the controller; it is retried
 	l.ready, l.slotsCheckedAt, l.slotted = true, time.Now(), nodes

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -144,6 +145,21 @@ func (s settings) connectLocal(ctx context.Context, kind protocol) (*db, error) 
 	ctx, cancel := context.WithTimeout(ctx, sqlMax)
 	defer cancel()
 	return s.dialLocal(ctx, kind, "session_preload_libraries", "local_preload_libraries") // a wrong name must not lock the agent out
+}
+
+// execute runs statements in a session of their own, and logs a warning if one fails. It has a copy of the settings, so it may run beside the controller.
+func (s settings) execute(ctx context.Context, log *slog.Logger, warning string, statements ...string) {
+	d, err := s.connectLocal(ctx, forSQL)
+	if err != nil {
+		return
+	}
+	defer d.close()
+	for _, sql := range statements {
+		if _, err := d.conn.Exec(ctx, sql).ReadAll(); err != nil && ctx.Err() == nil {
+			log.Warn(warning, "err", err)
+			return
+		}
+	}
 }
 
 // dialLocal is connectLocal without a timeout, for a session in which some settings are cleared. Clients that use up max_connections

@@ -41,19 +41,7 @@ func (c *controller) trimWAL(ctx context.Context) {
 	if c.record.Primary == c.self {
 		statements = []string{"select pg_switch_wal()", "checkpoint"}
 	}
-	go func() { // it may take long, and nothing waits for it
-		d, err := c.s.connectLocal(ctx, forSQL)
-		if err != nil {
-			return
-		}
-		defer d.close()
-		for _, sql := range statements {
-			if _, err := d.conn.Exec(ctx, sql).ReadAll(); err != nil && ctx.Err() == nil {
-				c.log.Warn("cannot remove the WAL segments of former primaries", "err", err)
-				return
-			}
-		}
-	}()
+	go c.s.execute(ctx, c.log, "cannot remove the WAL segments of former primaries", statements...) // it may take long, and nothing waits for it
 }
 
 // copiesOfSegments returns the largest number of duplicates of one WAL segment across timelines.
