@@ -53,6 +53,32 @@ func TestRedfishSessionOnConnectionsThatCannotBeReused(t *testing.T) {
 	}
 }
 
+func TestRedfishLogsInAgainWhenTheBMCEndsItsSession(t *testing.T) {
+	t.Parallel()
+	var logins, valid atomic.Int32
+	m := &mock{before: func(w http.ResponseWriter, r *http.Request) bool {
+		r.Header.Del("Authorization")
+		if r.URL.Path == "/redfish/v1/SessionService/Sessions" {
+			valid.Store(logins.Add(1))
+			w.Header().Set("X-Auth-Token", strconv.Itoa(int(valid.Load())))
+			w.WriteHeader(http.StatusCreated)
+			return true
+		}
+		if r.Header.Get("X-Auth-Token") == strconv.Itoa(int(valid.Load())) {
+			r.SetBasicAuth(user, password)
+		}
+		if r.Method == http.MethodPost { // the reset ends all sessions
+			valid.Store(0)
+		}
+		return false
+	}}
+	dev := m.serve(t)
+	dev.Params["session_login"] = "1"
+	if must(t, do(t, dev, fencing.Off)); logins.Load() != 2 {
+		t.Errorf("%d logins, want 2", logins.Load())
+	}
+}
+
 func TestRedfishLegacyTLS(t *testing.T) {
 	t.Parallel()
 	for _, suite := range []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256} {

@@ -216,6 +216,9 @@ func (c *redfish) request(ctx context.Context, method, path string, body []byte)
 	}
 	err = fmt.Errorf("%s %s: %d %s%s", method, to.Path, resp.StatusCode, http.StatusText(resp.StatusCode), errorMessage(reply))
 	switch code := resp.StatusCode; {
+	case code == http.StatusUnauthorized && c.token != "" && c.last != nil: // a session that worked has ended; the next read logs in again
+		c.token, c.session, c.last = "", "", nil
+		return nil, err
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		return nil, fmt.Errorf("%w: %w", err, errLogin)
 	case c.last == nil, code != http.StatusBadRequest && code != http.StatusConflict: // only these can mean that the system is already off
