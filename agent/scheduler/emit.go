@@ -70,6 +70,12 @@ func (w *world) cutLoops(list []*action) {
 			for _, e := range inputs(weakest.first) {
 				w.order(e.first, weakest.then, yields)
 			}
+		} else if endsRole(weakest.first) && w.awaitsUnreachable(weakest, loop) { // the stops on the remote node keep their order
+			for _, e := range weakest.then.out {
+				if counts(e) && beginning(e.then.task) != taskStart {
+					w.order(weakest.first, e.then, yields)
+				}
+			}
 		}
 		if w.weight(weakest, loop) < 0 || w.giveUpMigrations(loop) || slices.ContainsFunc(loop, (*edge).isAsStarted) {
 			continue

@@ -79,6 +79,8 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 			return t.rsc == n.conn && w.isNeededToReach(n, f.rsc)
 		case k.then.task == taskNotify:
 			return f.node == n
+		case endsRole(k.then): // what can be reached keeps its order
+			return f.node == n && t.node != n
 		default:
 			return w.isNeededToReach(n, t.rsc) && (f.node == n || !w.isNeededToReach(n, f.rsc))
 		}

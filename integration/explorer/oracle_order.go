@@ -102,7 +102,7 @@ func (c *check) checkStopOrder(o ordering) {
 			removed := baseID(y) != k.ID || k.clone == nil && y.resource != k.ID // the latter was an instance of a unique clone
 			excused = excused || removed && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || c.isLeftOnRecord(y) || !c.w.wasOrdered(baseID(y), o))
 			// What the connection needs is recovered first: docs/how-to/remote-nodes.md.
-			excused = excused || c.old.connectionNeeds(c.leaf) && (!isConnected(c.then) || !isConnected(c.now)) && c.stopsThroughRemote(k, y)
+			excused = excused || slices.ContainsFunc(c.old.list, c.awaitsForConnection) && (!isConnected(c.then) || !isConnected(c.now)) && c.stopsThroughRemote(k, y)
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
@@ -113,6 +113,11 @@ func (c *check) checkStopOrder(o ordering) {
 			}
 		}
 	}
+}
+
+// awaitsForConnection reports whether the connection needs a primitive that is the one being stopped, or must stop after it.
+func (c *check) awaitsForConnection(l *leaf) bool {
+	return c.old.connectionNeeds(l) && (l == c.leaf || c.m.name != remoteNode && slices.Contains(c.old.dependents(l), c.leaf))
 }
 
 // isDisconnected reports whether a machine is that of a remote node, which has had no connection since the plan.
