@@ -70,10 +70,11 @@ func (w *world) cutLoops(list []*action) {
 			for _, e := range inputs(weakest.first) {
 				w.order(e.first, weakest.then, yields)
 			}
-		} else if endsRole(weakest.first) && w.awaitsUnreachable(weakest, loop) { // the stops on the remote node keep their order
+		}
+		if n := weakest.first.node; n != nil && endsRole(weakest.first) && w.awaitsUnreachable(weakest, loop) { // what is outside the loop still waits
 			for _, e := range weakest.then.out {
-				if counts(e) && beginning(e.then.task) != taskStart {
-					w.order(weakest.first, e.then, yields)
+				if counts(e) && !n.hangsOn(e.then.rsc) {
+					w.order(weakest.first, e.then, flagIf(e.then.node != n, yields))
 				}
 			}
 		}
