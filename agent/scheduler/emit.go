@@ -71,7 +71,7 @@ func (w *world) cutLoops(list []*action) {
 				w.order(e.first, weakest.then, yields)
 			}
 		}
-		if n := weakest.first.node; n != nil && endsRole(weakest.first) && w.awaitsUnreachable(weakest, loop) { // what is outside the loop still waits
+		if n := weakest.first.node; n != nil && n.remote() && endsRole(weakest.first) && !w.isNeededToReach(n, weakest.first.rsc) && w.awaitsUnreachable(weakest, loop) { // what is outside the loop still waits
 			for _, e := range weakest.then.out {
 				if counts(e) && !n.hangsOn(e.then.rsc) {
 					w.order(weakest.first, e.then, flagIf(e.then.node != n, yields))

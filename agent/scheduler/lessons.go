@@ -175,9 +175,9 @@ func (w *world) learnFromForcers() {
 	}
 }
 
-// cannotBoot reports whether n is a guest whose container is stopped, and blocked from starting.
+// cannotBoot reports whether n is a guest whose container is blocked from starting, or from moving.
 func (n *node) cannotBoot() bool {
-	return n.kind == kindGuest && !n.bundle && n.container() != nil && len(n.conn.container.running) == 0 &&
+	return n.kind == kindGuest && !n.bundle && n.container() != nil &&
 		slices.ContainsFunc(n.conn.container.acting(taskStart), (*action).isBlocked)
 }
 

@@ -20,6 +20,9 @@ const (
 	keepScore       = "-" // in place of a promotion score: the agent sets none
 )
 
+// redefinitionWait is how long a commit waits for the probes of what it redefines: docs/reference/operations.md.
+const redefinitionWait = 12 * time.Second
+
 // agent stands in for all resource and fence agents during one boot of a machine.
 type agent struct {
 	m    *machine
@@ -209,6 +212,9 @@ func (op *operation) end(interrupted bool) {
 	}
 	if x := m.find(op.identity); x != nil && x.foreign && op.probe() && (op.failure != "" || x.sick) && (m.leaving || unmanagedOn(w.state(), x.resource, m.name)) {
 		x.unseen = true // a commit that redefines it asks for confirmation, which the steps give
+	}
+	if x := m.find(op.identity); x != nil && x.foreign && op.sawNothing && time.Since(op.beganAt) > redefinitionWait {
+		x.unseen = true // so does one that has waited for this probe in vain
 	}
 	if x := m.find(op.identity); x != nil && op.probe() && m.reachable() {
 		x.unprobed = false

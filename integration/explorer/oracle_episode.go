@@ -25,6 +25,7 @@ type change struct {
 	input     *cib.CIB // what the operation was planned from
 	revision  uint64   // of input
 	failure   *string  // its injected outcome, or ""
+	removed   bool     // the operation was under a name that is no longer configured
 }
 
 // stopRecord describes the last stop of a service.
@@ -40,7 +41,7 @@ func (w *world) noteCause() { w.lastCause, w.lastCauseAt = w.revision(), time.No
 func (c *check) recordChange() {
 	w, s := c.w, c.service
 	healthy := c.x.healthy() && (c.leaf == nil || c.x.place == c.old.Params(c.leaf.Resource)["place"] && c.x.mode == c.old.Params(c.leaf.Resource)["mode"])
-	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, c.Revision, &c.failure})
+	w.episode = append(w.episode, change{c.Operation, s, c.m, c.m.boots, c.number, healthy, c.then, c.Revision, &c.failure, c.leaf == nil})
 	down := func(x *leaf) bool {
 		return x.service != s && x.service.name != bystander && len(w.running(x.service)) == 0
 	} // a blocked start counts as load only while it is managed
@@ -89,6 +90,9 @@ func (w *world) checkEpisode(step Step) {
 	}
 	if step.Verb == "ticket" && l.freezes {
 		return // like the end of maintenance, a grant releases the restarts that were due
+	}
+	if (step.Verb == "cleanup" || step.Verb == "refresh") && w.faulted && slices.ContainsFunc(w.episode, func(c change) bool { return c.removed }) {
+		return // it releases the restart for a rename that a failure has blocked
 	}
 	restarted := l.under[step.arg(0)]
 	if step.Verb != "restart" && step.Verb != "param" {

@@ -39,7 +39,8 @@ func (w *world) checkRest() {
 	for _, m := range w.machines { // the cluster has no connection or definition with which it could find these: docs/reference/operations.md
 		m.instances = slices.DeleteFunc(m.instances, func(x *instance) bool {
 			disconnected := x.byHand && !m.member && len(settings.ActiveOn(c, m.name)) == 0 && !history.On(c.NodeState(m.name), x.resource).MayBeActive()
-			found := l.freezes && history.On(c.NodeState(m.name), x.resource).MayBeActive() // a freeze keeps its former parameters
+			twice := slices.ContainsFunc(m.instances, func(y *instance) bool { return y != x && y.service == x.service && y.number == x.number })
+			found := l.freezes && !twice && history.On(c.NodeState(m.name), x.resource).MayBeActive() // a freeze keeps its former parameters
 			return disconnected || l.isUnsearched(c, x) || x.unseen && !found && (l.leafOf(x.service) == nil || x.place != l.Params(l.leafOf(x.service).Resource)["place"])
 		})
 	}
