@@ -303,7 +303,8 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 	}
 	src.merging = true
 	defer func(own []int) { src.merging, src.scores = false, own }(src.scores)
-	if c.score >= infinity && factor > 0 && !w.rating { // target keeps one of the nodes for which it has INFINITY
+	// A promotion score yields to the other primaries of a dependent only in joinPrimaries, which checks that more services run for it.
+	if c.score >= infinity && factor > 0 && (!w.rating || w.leading != nil) { // target keeps one of the nodes for which it has INFINITY
 		fits := func() bool {
 			return slices.ContainsFunc(w.required(scores), func(n *node) bool { return src.at(n) >= 0 })
 		}
