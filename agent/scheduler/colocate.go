@@ -161,14 +161,14 @@ func (c *colocation) dependentIsPlaced() bool {
 	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil) ||
 		slices.ContainsFunc(firstLeaf(c.dep).dependencies, func(d transition.Dependency) bool { return d.Flags&transition.DependencyOnPromoted != 0 })
 	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
-	return benefits && (getsRole && goesOn(c.dep, false) || slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+	return benefits && (getsRole && goesOn(c.dep, false) || c.dep.anyPrimary(func(k *colocation) bool {
 		return k.priRole == rolePromoted && (!k.pri.anyLeaf(promoted) || instanceRole(k.pri) != rolePromoted) && needsAny(k.pri, taskStart, nil)
 	}))
 }
 
 // awaitsScores reports whether the dependent must also be with the primary of a clone that has none yet, and whose instances are starting.
 func (c *colocation) awaitsScores() bool {
-	return slices.ContainsFunc(c.dep.withList(), func(k *colocation) bool {
+	return c.dep.anyPrimary(func(k *colocation) bool {
 		return k.priRole == rolePromoted && instanceRole(k.pri) != rolePromoted && k.pri.anyLeaf(func(l *rsc) bool { return l.startPending })
 	})
 }

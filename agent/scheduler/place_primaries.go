@@ -51,3 +51,18 @@ func (c *colocation) isHalfRestarted() bool {
 	return c.priRole == rolePromoted && instanceRole(c.pri) != rolePromoted && needsAny(c.pri, taskStop, nil) &&
 		c.pri.anyLeaf(func(l *rsc) bool { return l.assigned != nil && l.running == nil })
 }
+
+// anyPrimary reports whether a colocation of r, or of a resource that r must run with, directly or not, passes a test.
+func (r *rsc) anyPrimary(test func(*colocation) bool) bool {
+	for i, queue := 0, []*rsc{r}; i < len(queue); i++ {
+		for _, c := range queue[i].withList() {
+			if test(c) {
+				return true
+			}
+			if c.score >= infinity && !slices.Contains(queue, c.pri) {
+				queue = append(queue, c.pri)
+			}
+		}
+	}
+	return false
+}

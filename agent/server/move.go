@@ -160,7 +160,7 @@ func (m *mover) foresee(snap status.Snapshot, change cib.Change) (foreseen, erro
 	var why []string
 	for _, r := range p.Reasons {
 		own := strings.Contains(r.Text, status.PreferPrefix+m.resource.ID)
-		if r.Node == m.r.Node && !own && (r.Resource == m.resource.ID || slices.Contains(m.members, status.BaseID(r.Resource))) {
+		if (r.Node == m.r.Node || strings.Contains(r.Text, "is blocked")) && !own && (r.Resource == m.resource.ID || slices.Contains(m.members, status.BaseID(r.Resource))) {
 			why = append(why, r.Text)
 		}
 	}
