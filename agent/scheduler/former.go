@@ -185,7 +185,7 @@ func (r *Result) Unstopped() []RemovedCopy {
 	}
 	var out []RemovedCopy
 	for _, old := range r.world.all {
-		if !old.removed || !old.primitive() || old.managed && !old.blocked || isRemoteAgent(old.agent) || old.isDevice() {
+		if !old.removed || !old.primitive() || old.managed && !slices.ContainsFunc(old.acting(taskStop), (*action).isBlocked) || isRemoteAgent(old.agent) || old.isDevice() {
 			continue
 		}
 		for _, n := range old.running {

@@ -335,3 +335,14 @@ func TestRemovedPrimaryHoldsOnlyNewerClones(t *testing.T) {
 		}
 	}
 }
+
+// The commit of a new resource asks for confirmation if Unstopped lists a removed one of its agent.
+func TestARemovedResourceIsUnstoppedUnderAFrozenDependent(t *testing.T) {
+	const services = "primitive d ocf:test:other\nprimitive %s ocf:test:svc params a=%d\ngroup g %[1]s\norder o Mandatory: g d\n"
+	for ticket, want := range map[string]int{"": 0, "rsc_ticket k t: d loss-policy=freeze": 1} {
+		p := planAfter(t, fmt.Sprintf(services, "x", 1), fmt.Sprintf(services, "y", 2)+ticket)
+		if got := p.Unstopped(); len(got) != want {
+			t.Errorf("with %q, Unstopped returns %v", ticket, got)
+		}
+	}
+}

@@ -51,7 +51,7 @@ func (w *world) learnFromOutlooks() {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
-			case r.assigned == r.current() && then.next == rolePromoted && (o != finished || !slices.ContainsFunc(r.dependentList(), followsPromotion)):
+			case r.assigned == r.current() && then.next == rolePromoted && !needsAny(r, taskStop, nil) && (o != finished || !slices.ContainsFunc(r.dependentList(), followsPromotion)):
 				promotions[r.id+promotionPin] = "the reason for a demotion would not last"
 			}
 		}

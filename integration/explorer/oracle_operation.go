@@ -76,7 +76,7 @@ func (c *check) others() []*instance {
 				return c.w.isMaintained(c.then, z.on) || z.isLeftRunning() || c.isLeftOnRecord(z)
 			})
 		y.unseen = y.unseen || y.place != c.place && baseID(y) != c.leaf.ID && // and so does what a fault or a frozen dependent keeps from stopping
-			(c.w.faulted || slices.ContainsFunc(c.old.dependents(c.leaf), func(x *leaf) bool { return unmanagedAnywhere(c.then, x.ID) }))
+			(c.w.faulted || slices.ContainsFunc(c.old.dependents(c.leaf), func(x *leaf) bool { return unmanagedAnywhere(c.then, x.ID) || c.old.freezes && c.w.ticketLost }))
 		redefined := y.unseen && y.place != c.place && (c.Operation != resources.Promote || y.foreign || baseID(y) == c.leaf.ID)
 		return y == c.x || redefined || y.byHand && (!watched || y.ordered >= c.Revision) || assumed || c.old.isUnsearched(c.then, y)
 	})

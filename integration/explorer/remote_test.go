@@ -68,3 +68,10 @@ func TestNoPromotionBesideAnUnprobedInstanceOnARemoteNode(t *testing.T) {
 		t.Errorf("want no stop, and a promotion only after the confirmation:\n%s", trace)
 	}
 }
+
+func TestARefusedMoveOfAGuestNamesWhatBlocksIt(t *testing.T) {
+	trace := strings.Join(Run(t, readScenario(t, "testdata/move-of-a-guest-is-blocked.txt"), options(Trace)).Trace, "\n")
+	if _, why, _ := strings.Cut(trace, "refused: a would not run"); !strings.Contains(why, "b is not managed") {
+		t.Errorf("want a refusal that names b:\n%s", trace)
+	}
+}
