@@ -70,7 +70,7 @@ func (n *node) isEnding() bool {
 // learnFromGuests finds the detached guests that end or cannot be reconnected, so that their resources cannot be stopped through a connection.
 func (w *world) learnFromGuests() {
 	for _, n := range w.nodes {
-		if n.isDetached() && len(n.running) > 0 && (n.isEnding() || n.container().removed || slices.ContainsFunc(n.conn.acting(taskStart), (*action).isBlocked)) {
+		if n.isDetached() && len(n.running) > 0 && (n.isEnding() || n.container().removed || n.container().managed && n.container().assigned == nil || slices.ContainsFunc(n.conn.acting(taskStart), (*action).isBlocked)) {
 			w.rebooted[n.name] = true
 		}
 	}

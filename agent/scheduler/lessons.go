@@ -46,7 +46,7 @@ func (w *world) learnFromBlocks() {
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) }) ||
 		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
-	pins, disconnects := maps.Clone(w.pinned), false
+	pins, disconnects, restarted := maps.Clone(w.pinned), false, map[[2]string]string{}
 	for _, a := range w.actions {
 		r := a.rsc
 		if w.opts.placement != "default" && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
@@ -63,7 +63,7 @@ func (w *world) learnFromBlocks() {
 			if r.parent.isGroup() {
 				r = r.parent
 			}
-			w.unready[[2]string{r.id + promotionPin, a.node.name}] = "its promotion score ends with its restart" // which its dependents may cause, by the capacity that they take
+			restarted[[2]string{r.id + promotionPin, a.node.name}] = "its promotion score ends with its restart" // which its dependents may cause, by the capacity that they take
 		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
 			w.pinned[r.id] = "the load is balanced when the probes have answered"
 		case a.task == taskStop && w.voluntary(r) && r.isReplacedOn(a.node):
@@ -103,6 +103,9 @@ func (w *world) learnFromBlocks() {
 			a.task == taskStart && a.node.remote() && r.current().usable() && !r.isRunningOn(a.node):
 			w.pinned[r.id] = "its move is blocked: " + a.blocked
 		}
+	}
+	if len(w.pinned) == len(pins) { // a move that is called off may be what restarts them
+		maps.Copy(w.unready, restarted)
 	}
 	if disconnects { // without that node, they may move elsewhere
 		maps.DeleteFunc(w.pinned, func(id, _ string) bool { return pins[id] == "" })

@@ -128,7 +128,8 @@ func (c *check) isDisconnected(m *machine) bool {
 // isLeftOnRecord reports whether a stopped daemon has left the resource of an instance running, as far as the cluster knows.
 func (c *check) isLeftOnRecord(x *instance) bool {
 	return slices.ContainsFunc(c.w.members, func(m *machine) bool {
-		return m.executor == nil && history.On(c.then.NodeState(m.name), x.resource).MayBeActive()
+		st := c.then.NodeState(m.name)
+		return (m.executor == nil || !settings.Online(st)) && history.On(st, x.resource).MayBeActive()
 	})
 }
 
