@@ -91,7 +91,8 @@ func (w *world) learnFromBlocks() {
 			if w.futile[a.key] = true; crowded {
 				w.starved[r.uber().id] = true
 			}
-		case a.restartsOthers, a.task == taskStop && r.keepsExpected() && !slices.ContainsFunc(r.acting(taskStop), (*action).done):
+		case a.restartsOthers, a.task == taskStop && r.keepsExpected() && !slices.ContainsFunc(r.acting(taskStop), (*action).done),
+			a.task == taskStop && r.removed && slices.ContainsFunc(a.in, func(e *edge) bool { return e.flags&forcesFirst != 0 && e.first.done() }):
 			w.futile[a.key] = true
 		case a.task == taskStart && crowded && len(r.util) > 0 && len(r.running) == 0 && w.lacksPrerequisite(r.uber()):
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked

@@ -136,9 +136,9 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 		})
 		return here
 	}
-	for chain, i := []*rsc{r}, 0; i < len(chain); i++ { // also through what has already left
+	for chain, i := []*rsc{r}, 0; i < len(chain); i++ { // also through what already runs elsewhere
 		for _, c := range chain[i].withList() {
-			if next := firstLeaf(c.pri); c.score >= infinity && !slices.Contains(chain, next) {
+			if next := firstLeaf(c.pri); c.score >= infinity && c.pri.active(false) && !slices.Contains(chain, next) {
 				chain = append(chain, next)
 				add(c.pri)
 			}
