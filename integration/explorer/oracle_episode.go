@@ -61,7 +61,10 @@ func (c *check) recordChange() {
 
 // hasJoin reports whether a member has joined between two states. That is a new cause: it may begin a move, or call one off.
 func hasJoin(before, after *cib.CIB) bool {
-	return slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool { return settings.Online(st) && !settings.Online(before.NodeState(st.ID)) })
+	return slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool {
+		was := before.NodeState(st.ID)
+		return settings.Online(st) && (!settings.Online(was) || was.Boot != st.Boot)
+	})
 }
 
 // isolatedCase reports whether nothing but commands and its own faults can restart the service.
