@@ -82,6 +82,13 @@ func (c *check) others() []*instance {
 	})
 }
 
+// endsUnrecognizedName reports whether the stop of a removed resource hits its service, which was started with another name and other parameters
+// while maintenance held that stop. The cluster takes it for another service, and a monitor must notice its end: docs/reference/operations.md.
+func (c *check) endsUnrecognizedName() bool {
+	return c.Operation == resources.Stop && c.leaf == nil && c.x.running() && c.x.resource != c.Resource && c.x.mode != c.Params["mode"] &&
+		slices.ContainsFunc(c.w.machines, func(m *machine) bool { return m != c.m && c.w.isMaintained(c.w.states[c.x.ordered], m) })
+}
+
 // checkOperation is called when an operation begins. x is what runs in its place.
 func (w *world) checkOperation(op *operation, x *instance) {
 	if w.checkHandover(op, x); !op.changes() || op.Agent.Class == "stonith" {
@@ -105,7 +112,11 @@ func (w *world) checkOperation(op *operation, x *instance) {
 	if unmanagedOn(c.then, id, op.m.name) && unmanagedOn(c.now, id, op.m.name) {
 		c.violate(RuleHandsOff, "it is unmanaged")
 	}
-	c.checkRemovedOrder()
+	if c.endsUnrecognizedName() {
+		w.hurt(x, false)
+	} else {
+		c.checkRemovedOrder()
+	}
 	if op.Operation == resources.Stop && x != nil && x.configured {
 		if x.stop != nil && !x.stop.ended && x.stop.alive() && x.stop.Resource != op.Resource {
 			c.violate(RuleOverlap, "it is being stopped as %s", x.stop.Resource)
