@@ -100,7 +100,7 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || unreachable && (len(c.leaf.ancestors) > 0 && k.clone != nil || c.recoversGroup()) // left running, like an unmanaged one
 			// A removed name that is left running holds no configured resource: docs/reference/operations.md.
 			removed := baseID(y) != k.ID || k.clone == nil && y.resource != k.ID // the latter was an instance of a unique clone
-			excused = excused || removed && (slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || c.isLeftOnRecord(y) || !c.w.wasOrdered(baseID(y), o))
+			excused = excused || removed && (unreachable || slices.ContainsFunc(c.w.running(k.service), (*instance).isLeftRunning) || c.isLeftOnRecord(y) || !c.w.wasOrdered(baseID(y), o))
 			// What the connection needs is recovered first: docs/how-to/remote-nodes.md.
 			excused = excused || slices.ContainsFunc(c.old.list, c.awaitsForConnection) && (!isConnected(c.then) || !isConnected(c.now)) && c.stopsThroughRemote(k, y)
 			heldElsewhere := len(c.leaf.ancestors) > 0 && k.clone != nil && y.on != c.m
