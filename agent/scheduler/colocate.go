@@ -341,11 +341,15 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 // cannot be. Otherwise the primaries could choose different nodes, and leave it none.
 func (w *world) narrowToPlaced(r, target *rsc) {
 	for _, c := range r.withListOfGroup() {
-		if c.score < infinity || c.depRole != roleUnknown || !c.pri.placed && c.pri.hasInstances() || c.pri.uber() == target.uber() || c.pri.merging || r.next == roleStopped {
+		if c.score < infinity || c.depRole != roleUnknown || c.pri.uber() == target.uber() || c.pri.merging || r.next == roleStopped {
 			continue
 		}
 		own, nodes := r.scores, w.nodesInRole(c.pri, c.priRole)
-		if !c.pri.placed {
+		if !c.pri.placed && c.pri.hasInstances() {
+			nodes = lists.Filter(w.nodes, func(n *node) bool { // unlike promotion scores, bans outlast a restart
+				return c.pri.anyLeaf(func(l *rsc) bool { return l.at(n) > banned }) && (c.priRole != rolePromoted || !w.bansPromotion(c.pri, n))
+			})
+		} else if !c.pri.placed {
 			if nodes = w.required(firstLeaf(c.pri).scores); nodes == nil {
 				nodes = lists.WithoutFunc(w.nodes, func(n *node) bool {
 					return firstLeaf(c.pri).at(n) <= banned || c.pri.anyLeaf(func(l *rsc) bool { return w.isBoundAway(l, target, n) })
@@ -359,6 +363,10 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 			r.scores = own
 		}
 	}
+}
+
+func (w *world) bansPromotion(r *rsc, n *node) bool {
+	return slices.ContainsFunc(w.promotedAt[r], func(i int) bool { return w.locations[i].scores[n] <= banned })
 }
 
 // isPromotedAway reports whether r has promoted instances on usable nodes, but none on n.
@@ -477,8 +485,7 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 		if !n.usable() || unhealthy(n) {
 			return banned
 		}
-		if c.score >= infinity && c.depRole == rolePromoted &&
-			(src.isSettledAway(n) || slices.ContainsFunc(w.promotedAt[src], func(i int) bool { return w.locations[i].scores[n] <= banned })) {
+		if c.score >= infinity && c.depRole == rolePromoted && (src.isSettledAway(n) || w.bansPromotion(src, n)) {
 			return banned
 		}
 		return src.scores[n.idx]

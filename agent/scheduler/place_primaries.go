@@ -23,7 +23,7 @@ func joinPrimaries(plan *Result) *Result {
 				tries++
 				l := newLessons()
 				l.leading = append(slices.Clip(plan.world.leading), c.pri.uber().id)
-				if next := planFrom(l, w.cib, w.now); service(next) > service(plan) {
+				if next := planFrom(l, w.cib, w.now); service(next) > service(plan) && !next.world.all[i].anyPrimary((*colocation).losesScore) {
 					plan = next
 				}
 			}
@@ -50,6 +50,11 @@ func (r *rsc) rivalPrimaries() []*colocation {
 func (c *colocation) isHalfRestarted() bool {
 	return c.priRole == rolePromoted && instanceRole(c.pri) != rolePromoted && needsAny(c.pri, taskStop, nil) &&
 		c.pri.anyLeaf(func(l *rsc) bool { return l.assigned != nil && l.running == nil })
+}
+
+// losesScore reports whether the primary restarts before its promotion. The next plan finds no promotion score, and no reason to join the primaries.
+func (c *colocation) losesScore() bool {
+	return c.priRole == rolePromoted && c.pri.anyLeaf(func(l *rsc) bool { return l.next == rolePromoted && needsAny(l, taskStop, nil) })
 }
 
 // anyPrimary reports whether a colocation of r, or of a resource that r must run with, directly or not, passes a test.
