@@ -162,7 +162,8 @@ func (c *colocation) dependentIsPlaced() bool {
 		slices.ContainsFunc(firstLeaf(c.dep).dependencies, func(d transition.Dependency) bool { return d.Flags&transition.DependencyOnPromoted != 0 })
 	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
 	return benefits && (getsRole && goesOn(c.dep, false) || c.dep.anyPrimary(func(k *colocation) bool {
-		return k.priRole == rolePromoted && (!k.pri.anyLeaf(promoted) || instanceRole(k.pri) != rolePromoted) && needsAny(k.pri, taskStart, nil)
+		return k.priRole == rolePromoted && (!k.pri.anyLeaf(promoted) || instanceRole(k.pri) != rolePromoted) &&
+			k.pri.anyLeaf(func(l *rsc) bool { return needsAny(l, taskStart, nil) && !needsAny(l, taskStop, nil) }) // the move itself may restart the others
 	}))
 }
 

@@ -411,7 +411,7 @@ func (s *replayed) finish() {
 	case roleUnpromoted:
 		r.unfit = true
 	}
-	if s.fail == failBlock && n.unclean && w.canFence(n) {
+	if s.fail == failBlock && w.needsFencing(n) {
 		s.fail = failRestart // the fencing of the node does what the stop could not
 	}
 	if s.fail != failNothing && s.fail != failIgnore {
