@@ -1,6 +1,6 @@
 package scheduler
 
-import "slices"
+import "paceline/agent/sys/lists"
 
 // whyIndex lets Why answer for one resource without a pass over all. It is built with the plan, because several goroutines may ask.
 type whyIndex struct {
@@ -40,6 +40,5 @@ func (r *rsc) names(f func(string)) {
 func (w *world) awaited(r *rsc) []int {
 	var at []int
 	r.names(func(name string) { at = append(at, w.whyIndex.awaits[name]...) })
-	slices.Sort(at)
-	return slices.Compact(at)
+	return lists.SortUnique(at)
 }
