@@ -406,7 +406,7 @@ func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 				c.priRole == rolePromoted && c.pri.isPromotedAway(n) && !slices.Contains(w.prerequisitesOf(c.pri), target.uber())))
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
 		d := firstLeaf(c.dep)
-		return c.score >= infinity && c.attr == "#uname" && c.influences() &&
+		return c.score >= infinity && c.attr == "#uname" && c.influences() && !d.merging && // its own scores are being merged
 			(d.at(n) <= banned && slices.Max(d.scores) >= 0 || d.managed && d.at(n) < infinity && w.required(d.scores) != nil)
 	})
 }
