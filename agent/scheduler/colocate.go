@@ -444,7 +444,7 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 			at = hostOf(n) // what is with a promoted replica runs beside its container
 		}
 		have := w.bestMatching(src, at, c)
-		if math.Abs(factor) < 1 { // the primary is optional
+		if math.Abs(factor) < 1 || src.managed && c.attr != "#uname" && c.pri.hasInstances() { // the primary is optional, or a pin would draw more instances
 			have = w.attraction(src, have)
 		}
 		if factor < 0 && have < 0 && (have > banned || !c.mandatory() || src.clone != nil || !w.allowedOnOne(src)) {

@@ -44,7 +44,9 @@ func (w *world) learnFromBlocks() {
 	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
-	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool { return r.current().usable() && r.stale.has(r.current()) }) ||
+	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool {
+		return r.current().usable() && r.stale.has(r.current()) || r.assigned != nil && w.keepsFailing(r) // it adds to the load only if this attempt succeeds
+	}) ||
 		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
 	pins, disconnects, restarted := maps.Clone(w.pinned), false, map[[2]string]string{}
 	for _, a := range w.actions {
