@@ -32,7 +32,7 @@ var update = flag.Bool("update", false, "rewrite the outcomes in testdata")
 //	group ID a b ...      and clone ID a k=v ... take what was made before
 //	ticket R ID LOSS [ROLE] R needs a ticket of this site; granted ID yes|no|standby
 //	discover R NODE MODE  a location that says where to probe
-//	locate R NODE SCORE, colocate R WITH SCORE, order FIRST THEN [KIND]; any A,B C,D: one of A and B before C, and that before D
+//	locate R NODE SCORE, colocate R WITH SCORE [ATTRIBUTE], order FIRST THEN [KIND]; any A,B C,D: one of A and B before C, and that before D
 //	meta R k=v            changes a meta attribute; param R k=v a parameter; class R C the class of its agent; timeout R OP T adds an operation
 //	remove R              deletes a resource from the configuration
 //	fail R NODE OP RC     an operation failed (and its fail count rises)
@@ -161,6 +161,7 @@ func (s *story) command(line string) error {
 			k.With, k.WithRole = with, role
 		}
 		k.Resource, k.Role, _ = strings.Cut(f[1], ":")
+		k.NodeAttribute = strings.Join(f[4:], "")
 		conf.Constraints = append(conf.Constraints, &cib.Constraint{Colocation: k})
 	case "order":
 		o := &cib.Order{ID: "o-" + f[1] + "-" + f[2], First: f[1], Then: f[2], Kind: "Mandatory"}
