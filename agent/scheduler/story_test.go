@@ -70,7 +70,7 @@ func playFile(t *testing.T, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &story{c: &cib.CIB{Header: cib.Header{HaveQuorum: "1"}}, now: time.Unix(1000000, 0), parts: map[string]*cib.Resource{}}
+	s := &story{c: &cib.CIB{Header: cib.Header{HaveQuorum: "1"}}, now: time.Unix(1000000, 0).UTC(), parts: map[string]*cib.Resource{}}
 	var out strings.Builder
 	for _, block := range strings.Split(strings.TrimSpace(string(text)), "\n\n") {
 		commands, _, _ := strings.Cut(block, "\n----\n")
