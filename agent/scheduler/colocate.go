@@ -54,14 +54,10 @@ func (r *rsc) parentWith() []*colocation {
 		return list
 	case cib.KindBundle:
 		// Containers go where the bundle should; the promoted role is that of the clone inside.
-		var list []*colocation
-		for _, c := range p.with {
-			if (c.depRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.container == nil &&
-				r.guest == nil) {
-				list = append(list, c)
-			}
-		}
-		return list
+		return lists.Filter(p.with, func(c *colocation) bool {
+			return (c.depRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.container == nil &&
+				r.guest == nil)
+		})
 	}
 	return slices.Concat(p.with, p.parentWith())
 }
@@ -93,13 +89,9 @@ func (r *rsc) parentDependents() []*colocation {
 			return nil
 		}
 	case cib.KindBundle:
-		var list []*colocation
-		for _, c := range p.dependents {
-			if (c.priRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.guest == nil) {
-				list = append(list, c)
-			}
-		}
-		return list
+		return lists.Filter(p.dependents, func(c *colocation) bool {
+			return (c.priRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.guest == nil)
+		})
 	}
 	return slices.Concat(p.dependents, p.parentDependents())
 }

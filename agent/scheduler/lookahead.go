@@ -50,7 +50,9 @@ func (w *world) learnFromOutlooks() {
 			switch then := next.all[i]; {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
-				w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
+				if !r.promotable() || !r.parent.isGroup() || r.parent.active(true) { // else its move has begun, and the next plan would begin it again
+					w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")
+				}
 			case r.assigned == r.current() && then.next == rolePromoted && !needsAny(r, taskStop, nil) && (o != finished || !slices.ContainsFunc(r.dependentList(), followsPromotion)):
 				promotions[r.id+promotionPin] = "the reason for a demotion would not last"
 			}

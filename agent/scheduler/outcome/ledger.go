@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -44,13 +45,7 @@ func (h *histories) only(resource string) []*cib.ResourceHistory {
 }
 
 func (h *histories) all() []*cib.ResourceHistory {
-	var out []*cib.ResourceHistory
-	for _, r := range h.list {
-		if r != nil {
-			out = append(out, r)
-		}
-	}
-	return out
+	return lists.Filter(h.list, func(r *cib.ResourceHistory) bool { return r != nil })
 }
 
 // set replaces the history of a resource by the one in list, or deletes it.

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -138,9 +139,7 @@ func (t *tree) resource(r *cib.Resource, ancestors []*cib.Resource) api.Resource
 		out.Children = append(out.Children, ch)
 		out.Role = better(out.Role, ch.Role)
 		out.Failed = out.Failed || ch.Failed
-		if out.Blocked == "" {
-			out.Blocked = ch.Blocked
-		}
+		out.Blocked = cmp.Or(out.Blocked, ch.Blocked)
 		for _, n := range ch.Nodes {
 			out.Nodes = lists.AppendNew(out.Nodes, n)
 		}
