@@ -16,6 +16,9 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 	oldBase, _ := splitInstance(old.id)
 	for _, r := range configured {
 		for _, n := range old.running {
+			if r.changedOn.has(n) && w.sameService(r, old, n) { // after an undo, a probe may have found r under the name that was then removed
+				w.orderNames(r, old, n)
+			}
 			sibling := r.base == oldBase && r.inClone() != nil // another instance of its clone competes only for the promotion
 			held := slices.DeleteFunc(duplicating(r, old, n), func(a *action) bool { return sibling && a.task != taskPromote })
 			if len(held) > 0 && r.base != oldBase && !w.sameService(r, old, n) {

@@ -1,6 +1,9 @@
 package scheduler
 
-import "paceline/agent/cib"
+import (
+	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
+)
 
 // compactReader unpacks a node's compact records ("not running here") of plain primitives. They are most of a large cluster's status. All
 // nodes share one for each resource, so it is interpreted once, and its replay is known: the node needs no probe.
@@ -12,12 +15,7 @@ type compactReader struct {
 }
 
 func (w *world) newCompactReader(n *node, s *cib.NodeState) *compactReader {
-	count := 0
-	for _, h := range s.Resources {
-		if h.IsCompact() {
-			count++
-		}
-	}
+	count := lists.Count(s.Resources, (*cib.ResourceHistory).IsCompact)
 	if count == 0 || !n.online {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -258,7 +259,7 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 // instances returns the instances that a name in the history of a node may mean.
 func (o *overlap) instances(name string, n *node) []*rsc {
 	base, number := splitInstance(name)
-	return slices.DeleteFunc(slices.Clone(o.byBase[base]), func(r *rsc) bool {
+	return lists.WithoutFunc(o.byBase[base], func(r *rsc) bool {
 		return number >= 0 && r.id != name && !r.exchangeable() && r.knownAs[n] != name
 	})
 }

@@ -221,8 +221,7 @@ func (w *world) rate(r, k *rsc) {
 	}
 	k.promoScore = w.promotionScore(k, n)
 	at := slices.Concat(w.promotedAt[r], w.promotedAt[k], w.promotedAt[k.uber()])
-	slices.Sort(at)
-	for _, i := range slices.Compact(at) {
+	for _, i := range lists.SortUnique(at) {
 		if s, ok := w.locations[i].scores[n]; ok {
 			k.promoScore = add(k.promoScore, s)
 		}

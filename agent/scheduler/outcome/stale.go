@@ -9,6 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -96,7 +97,7 @@ func assume(st *cib.NodeState, h *cib.ResourceHistory, from *cib.OpRecord, rc re
 		CallID: strconv.FormatInt(NewestCall(st, h.ID), 10), RC: strconv.Itoa(int(rc)), OpStatus: strconv.Itoa(cib.OpDone),
 		TransitionKey: TransitionKey(transition.Numbers{Action: assumedAction}, int(rc)),
 		OpDigest:      from.OpDigest, RestartDigest: from.RestartDigest, ForceRestart: from.ForceRestart,
-		Extra: slices.DeleteFunc(slices.Clone(from.Extra), func(a cib.Attr) bool { return a.Name == cib.RefusalsAttribute || a == instance.ResumedNote }),
+		Extra: lists.WithoutFunc(from.Extra, func(a cib.Attr) bool { return a.Name == cib.RefusalsAttribute || a == instance.ResumedNote }),
 	}
 	instance.On(st, h.ID).Carry(&record)
 	return []cib.Change{put(st, h, record), Reprobe(st, h, drop...)}
