@@ -7,20 +7,22 @@ import (
 	"paceline/agent/cib/settings"
 )
 
+type nameSet = map[string]bool
+
 // lessons are facts that show only late in planning, and would have changed earlier decisions. The plan is then made again. Without them,
 // consecutive plans would undo each other.
 type lessons struct {
-	circular map[string]bool          // resources whose live migration would close a loop of orderings
+	circular nameSet                  // resources whose live migration would close a loop of orderings
 	pinned   map[string]string        // resources that stay on their node if they may, and why
-	futile   map[string]bool          // the keys of blocked actions, which are no reason to restart anything
-	starved  map[string]bool          // top-level resources that may have taken the capacity of what they are ordered after
-	stuck    map[string]bool          // primitives whose stop is blocked, so that their capacity stays in use
+	futile   nameSet                  // the keys of blocked actions, which are no reason to restart anything
+	starved  nameSet                  // top-level resources that may have taken the capacity of what they are ordered after
+	stuck    nameSet                  // primitives whose stop is blocked, so that their capacity stays in use
 	crowding map[[2]string]bool       // primitives, and the nodes on which they get only the room that nothing uses
 	unready  map[[2]string]string     // stopped primitives, the nodes that they give up because their start is blocked there, and why; see also promotionPin
 	waiting  map[string]migrationWait // resources that stay on their node until they can migrate
-	inVain   map[string]bool          // those whose wait would not end
-	rebooted map[string]bool          // detached guests that are fenced instead of being connected again
-	forced   map[string]bool          // primitives whose expected copy must restart for another resource (multiple-active=stop_unexpected)
+	inVain   nameSet                  // those whose wait would not end
+	rebooted nameSet                  // detached guests that are fenced instead of being connected again
+	forced   nameSet                  // primitives whose expected copy must restart for another resource (multiple-active=stop_unexpected)
 	outages  map[[2]string]string     // see avoidOutages
 	leading  []string                 // see joinPrimaries
 
@@ -28,8 +30,8 @@ type lessons struct {
 }
 
 func newLessons() lessons {
-	return lessons{map[string]bool{}, map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[[2]string]bool{},
-		map[[2]string]string{}, map[string]migrationWait{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, nil, nil, false}
+	return lessons{nameSet{}, map[string]string{}, nameSet{}, nameSet{}, nameSet{}, map[[2]string]bool{},
+		map[[2]string]string{}, map[string]migrationWait{}, nameSet{}, nameSet{}, nameSet{}, nil, nil, false}
 }
 
 // count grows with every lesson. A wait in vain outweighs all the waits that are forgotten for it.

@@ -529,6 +529,13 @@ func (w *world) actGuestFences() {
 			}
 			w.order(s, a, needsFirst)
 		}
+		for _, r := range w.all {
+			if n.conn.removed && r.meta["remote-node"] == n.name { // the history of the guest stays until the new name of its container is probed
+				for _, probe := range r.acting(taskMonitor) {
+					w.order(probe, a, 0)
+				}
+			}
+		}
 		w.order(w.fences[n.conn.container.current()], a, 0)
 	}
 }

@@ -30,7 +30,7 @@ type PrimitiveRole struct {
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[Hosted]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
+	out := Unwatched{nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, map[Hosted]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
