@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"paceline/agent/sys/lists"
 	"paceline/ctl/crm"
 )
 
@@ -153,12 +152,12 @@ const invalidOutput = "the result is not valid in the crm language; use simpler 
 
 func (o *output) primitiveLines(p *primitive) []string {
 	// What all nodes set goes into the last set with the first node's values, so that required parameters do not depend on a rule.
-	common := lists.WithoutFunc(p.params[p.nodes[0]], func(x param) bool {
+	common := slices.DeleteFunc(slices.Clone(p.params[p.nodes[0]]), func(x param) bool {
 		return slices.ContainsFunc(p.nodes, func(node string) bool { return p.params[node].get(x.name) == "" })
 	})
 	line, score := "primitive "+p.id+" "+p.agent, ""
 	for _, node := range p.nodes {
-		own := lists.WithoutFunc(p.params[node], func(x param) bool { return x.value == common.get(x.name) })
+		own := slices.DeleteFunc(slices.Clone(p.params[node]), func(x param) bool { return x.value == common.get(x.name) })
 		if len(own) > 0 {
 			line, score = line+" params 2: rule #uname eq "+node+own.String(), " 1:"
 		}
