@@ -7,12 +7,12 @@ import (
 
 // Unwatched is what the cluster leaves to an operator, who may start, stop or move it.
 type Unwatched struct {
-	Nodes      map[string]bool // in maintenance, or remote and disconnected
-	Primitives map[string]bool // unmanaged, blocked, or active on a node in maintenance, also under a former name
-	Leaving    map[string]bool // nodes that are shutting down, and remote nodes whose connection is about to stop
-	Standby    map[string]bool // nodes in standby, where a package upgrade may start a service
-	Drained    map[string]bool // those of Standby that an operator has put there
-	Maintained map[string]bool // those of Primitives that are in maintenance
+	Nodes      nameSet         // in maintenance, or remote and disconnected
+	Primitives nameSet         // unmanaged, blocked, or active on a node in maintenance, also under a former name
+	Leaving    nameSet         // nodes that are shutting down, and remote nodes whose connection is about to stop
+	Standby    nameSet         // nodes in standby, where a package upgrade may start a service
+	Drained    nameSet         // those of Standby that an operator has put there
+	Maintained nameSet         // those of Primitives that are in maintenance
 	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
 	Arriving   map[Hosted]bool // those of Primitives that are active on a node only by the record of their migration's source
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.

@@ -123,7 +123,7 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 			}
 		}
 		for _, c := range x.dependentList() {
-			if c.score >= infinity {
+			if c.score >= infinity && (c.priRole != rolePromoted || c.pri != r.inClone() || !c.pri.isPromotedAway(r.current())) { // else it is with another instance
 				visit(c.dep)
 			}
 		}
