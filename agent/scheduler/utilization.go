@@ -79,7 +79,8 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 		own = append(own, n)
 		crowds := r.parent.isGroup() && !r.isRunningOn(n) &&
 			r.parent.anyLeaf(func(l *rsc) bool { return w.crowding[[2]string{l.base, n.name}] }) && !fitsBeside(n, all, n.running)
-		if (fitsOn(n, all) && !crowds || (w.pinned[r.id] != "" || r.at(n) >= infinity) && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
+		replica := r.promotable() && r.inClone().isPromotedAway(n) // its dependents are with another instance
+		if (fitsOn(n, all) && !crowds || (w.pinned[r.id] != "" || r.at(n) >= infinity || replica) && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
 		}
 	}
@@ -123,7 +124,7 @@ func (w *world) needsTogether(r *rsc) map[string]int {
 			}
 		}
 		for _, c := range x.dependentList() {
-			if c.score >= infinity && (c.priRole != rolePromoted || c.pri != r.inClone() || !c.pri.isPromotedAway(r.current())) { // else it is with another instance
+			if c.score >= infinity {
 				visit(c.dep)
 			}
 		}

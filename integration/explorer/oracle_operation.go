@@ -201,6 +201,8 @@ const remoteBootGrace = 10 * time.Second
 // checkFencing is called before a device cuts the power of a machine.
 func (w *world) checkFencing(m *machine) {
 	c, justBooted := w.state(), time.Second
+	st := c.NodeState(m.name)
+	admitted := st != nil && st.Boot == m.bootID()
 	if m.powered {
 		w.noteCause()
 		w.fenced = true
@@ -210,7 +212,7 @@ func (w *world) checkFencing(m *machine) {
 	if !m.member {
 		// Only a session could show that it has rebooted. The cluster awaits none from a disabled connection, although its probe opens one.
 		connection := c.Configuration.Resource(m.name)
-		disabled := connection != nil && w.layout(c).Stopped(connection, nil) && c.NodeState(m.name).Boot != m.bootID()
+		disabled := connection != nil && w.layout(c).Stopped(connection, nil) && !admitted
 		if justBooted = remoteBootGrace; m.boots > 1 && (len(m.links) == 0 || disabled) {
 			return
 		}
@@ -221,7 +223,7 @@ func (w *world) checkFencing(m *machine) {
 	if w.layout(c).ticketFences && w.ticketLost {
 		return
 	}
-	if began := fencer.PendingSince(c, m.name); !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && c.NodeState(m.name).Boot != m.bootID() {
+	if began := fencer.PendingSince(c, m.name); !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && !admitted {
 		return // the attempt began before this boot, which is not admitted until it has ended
 	}
 	if m.fenceAsked {
