@@ -287,6 +287,10 @@ func TestPostgresFromPatroni(t *testing.T) {
 		a.primary = a.replicas()[0]
 		return pgSQL(a.ctx, a.c, a.primary, "select sync_state from pg_stat_replication where application_name like 'node%'")
 	})
+	// Patroni's loop is busy until it has published the standby, for longer than "pause --wait" waits with this loop_wait.
+	a.until("Sync Standby", func() (string, error) {
+		return a.c.Node("node1").Exec(a.ctx, "patronictl", "-c", "/var/lib/postgresql/patroni.yml", "list")
+	})
 	a.sql(a.primary, "create table t as select 7 n")
 	a.sh("node1", pause)
 	for _, script := range []string{stopPatroni, stopServer} {
