@@ -358,6 +358,7 @@ func (w *world) narrowToPlaced(r, target *rsc) {
 	}
 }
 
+// bansPromotion reports whether a location constraint bans the promoted role of r from n.
 func (w *world) bansPromotion(r *rsc, n *node) bool {
 	return slices.ContainsFunc(w.promotedAt[r], func(i int) bool { return w.locations[i].scores[n] <= banned })
 }
@@ -398,7 +399,7 @@ func (w *world) isBoundAway(r, target *rsc, n *node) bool {
 				c.priRole == rolePromoted && c.pri.isPromotedAway(n) && !slices.Contains(w.prerequisitesOf(c.pri), target.uber())))
 	}) || slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
 		d := firstLeaf(c.dep)
-		return c.score >= infinity && c.attr == "#uname" && c.influences() && !d.merging && // its own scores are being merged
+		return c.score >= infinity && c.attr == "#uname" && c.influences() && !d.merging && // the scores of a dependent that is being merged count anyway
 			(d.at(n) <= banned && slices.Max(d.scores) >= 0 || d.managed && d.at(n) < infinity && w.required(d.scores) != nil)
 	})
 }

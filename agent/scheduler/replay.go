@@ -382,8 +382,7 @@ func (s *replayed) finish() {
 		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote {
 			return // it left in good order: nothing of it is left there
 		}
-		held := w.isHeldByMaintenance(r) || s.also != nil && s.also.maintenance
-		if s.role >= roleStarted && r.managed && (!n.hasJoined() || !held) {
+		if s.role >= roleStarted && r.managed && (!n.hasJoined() || !w.isHeldByMaintenance(r) && (s.also == nil || !s.also.maintenance)) {
 			w.mark(n, r.id+" may still be active there")
 		}
 	}
