@@ -424,6 +424,11 @@ func (w *world) settleHistory() {
 		if !r.primitive() {
 			continue
 		}
+		for _, n := range r.running {
+			if r.managed && w.opts.fencing && n.hasLeft() { // only the history of all nodes shows whether a maintenance holds r
+				w.mark(n, r.id+" may still be active there")
+			}
+		}
 		w.probeMigrationTarget(r)
 		r.endPartial()
 		if len(r.running) > 1 && r.partialTo == nil && r.recovery == multiBlock {

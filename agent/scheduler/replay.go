@@ -376,15 +376,9 @@ func exitName(rc int) string {
 // finish applies what the history on this node means to the instance.
 func (s *replayed) finish() {
 	r, n, w := s.r, s.n, s.w
-	left := w.leftAlone(r, n)
-	if !n.online && !n.unclean && !n.maintenance && !n.remote() && !left {
-		// What was left running stays active. So does a removed resource, because its new name may be managed.
-		if !w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote {
-			return // it left in good order: nothing of it is left there
-		}
-		if s.role >= roleStarted && r.managed && (!n.hasJoined() || !w.isHeldByMaintenance(r) && (s.also == nil || !s.also.maintenance)) {
-			w.mark(n, r.id+" may still be active there")
-		}
+	// What was left running stays active. So does a removed resource, because its new name may be managed.
+	if n.hasLeft() && !w.leftAlone(r, n) && (!w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote) {
+		return // it left in good order: nothing of it is left there
 	}
 	if s.role < roleStarted {
 		if s.dangling && (n.online && !n.maintenance || n.unclean) {
@@ -418,13 +412,8 @@ func (s *replayed) finish() {
 	}
 }
 
-// isHeldByMaintenance reports whether a node in maintenance makes r unmanaged, even if its history has yet to be replayed.
-func (w *world) isHeldByMaintenance(r *rsc) bool {
-	return !r.exchangeable() && slices.ContainsFunc(w.nodes, func(n *node) bool {
-		f := instance.On(n.stat, r.id)
-		return n.maintenance && !n.unclean && (f.MayBeActive() && !f.MigratedAway() || instance.Held(f.Last) != instance.Unknown)
-	})
-}
+// hasLeft reports whether n is a member that is offline, and neither unclean nor in maintenance.
+func (n *node) hasLeft() bool { return !n.online && !n.unclean && !n.maintenance && !n.remote() }
 
 func (s *replayed) stoppedHere() {
 	switch s.fail {
