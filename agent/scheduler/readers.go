@@ -10,7 +10,7 @@ import (
 // to leave, their stickiness would then favor the next node, and the roles would swap forever.
 func (w *world) withoutReaders(r *rsc) []int {
 	reader := func(c *colocation) bool {
-		return c.score > 0 && slices.ContainsFunc(c.dep.with, func(k *colocation) bool {
+		return c.score > 0 && slices.ContainsFunc(firstLeaf(c.dep).withListOfGroup(), func(k *colocation) bool {
 			return k.pri == c.pri && k.priRole >= roleUnpromoted && (k.priRole == roleUnpromoted) == (k.score > 0)
 		})
 	}
