@@ -187,7 +187,10 @@ func (l *layout) othersRescored(x *leaf, before, after *cib.CIB) bool {
 
 // checkMoves demands that a service starts at most once, unless more news follows the step: a node returns, or agents set promotion scores.
 func (w *world) checkMoves(l *layout, x *leaf, step Step) {
-	rescored := len(l.needs[x.service]) > 0 && slices.ContainsFunc(w.episode, func(c change) bool { return c.operation == resources.Promote })
+	inRebootedGuest := slices.ContainsFunc(w.episode, func(c change) bool { // the rules for its container judge that reboot
+		return c.service == x.service && c.on.host != nil && c.boot != c.on.boots
+	})
+	rescored := (len(l.needs[x.service]) > 0 || inRebootedGuest) && slices.ContainsFunc(w.episode, func(c change) bool { return c.operation == resources.Promote })
 	if !x.single() || w.faulted || w.fenced || rescored || step.Verb == "reboot" || step.Verb == "restart" {
 		return
 	}
