@@ -2,7 +2,10 @@ package coordinator
 
 import (
 	"testing"
+	"time"
 
+	"paceline/agent/cib"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -64,5 +67,32 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 	history := w.snap.CIB.Status.Fencing
 	if last := history[len(history)-1]; last.Action != fencing.On || last.State != fencing.StatePending {
 		t.Errorf("the last record is %+v", last)
+	}
+}
+
+// The executor of the earlier order is out of reach, so only the history shows it.
+func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
+	for _, c := range []struct {
+		name, state      string
+		age              time.Duration
+		action, executor string
+	}{
+		{"pending", fencing.StatePending, 5 * time.Second, fencing.Reboot, "b"},
+		{"expired", fencing.StatePending, time.Hour, fencing.Off, "a"},
+		{"failed", fencing.StateFailed, 5 * time.Second, fencing.Off, "a"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := switched(t, "bmc")
+			next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "a", Action: fencing.Reboot, State: c.state, Started: w.now.Add(-c.age).UnixMilli()}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.snap.CIB = next
+			w.step(Changed{Snapshot: w.snap, Why: "a test"})
+			w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
+			if got := w.ordered("bmc", c.action).Node; got != c.executor {
+				t.Errorf("%s runs the device, want %s", got, c.executor)
+			}
+		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/fencing/manual"
@@ -294,8 +295,13 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	x.obsolete, x.ordered = false, f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
+	// An earlier coordinator's order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
+	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && now.Sub(PendingSince(f.state(), n)) < req.Timeout })
+	for i, d := range req.Devices {
+		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, endangered)
+	}
 	if st != nil {
-		req.DeferOn, req.StayOff = f.QuorateWithout(st), f.keepOff(x, st, devices)
+		req.DeferOn, req.StayOff = f.QuorateWithout(st) && len(endangered) == 0, f.keepOff(x, st, devices)
 		// The previous coordinator's order against this boot counts, unless it proved false or relies on the passing of time.
 		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && facts.Survivor.Of(st) != st.Boot && !slices.ContainsFunc(devices, isTimed) {
 			req.Boot = st.Boot
