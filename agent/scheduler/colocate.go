@@ -429,7 +429,7 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 	work := slices.Clone(scores)
 	for _, n := range w.nodes {
 		s := work[n.idx]
-		if s == absent {
+		if s == absent || s < 0 && !c.influence { // its influence ends with the start, and the primary would stop again
 			continue
 		}
 		at := n

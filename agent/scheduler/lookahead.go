@@ -135,7 +135,7 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 			}
 			runs := func(c *colocation) bool { return c.dep.active(false) }
 			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || (o == begun || o == overtaking && r.isDisplaced()) && w.voluntary(r) ||
-				!needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withList(), losesPrimary) {
+				!needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withListOfGroup(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
 				then.role, then.failed = roleStopped, false
