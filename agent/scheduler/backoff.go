@@ -113,7 +113,7 @@ func (w *world) failedStarts(r *rsc, n *node) int {
 // where another node may be tried meanwhile. What would have to move along with it does so ever more rarely: only when it has failed here
 // twice as often as there.
 func (w *world) avoidFailedStart(r *rsc, n *node) {
-	if r.backoff <= 0 || r.removed || r.isRunningOn(n) && !r.failedOn[n] {
+	if r.backoff <= 0 || r.removed || slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return l.isRunningOn(n) && !l.failedOn[n] }) {
 		return
 	}
 	fails := w.failedStarts(r, n)
