@@ -109,9 +109,9 @@ func (w *world) keepNode(r, k *rsc, count map[*node]int, optimal int) *node {
 // placeEarly tries to leave an instance on its node. Where another node is better, that one is reserved for an instance
 // that runs nowhere yet, as long as there are such; when there are none, nothing is changed.
 func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, left int, reserved map[*node]bool) bool {
-	save := w.saveInstance(k)
-	tried := map[*node]bool{}
+	save, tried := savedInstance{}, map[*node]bool{}
 	for {
+		save.add(k)
 		for m := range tried {
 			k.exclude(m)
 		}
@@ -121,7 +121,6 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 			return true
 		}
 		w.restoreInstance(save)
-		save = w.saveInstance(k)
 		if got == nil || tried[got] {
 			return false
 		}
@@ -158,34 +157,25 @@ func (w *world) placeInstance(r, k *rsc, prefer *node, count map[*node]int, perN
 	return w.place(k, prefer)
 }
 
-type savedInstance struct {
-	rscs []*rsc
-	vals []rsc
-}
+// savedInstance is the state of an instance and its members before a tentative placement.
+type savedInstance map[*rsc]rsc
 
-func (w *world) saveInstance(k *rsc) savedInstance {
-	var s savedInstance
-	var visit func(x *rsc)
-	visit = func(x *rsc) {
-		c := *x
-		c.scores = slices.Clone(x.scores)
-		s.rscs = append(s.rscs, x)
-		s.vals = append(s.vals, c)
-		for _, y := range x.kids {
-			visit(y)
-		}
+func (s savedInstance) add(x *rsc) {
+	c := *x
+	c.scores = slices.Clone(x.scores)
+	s[x] = c
+	for _, y := range x.kids {
+		s.add(y)
 	}
-	visit(k)
-	return s
 }
 
 func (w *world) restoreInstance(s savedInstance) {
-	for i, x := range s.rscs {
+	for x, saved := range s {
 		if x.primitive() && x.assigned != nil {
 			x.assigned.count--
 			w.release(x, x.assigned)
 		}
-		*x = s.vals[i]
+		*x = saved
 	}
 }
 

@@ -132,13 +132,16 @@ func (w *world) isRestarting(r *rsc) bool {
 		slices.ContainsFunc(w.locations, func(l *location) bool { return len(l.scores) > 0 && l.id == settings.RestartBan(r.uber().id) })
 }
 
-// isReplacedOn reports whether the plan puts another instance of r's anonymous clone, or another container of its bundle, on n.
+// isReplacedOn reports whether the plan puts another instance of r's clone, or another container of its bundle, on n. A unique instance counts only if
+// the other one is new there, and r gains nothing by its move.
 func (r *rsc) isReplacedOn(n *node) bool {
 	replaces := func(l *rsc) bool { return l != r && l.assigned == n }
 	if b := r.uber().bundle; b != nil && slices.ContainsFunc(b.replicas, func(p *replica) bool { return p.container == r }) {
 		return slices.ContainsFunc(b.replicas, func(p *replica) bool { return replaces(p.container) && !p.container.isRunningOn(n) })
 	}
-	return slices.ContainsFunc(r.equivalents(), replaces)
+	return slices.ContainsFunc(r.likes(), func(l *rsc) bool {
+		return replaces(l) && (r.exchangeable() || l.running == nil && r.at(r.assigned) <= r.at(n))
+	})
 }
 
 // movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone or a connection. If it fits on its node, it is enough
