@@ -63,7 +63,7 @@ type Device struct {
 	Scope Scope `json:"-"`
 	// Unsafe has, by target, why the device must not be used for it: it would act on another machine, or confirm what does not happen.
 	Unsafe map[string]string `json:"-"`
-	// FailsOn are the nodes where the device is known not to work; the fencer tries them last.
+	// FailsOn are the nodes where the device is known not to work, or that may be about to lose their power. The first attempt tries them last.
 	FailsOn []string `json:"-"`
 	// Switching says what the agent can do with the power besides its own reboot, if that is known.
 	Switching Switching `json:"-"`

@@ -6,7 +6,7 @@ import (
 )
 
 // withoutReaders returns the node scores of a clone with the preferences of its dependents, except those that want to be with an unpromoted
-// instance, or away from the promoted one; nil if there are none. Their preference for a node is no reason to promote there: they would have
+// instance, or away from the promoted one (one member of a group is enough); nil if there are none. Their preference for a node is no reason to promote there: they would have
 // to leave, their stickiness would then favor the next node, and the roles would swap forever.
 func (w *world) withoutReaders(r *rsc) []int {
 	reader := func(c *colocation) bool {

@@ -378,7 +378,7 @@ func (s *replayed) finish() {
 	r, n, w := s.r, s.n, s.w
 	// What was left running stays active. So does a removed resource, because its new name may be managed.
 	if n.hasLeft() && !w.leftAlone(r, n) && (!w.opts.fencing || !r.managed && !r.removed && !n.leftRunning(r) || r.isDevice() || r.isRemote) {
-		return // it left in good order: nothing of it is left there
+		return // the node shut down cleanly, so the resource is not active there
 	}
 	if s.role < roleStarted {
 		if s.dangling && (n.online && !n.maintenance || n.unclean) {
