@@ -3,6 +3,7 @@ package explorer
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 func (s subject) operation(more ...string) string {
@@ -232,7 +233,8 @@ func (s subject) device() {
 		return
 	}
 	// An operator gives up on a broken device. That is safe while the lost node is off, and the others stop their resources when isolated.
-	if s.has("patience") && !s.has("network") && !s.has("remote") && !s.oneIn(3) {
+	// A node whose daemon was killed does not.
+	if s.has("patience") && !s.has("network") && !s.has("remote") && !s.oneIn(3) && !strings.Contains(s.text.String(), "do kill ") {
 		s.do("break power", "break spare", "poweroff "+s.member(), "wait 45s", words("partition", s.member(), s.of("10s", "30s", "90s")), "wait 3s",
 			"edit property stonith-enabled=false", s.of("settle", "settle", "elect"), "settle")
 		return
