@@ -359,19 +359,13 @@ func everActive(records []*record) bool {
 }
 
 // leafOf returns the primitive of that base name in an instance.
-func leafOf(kid *rsc, base string) *rsc {
-	if kid.primitive() {
-		if kid.base == base {
-			return kid
+func leafOf(kid *rsc, base string) (found *rsc) {
+	kid.leaves(func(l *rsc) {
+		if l.base == base {
+			found = l
 		}
-		return nil
-	}
-	for _, k := range kid.kids {
-		if l := leafOf(k, base); l != nil {
-			return l
-		}
-	}
-	return nil
+	})
+	return found
 }
 
 // removed makes a resource for history whose configuration is gone: it is to be stopped and forgotten.

@@ -236,16 +236,9 @@ func (w *world) mergePrimaries(scores []int, r, target *rsc, factor float64) []i
 	return scores
 }
 
-func currentOf(r *rsc) *node {
-	if r.primitive() {
-		return r.current()
-	}
-	for _, k := range r.kids {
-		if n := currentOf(k); n != nil {
-			return n
-		}
-	}
-	return nil
+func currentOf(r *rsc) (n *node) {
+	r.leaves(func(l *rsc) { n = cmp.Or(n, l.current()) })
+	return n
 }
 
 // orderLoad lets what needs room on a node start there only after what leaves it has stopped.
