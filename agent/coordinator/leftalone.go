@@ -51,9 +51,10 @@ func (c *Core) broadcastPolicy() {
 	if p.number > 0 && p.config == c.snap.ConfigRevision && p.modes == modes {
 		return
 	}
+	previous := p.alone
 	p.number, p.config, p.modes, p.alone = p.number+1, c.snap.ConfigRevision, modes, map[string]string{}
 	p.since = c.snap.Revision
-	c.recallUnwatched()
+	c.recallUnwatched(previous)
 	c.emit(Inform{Number: p.number, CIB: c.snap.CIB})
 }
 

@@ -26,10 +26,11 @@ func (c *Core) rejoined(st *cib.NodeState, s *session) []cib.Change {
 }
 
 // recallUnwatched adds what the nodes' policies leave alone to what the last plan did. The policies are committed, and shrink only after a plan, so
-// the end of maintenance is noticed even across an election.
-func (c *Core) recallUnwatched() {
+// the end of maintenance is noticed even across an election. A node counts only if the previous policy left something else alone there: its
+// record shrinks when the probes have answered, which would never happen if every policy asked for them again.
+func (c *Core) recallUnwatched(previous map[string]string) {
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if st.InCCM != "true" {
+		if was, known := previous[st.Uname]; st.InCCM != "true" || known && was == c.leftAlone(st.Uname) {
 			continue
 		}
 		alone := facts.LeftAlone.Of(st)
