@@ -6,12 +6,11 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
 )
 
 // stackNeed reports an agent that needs a part of the Pacemaker stack.
 func (k *checker) stackNeed(r *cib.Resource, agent string) {
-	if need, ok := cib.StackNeedOf(agent); ok && need.AppliesTo(settings.Of(k.c).Params(r)) {
+	if need, ok := cib.StackNeedOf(agent); ok {
 		k.add("needs-old-stack", api.SeverityWarning, r, "", "agent "+agent+" needs "+need.Needs, need.Instead)
 	}
 }
@@ -20,7 +19,7 @@ func (k *checker) stackNeed(r *cib.Resource, agent string) {
 func stackNeeds(conf *cib.Configuration) []string {
 	var out []string
 	for _, r := range conf.Primitives() {
-		if need, ok := cib.StackNeedOf(agentOf(conf, r)); ok && need.AppliesTo(settings.Of(conf).Params(r)) {
+		if need, ok := cib.StackNeedOf(agentOf(conf, r)); ok {
 			out = append(out, fmt.Sprintf("agent %s (used by %s) needs %s: %s", agentOf(conf, r), r.ID, need.Needs, need.Instead))
 		}
 	}

@@ -386,7 +386,7 @@ func (p DoctorInput) stackNeeds(c *api.Check) {
 	for _, r := range p.CIB.Primitives() {
 		agent := settings.Of(&p.CIB.Configuration).Agent(r).String()
 		need, ok := cib.StackNeedOf(agent)
-		if ok && need.AppliesTo(settings.Of(&p.CIB.Configuration).Params(r)) && slices.ContainsFunc(p.Status.Nodes, func(n api.Node) bool {
+		if ok && slices.ContainsFunc(p.Status.Nodes, func(n api.Node) bool {
 			return n.Online && n.IsFullMember() && !need.Met(reported[n.Name])
 		}) {
 			add(c, api.SeverityError, "needs-old-stack", r.ID, need.Instead, "%s: agent %s needs %s", r.ID, agent, need.Needs)
