@@ -68,12 +68,13 @@ func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
 		!slices.ContainsFunc(r.equivalents(), func(l *rsc) bool { return w.existedBeside(l, old, n) })
 }
 
-// existedBeside reports whether the history shows that r is another service than old: it is older than old's promotion, or has run on
-// old's node. The latter proves nothing if r may have started there while old waited for the maintenance of another node.
+// existedBeside reports whether the history shows that r is another service than old: it has been active since before old's promotion, or has
+// run on old's node. The latter proves nothing if r may have started there while old waited for the maintenance of another node. An old probe
+// or stop proves nothing either: a node in standby or offline keeps it while r is deleted.
 func (w *world) existedBeside(r, old *rsc, n *node) bool {
 	return !sharesService(r, old, n) && r.hist.has(func(k *record) bool {
 		return k.node == n && (k.started() || k.task == taskStop) && (n.maintenance || !w.opts.stopRemoved) ||
-			old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
+			k.started() && old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
 	})
 }
 
