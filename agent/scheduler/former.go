@@ -74,7 +74,7 @@ func (w *world) mayTakeOver(a *action, old *rsc, n *node) bool {
 func (w *world) existedBeside(r, old *rsc, n *node) bool {
 	return !sharesService(r, old, n) && r.hist.has(func(k *record) bool {
 		return k.node == n && (k.started() || k.task == taskStop) && (n.maintenance || !w.opts.stopRemoved) ||
-			k.started() && old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
+			r.isRunningOn(k.node) && k.started() && old.hist.has(func(p *record) bool { return p.task == taskPromote && p.follows(k) })
 	})
 }
 

@@ -47,7 +47,8 @@ func (w *world) learnFromBlocks() {
 		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool {
-		return r.current().usable() && r.stale.has(r.current()) || r.assigned != nil && w.keepsFailing(r) // it adds to the load only if this attempt succeeds
+		// One that keeps failing adds to the load only if this attempt succeeds. One that is active twice may be placed anew after each stop.
+		return r.current().usable() && r.stale.has(r.current()) || r.assigned != nil && (w.keepsFailing(r) || r.managed && r.activeTwice())
 	}) ||
 		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
 	pins, disconnects, restarted := maps.Clone(w.pinned), false, map[[2]string]string{}
@@ -69,8 +70,8 @@ func (w *world) learnFromBlocks() {
 				r = r.parent
 			}
 			restarted[[2]string{r.id + promotionPin, a.node.name}] = "its promotion score ends with its restart" // which its dependents may cause, by the capacity that they take
-		case a.task == taskStop && uncertain && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
-			w.pinned[r.id] = "the load is balanced when the probes have answered"
+		case a.task == taskStop && uncertain && !r.activeTwice() && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
+			w.pinned[r.id] = "the load is balanced when the state of all resources is certain"
 		case a.task == taskStop && w.voluntary(r) && r.isReplacedOn(a.node):
 			w.pinned[r.id] = "another instance would only take its place"
 		case a.task == taskStop && w.movesInVain(r):
