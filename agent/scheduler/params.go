@@ -199,8 +199,8 @@ func (w *world) forget(r *rsc, n *node, why string) {
 }
 
 func (w *world) forgetRemoved(r *rsc) {
-	if n := w.byName[r.id]; n != nil && n.kind == kindGuest && !n.online && len(n.running) > 0 {
-		return // only its connection ties a former guest to its container
+	if n := w.byName[r.id]; n != nil && n.kind == kindGuest && len(n.running) > 0 {
+		return // only its connection ties a former guest to its container, and the node that holds the connection may be lost
 	}
 	for _, n := range r.hist.nodes {
 		sends := func(m *node) bool { // only n's history shows that nothing has arrived
