@@ -136,7 +136,8 @@ func (w *world) heal() {
 	w.endFaults() // a daemon that was leaving may have stopped meanwhile
 	failed := ""
 	for range 5 {
-		w.endModes()     // a command is refused while there is no coordinator
+		w.await(time.Minute, func() bool { return w.term != nil }) // a command is refused while there is no coordinator
+		w.endModes()
 		if w.unwatched { // monitors find what was changed by hand
 			w.expectReaction(monitorRound)
 			w.unwatched = false
