@@ -171,7 +171,7 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 
 // failedBetween reports whether an operation has failed after one change was planned, and before another was. No plan can foresee that.
 func (w *world) failedBetween(first, then change) bool {
-	return slices.ContainsFunc(w.failures, func(revision uint64) bool { return first.revision <= revision && revision < then.revision })
+	return slices.ContainsFunc(w.failures, func(revision uint64) bool { return first.revision <= revision && revision <= then.revision })
 }
 
 // othersRescored reports whether another member of x's cloned group has set a promotion score between two states. The scores of a group add up.
