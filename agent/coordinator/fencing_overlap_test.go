@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
@@ -70,28 +71,47 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 	}
 }
 
-// The executor of the earlier order is out of reach, so only the history shows it.
-func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
+// inheriting returns the world of a new coordinator whose history has an attempt to fence b. No executor reports its order.
+func inheriting(t *testing.T, state string, age time.Duration) *world {
+	w := switched(t, "bmc")
+	w.now = w.now.Add(age + time.Second)
+	next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "b", Action: fencing.Reboot, State: state, Started: w.now.Add(-age).UnixMilli()}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.snap.CIB, w.core = next, NewCore(w.core.cfg)
+	w.step(Elected{Term: 4, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b", "id-c"}})
+	for _, n := range []string{"a", "b", "c"} {
+		w.up(n, "boot1", "inc1")
+	}
+	return w
+}
+
+func TestAnEarlierCoordinatorsOrderHoldsItsTargetAndOtherFencings(t *testing.T) {
 	for _, c := range []struct {
-		name, state      string
-		age              time.Duration
-		action, executor string
+		name, state string
+		age         time.Duration
+		holds       bool
 	}{
-		{"pending", fencing.StatePending, 5 * time.Second, fencing.Reboot, "b"},
-		{"expired", fencing.StatePending, time.Hour, fencing.Off, "a"},
-		{"failed", fencing.StateFailed, 5 * time.Second, fencing.Off, "a"},
+		{"pending", fencing.StatePending, 5 * time.Second, true},
+		{"expired", fencing.StatePending, time.Hour, false},
+		{"failed", fencing.StateFailed, 5 * time.Second, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := switched(t, "bmc")
-			next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "a", Action: fencing.Reboot, State: c.state, Started: w.now.Add(-c.age).UnixMilli()}))
-			if err != nil {
-				t.Fatal(err)
+			w := inheriting(t, c.state, c.age)
+			if got := w.core.fencer.Claims("b"); got != c.holds {
+				t.Errorf("b is held: %v", got)
 			}
-			w.snap.CIB = next
-			w.step(Changed{Snapshot: w.snap, Why: "a test"})
-			w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
-			if got := w.ordered("bmc", c.action).Node; got != c.executor {
-				t.Errorf("%s runs the device, want %s", got, c.executor)
+			w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
+			if c.holds {
+				if len(w.fences) > 0 {
+					t.Fatalf("c is fenced while b may lose its power: %+v", w.fences)
+				}
+				w.now = w.now.Add(2 * settings.FencingTimeout(w.snap.CIB))
+				w.step(Tick{})
+			}
+			if w.ordered("bmc", fencing.Off); w.core.fencer.Claims("b") {
+				t.Error("b is still held")
 			}
 		})
 	}
