@@ -250,11 +250,24 @@ func (c *check) checkRemovedOrder() {
 		}) {
 			continue // a removed resource that is left running holds no configured one: docs/reference/operations.md
 		}
+		if c.wasReleased(y) && slices.ContainsFunc(c.w.machines, func(k *machine) bool { return c.w.isMaintained(c.then, k) }) {
+			continue // an ordering that the operator has ended does not wait for a stop that maintenance blocks
+		}
 		renamed := c.old.leafOf(c.service)
 		if c.old.leaves[baseID(y)] == nil && !c.isAdopted(y) || c.leaf == nil && renamed != nil && renamed.next != nil && renamed.next.service == y.service {
 			c.violate(RuleRemovedOrder, "%s, which followed it in its group, still runs there", y.resource)
 		}
 	}
+}
+
+// wasReleased reports whether an instance no longer followed the service in the last configuration that had both.
+func (c *check) wasReleased(y *instance) bool {
+	for revision := c.Revision; revision > y.ordered; revision-- {
+		if l := c.w.layout(c.w.states[revision]); l.leafOf(y.service) != nil && l.leafOf(c.service) != nil {
+			return l.isIndependent(y.service, c.service)
+		}
+	}
+	return false
 }
 
 // isAdopted reports whether an instance was renamed in maintenance, and is now recorded on this node under its new name only.
