@@ -71,47 +71,55 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 	}
 }
 
-// inheriting returns the world of a new coordinator whose history has an attempt to fence b. No executor reports its order.
-func inheriting(t *testing.T, state string, age time.Duration) *world {
+// inheriting returns the world of a new coordinator whose history has an attempt to fence a node. No executor reports its order.
+func inheriting(t *testing.T, node, state string, age time.Duration, rebooted bool) *world {
 	w := switched(t, "bmc")
 	w.now = w.now.Add(age + time.Second)
-	next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "b", Action: fencing.Reboot, State: state, Started: w.now.Add(-age).UnixMilli()}))
+	next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: node, Action: fencing.Reboot, State: state, Started: w.now.Add(-age).UnixMilli()}))
 	if err != nil {
 		t.Fatal(err)
 	}
+	for i, m := range w.view.Members {
+		if rebooted && m.Name == node {
+			w.view.Members[i] = member(node, "boot2", "inc2")
+		}
+	}
 	w.snap.CIB, w.core = next, NewCore(w.core.cfg)
 	w.step(Elected{Term: 4, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b", "id-c"}})
-	for _, n := range []string{"a", "b", "c"} {
-		w.up(n, "boot1", "inc1")
+	for _, m := range w.view.Members {
+		w.up(m.Name, m.Boot, m.Incarnation)
 	}
 	return w
 }
 
-func TestAnEarlierCoordinatorsOrderHoldsItsTargetAndOtherFencings(t *testing.T) {
+func TestAnEarlierCoordinatorsOrderKeepsItsTargetOutUntilItExpires(t *testing.T) {
+	w := inheriting(t, "b", fencing.StatePending, 5*time.Second, true)
+	joined := func() bool { return w.snap.CIB.NodeState("id-b").Boot == "boot2" }
+	if joined() {
+		t.Fatal("b has joined, although it may lose its power")
+	}
+	w.now = w.now.Add(2 * settings.FencingTimeout(w.snap.CIB))
+	if w.step(Tick{}); w.core.fencer.Claims("b") {
+		t.Error("b is still held")
+	}
+}
+
+func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
 	for _, c := range []struct {
-		name, state string
-		age         time.Duration
-		holds       bool
+		name, state      string
+		age              time.Duration
+		action, executor string
 	}{
-		{"pending", fencing.StatePending, 5 * time.Second, true},
-		{"expired", fencing.StatePending, time.Hour, false},
-		{"failed", fencing.StateFailed, 5 * time.Second, false},
+		{"pending", fencing.StatePending, 5 * time.Second, fencing.Reboot, "b"},
+		{"expired", fencing.StatePending, time.Hour, fencing.Off, "a"},
+		{"failed", fencing.StateFailed, 5 * time.Second, fencing.Off, "a"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := inheriting(t, c.state, c.age)
-			if got := w.core.fencer.Claims("b"); got != c.holds {
-				t.Errorf("b is held: %v", got)
-			}
+			w := inheriting(t, "a", c.state, c.age, false)
+			w.step(SessionDown{Node: "c", Why: "a test"})
 			w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
-			if c.holds {
-				if len(w.fences) > 0 {
-					t.Fatalf("c is fenced while b may lose its power: %+v", w.fences)
-				}
-				w.now = w.now.Add(2 * settings.FencingTimeout(w.snap.CIB))
-				w.step(Tick{})
-			}
-			if w.ordered("bmc", fencing.Off); w.core.fencer.Claims("b") {
-				t.Error("b is still held")
+			if got := w.ordered("bmc", c.action).Node; got != c.executor {
+				t.Errorf("%s runs the device, want %s", got, c.executor)
 			}
 		})
 	}

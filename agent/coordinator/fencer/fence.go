@@ -12,6 +12,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/fencing/manual"
@@ -217,13 +218,13 @@ func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
 	}
 }
 
-// Inherit tracks the order of an earlier coordinator's attempt that the history shows as running against a node's current boot. Its executor
-// may be out of reach, or have rebooted. It counts until the fencing timeout, or until the node is confirmed off.
+// Inherit tracks the order of an earlier coordinator's attempt that the history shows as running. Its executor may be out of reach, or have
+// rebooted. It counts until the fencing timeout, or until the node is confirmed off, even if the node has rebooted by itself.
 func (f *Fencer) Inherit(now time.Time, st *cib.NodeState) {
 	c := f.state()
 	since := PendingSince(c, st.Uname)
 	left := settings.FencingTimeout(c) - now.Sub(lifecycle.Earliest(now, since))
-	if left > 0 && since.UnixMilli() >= st.Since && f.Link(st.Uname).Boot == st.Boot && ReachesStopped(c, st.Uname) {
+	if left > 0 && since.UnixMilli() >= st.Since && ReachesStopped(c, st.Uname) {
 		f.Track(now, "", fencing.Order{Term: f.Term, Target: st.Uname, Action: fencing.Off, Budget: left})
 	}
 }
@@ -270,9 +271,6 @@ func (f *Fencer) stepFences(now time.Time) {
 		case !f.mayBeUnblocked(x) && f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
 		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
-		case slices.ContainsFunc(f.Live(), func(n string) bool { return f.fences[n] == nil && f.Runs(n) }):
-			// That node could neither finish a reboot, nor form the majority for its "on": two successive majorities would stay off.
-			x.Detail = "waiting for an earlier fence order against another node to end"
 		case f.costsQuorum(now, x):
 			x.Detail = "waiting for a majority without this node; bring back or remove the unreachable voters"
 		default:
@@ -309,8 +307,14 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	x.obsolete, x.ordered = false, f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
+	// An earlier order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
+	// Waiting for that order is no remedy: the reboot of a dead voter may be what keeps the majority.
+	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && f.Runs(n) })
+	for i, d := range req.Devices {
+		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, endangered)
+	}
 	if st != nil {
-		req.DeferOn, req.StayOff = f.QuorateWithout(st), f.keepOff(x, st, devices)
+		req.DeferOn, req.StayOff = f.QuorateWithout(st) && len(endangered) == 0, f.keepOff(x, st, devices)
 		// The previous coordinator's order against this boot counts, unless it proved false or relies on the passing of time.
 		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && facts.Survivor.Of(st) != st.Boot && !slices.ContainsFunc(devices, isTimed) {
 			req.Boot = st.Boot
