@@ -79,6 +79,7 @@ func inheriting(t *testing.T, node, state string, age time.Duration, rebooted bo
 	if err != nil {
 		t.Fatal(err)
 	}
+	next.NodeState("id-" + node).Since = w.now.UnixMilli() // it was lost, or kept out, after the attempt began
 	for i, m := range w.view.Members {
 		if rebooted && m.Name == node {
 			w.view.Members[i] = member(node, "boot2", "inc2")

@@ -10,7 +10,6 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
-	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
@@ -222,9 +221,8 @@ func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
 // rebooted. It counts until the fencing timeout, or until the node is confirmed off, even if the node has rebooted by itself.
 func (f *Fencer) Inherit(now time.Time, st *cib.NodeState) {
 	c := f.state()
-	since := PendingSince(c, st.Uname)
-	left := settings.FencingTimeout(c) - now.Sub(lifecycle.Earliest(now, since))
-	if left > 0 && since.UnixMilli() >= st.Since && ReachesStopped(c, st.Uname) {
+	left := settings.FencingTimeout(c) - max(now.Sub(PendingSince(c, st.Uname)), 0) // a start in the future (clock skew) counts as now
+	if left > 0 && ReachesStopped(c, st.Uname) {
 		f.Track(now, "", fencing.Order{Term: f.Term, Target: st.Uname, Action: fencing.Off, Budget: left})
 	}
 }
