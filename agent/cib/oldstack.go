@@ -9,6 +9,13 @@ type StackNeed struct {
 	Instead string // what to do
 	// Met says whether a node reports that part.
 	Met func(Software) bool
+	// Unless names a parameter with which the agent works without that part.
+	Unless string
+}
+
+// AppliesTo reports whether a resource with these parameters has the need.
+func (n StackNeed) AppliesTo(params map[string]string) bool {
+	return n.Unless == "" || params[n.Unless] == ""
 }
 
 var stackNeeds = map[string]StackNeed{

@@ -243,7 +243,6 @@ func (c *Core) elected(now time.Time, e Elected) {
 		batch = append(batch, c.inheritLeftAlone()...)
 		for _, st := range c.snap.CIB.Status.Nodes {
 			batch = append(batch, outcome.ConvertNotes(st)...)
-			c.fencer.Inherit(now, st)
 		}
 	}
 	var afterwards []func()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
@@ -71,40 +70,7 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 	}
 }
 
-// inheriting returns the world of a new coordinator whose history has an attempt to fence a node. No executor reports its order.
-func inheriting(t *testing.T, node, state string, age time.Duration, rebooted bool) *world {
-	w := switched(t, "bmc")
-	w.now = w.now.Add(age + time.Second)
-	next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: node, Action: fencing.Reboot, State: state, Started: w.now.Add(-age).UnixMilli()}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	next.NodeState("id-" + node).Since = w.now.UnixMilli() // it was lost, or kept out, after the attempt began
-	for i, m := range w.view.Members {
-		if rebooted && m.Name == node {
-			w.view.Members[i] = member(node, "boot2", "inc2")
-		}
-	}
-	w.snap.CIB, w.core = next, NewCore(w.core.cfg)
-	w.step(Elected{Term: 4, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b", "id-c"}})
-	for _, m := range w.view.Members {
-		w.up(m.Name, m.Boot, m.Incarnation)
-	}
-	return w
-}
-
-func TestAnEarlierCoordinatorsOrderKeepsItsTargetOutUntilItExpires(t *testing.T) {
-	w := inheriting(t, "b", fencing.StatePending, 5*time.Second, true)
-	joined := func() bool { return w.snap.CIB.NodeState("id-b").Boot == "boot2" }
-	if joined() {
-		t.Fatal("b has joined, although it may lose its power")
-	}
-	w.now = w.now.Add(2 * settings.FencingTimeout(w.snap.CIB))
-	if w.step(Tick{}); w.core.fencer.Claims("b") {
-		t.Error("b is still held")
-	}
-}
-
+// The executor of the earlier order is out of reach, so only the history shows it.
 func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
 	for _, c := range []struct {
 		name, state      string
@@ -116,9 +82,14 @@ func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T)
 		{"failed", fencing.StateFailed, 5 * time.Second, fencing.Off, "a"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := inheriting(t, "a", c.state, c.age, false)
-			w.step(SessionDown{Node: "c", Why: "a test"})
-			w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
+			w := switched(t, "bmc")
+			next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "a", Action: fencing.Reboot, State: c.state, Started: w.now.Add(-c.age).UnixMilli()}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.snap.CIB = next
+			w.step(Changed{Snapshot: w.snap, Why: "a test"})
+			w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
 			if got := w.ordered("bmc", c.action).Node; got != c.executor {
 				t.Errorf("%s runs the device, want %s", got, c.executor)
 			}

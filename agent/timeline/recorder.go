@@ -194,3 +194,14 @@ func (r *Recorder) sync(unsynced map[string]bool) {
 	}
 	clear(unsynced)
 }
+
+// Kept lists the transitions whose inputs are kept here, oldest first.
+func (r *Recorder) Kept() []ID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	out := make([]ID, len(r.kept))
+	for i, k := range r.kept {
+		out[i] = k.id
+	}
+	return out
+}

@@ -214,14 +214,3 @@ func BenchmarkKeep(b *testing.B) {
 		keep(r, ID{1, n})
 	}
 }
-
-// Kept lists the transitions whose inputs are kept here, oldest first.
-func (r *Recorder) Kept() []ID {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := make([]ID, len(r.kept))
-	for i, k := range r.kept {
-		out[i] = k.id
-	}
-	return out
-}

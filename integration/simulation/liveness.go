@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"paceline/agent/cib/settings"
-	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -121,13 +119,10 @@ func (w *world) back(quiet time.Duration) {
 	}
 	late := quiet > viewMax+coordinatorMax+rejoinMax && w.now-w.fencing > time.Second // to join after the fencing's end
 	for _, n := range w.nodes {
-		// A new coordinator cannot know whether the order of a pending attempt has ended, and waits for the fencing timeout.
-		c := lead.snapshot().CIB
-		inherited := !fencer.PendingSince(c, n.name).IsZero() && quiet <= viewMax+coordinatorMax+rejoinMax+settings.FencingTimeout(c)
-		if n.leaving || w.mayLosePower(n) || inherited {
+		if n.leaving || w.mayLosePower(n) {
 			continue
 		}
-		st := c.NodeState(n.id)
+		st := lead.snapshot().CIB.NodeState(n.id)
 		if in := st != nil && st.CRMD == "online" && st.Join == "member" && st.Incarnation == n.incarnation(); in || late {
 			w.judgedLive(rejoined)
 			if !in {

@@ -217,16 +217,6 @@ func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
 	}
 }
 
-// Inherit tracks the order of an earlier coordinator's attempt that the history shows as running. Its executor may be out of reach, or have
-// rebooted. It counts until the fencing timeout, or until the node is confirmed off, even if the node has rebooted by itself.
-func (f *Fencer) Inherit(now time.Time, st *cib.NodeState) {
-	c := f.state()
-	left := settings.FencingTimeout(c) - max(now.Sub(PendingSince(c, st.Uname)), 0) // a start in the future (clock skew) counts as now
-	if left > 0 && ReachesStopped(c, st.Uname) {
-		f.Track(now, "", fencing.Order{Term: f.Term, Target: st.Uname, Action: fencing.Off, Budget: left})
-	}
-}
-
 // Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
 func (f *Fencer) Claims(node string) bool {
 	return f.Runs(node) || f.Due(node) && f.fences[node].manual
@@ -305,9 +295,8 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	x.obsolete, x.ordered = false, f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
-	// An earlier order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
-	// Waiting for that order is no remedy: the reboot of a dead voter may be what keeps the majority.
-	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && f.Runs(n) })
+	// An earlier coordinator's order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
+	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && now.Sub(PendingSince(f.state(), n)) < req.Timeout })
 	for i, d := range req.Devices {
 		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, endangered)
 	}
@@ -377,7 +366,6 @@ func (f *Fencer) Conclude(now time.Time, ev cib.FenceEvent) (changes []cib.Chang
 	}
 	if c = cmp.Or(x.ordered, c); st != nil {
 		f.confirmed[ev.Target] = confirmation{st.Boot, now}
-		delete(f.offOrders, route{target: ev.Target}) // see Inherit
 		devices := confirmers(c, ev.Target, ev.Device)
 		if st.Fenced != "" {
 			devices = append(devices, facts.Confirmers.Of(st)...)
