@@ -9,7 +9,8 @@ type StackNeed struct {
 	Instead string // what to do
 	// Met says whether a node reports that part.
 	Met func(Software) bool
-	// Unless names a parameter with which the agent works without that part.
+	// Unless names a parameter with which the agent works without that part. It remains for the released API: no entry sets it,
+	// and the checks do not call AppliesTo.
 	Unless string
 }
 
