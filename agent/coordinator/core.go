@@ -154,6 +154,7 @@ func (c *Core) Step(now time.Time, events ...Event) []Effect {
 		c.detectOverload(now)
 		c.noteRestarts(now)
 		c.recordLeftAlone()
+		c.fencer.StepOrders(now)
 		c.reconcileNodes(now)
 		c.reconcileRemotes(now)
 		c.reconcileVoters(now)
@@ -207,7 +208,7 @@ func (c *Core) take(now time.Time, ev Event) {
 	case JobAsked:
 		c.jobAsked(now, e)
 	case FenceReported:
-		c.fenceReported(now, e.Result)
+		c.fencer.Report(now, e.Result)
 	case Committed:
 		c.committed(now, e)
 	case Changed:

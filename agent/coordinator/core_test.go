@@ -307,14 +307,14 @@ func TestFenceThenStart(t *testing.T) {
 		&transition.Action{ID: 1, Kind: transition.KindFence, Operation: "off", Node: "c"},
 		op(2, "start", "web", "b", 1),
 	)
-	w.expectLog("commit fence-pending", "fence off c by a")
+	w.expectLog("commit fence-pending", "commit #powering-off:3.1.1=c power 1m0s", "fence off c by a")
 	w.hold = true
 	o := w.fences[0].Order
 	w.step(FenceReported{Result: fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: "a", OK: true}})
 	w.expectLog("commit fence-ok+clear+node-status+#fenced-by=31111bfe")
 	w.hold = false
 	w.release()
-	w.expectLog("commit record web_last_0", "send start web b")
+	w.expectLog("commit #powering-off:3.1.1=nil", "commit record web_last_0", "send start web b")
 	if st := w.state("c"); st.Expected != "down" || st.Fenced == "" {
 		t.Fatalf("c is not down: %+v", st)
 	}

@@ -54,10 +54,8 @@ type SessionUp struct {
 	Boot        string
 	Machine     string // see facts.Machine
 	// Running are the resources of the operations that run or wait on the node now, one for each; recurring ones are left out.
-	Running []string
-	// FenceOrders are those on which the node's devices are working, whoever gave them.
-	FenceOrders []fencing.Order
-	FencingIdle bool // see executor.Welcome
+	Running     []string
+	FenceOrders []fencing.Order // see executor.Welcome
 	// Tasks names the operation of each resource that has exactly one in Running; see Runs.
 	Tasks map[string]string
 	// Unacked are the resources of results that the node is about to repeat, one for each; of recurring operations none.

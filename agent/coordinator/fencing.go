@@ -2,8 +2,6 @@ package coordinator
 
 import (
 	"cmp"
-	"slices"
-	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/coordinator/fencer"
@@ -24,22 +22,7 @@ func (c *Core) newFencer() *fencer.Fencer {
 		},
 		Link: c.link, Live: c.live, Commit: c.commit, Say: c.say, WakeAt: c.wakeAt, Before: c.before, Replan: c.replan, Disconnect: c.dropSession,
 		PoweredOff: c.poweredOff, Fenced: c.fenced, QuorateWithout: c.quorateWithout,
-	}, c.orderFence)
-}
-
-// orderFence sends a fence order, and keeps the result that it has if it is lost with its session.
-func (c *Core) orderFence(now time.Time, a fencing.Ask) {
-	if s, o := c.sessions[a.Node], a.Order; s != nil {
-		s.unanswered = append(s.unanswered, fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: a.Node, Detail: "the session with the node was lost"})
-	}
-	c.sendFence(now, a)
-}
-
-func (c *Core) fenceReported(now time.Time, r fencing.Result) {
-	if s := c.sessions[r.Node]; s != nil {
-		s.unanswered = slices.DeleteFunc(s.unanswered, func(u fencing.Result) bool { return u.Term == r.Term && u.Fence == r.Fence && u.Step == r.Step })
-	}
-	c.fencer.Report(now, r)
+	}, c.sendFence)
 }
 
 func (c *Core) link(node string) fencer.Link {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/coordinator/fencer"
+	"paceline/agent/cib/facts"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -70,29 +70,69 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 	}
 }
 
-// The executor of the earlier order is out of reach, so only the history shows it.
-func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
-	for _, c := range []struct {
-		name, state      string
-		age              time.Duration
-		action, executor string
+// inheriting returns the world of a new coordinator, whose predecessor has sent an order to switch target off to the node executor.
+// That node has no session yet.
+func inheriting(t *testing.T, executor, target string, voters ...string) *world {
+	w := switched(t, "bmc")
+	next, err := cib.Apply(w.snap.CIB, facts.Powering.For("off:3.1.1").Set("id-"+executor, facts.PowerOrder{Target: target, Device: "bmc", Budget: time.Minute}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.snap.CIB, w.core = next, NewCore(w.core.cfg)
+	w.step(Elected{Term: 4, Snapshot: w.snap, View: w.view, Voters: voters})
+	for _, m := range w.view.Members {
+		if m.Name != executor {
+			w.up(m.Name, m.Boot, m.Incarnation)
+		}
+	}
+	return w
+}
+
+func TestARecordedOrderHoldsItsTarget(t *testing.T) {
+	order := fencing.Order{Term: 3, Fence: 1, Step: 1, Action: fencing.Off, Target: "b", Budget: time.Minute}
+	reboots := func(listed ...fencing.Order) func(*world) {
+		return func(w *world) {
+			w.view.Members[2] = member("c", "boot2", "inc2")
+			w.step(Viewed{View: w.view})
+			w.step(SessionUp{Node: "c", ID: "id-c", Boot: "boot2", Incarnation: "inc2", FenceOrders: append([]fencing.Order{}, listed...)})
+		}
+	}
+	for name, c := range map[string]struct {
+		then func(*world)
+		held bool
 	}{
-		{"pending", fencing.StatePending, 5 * time.Second, fencing.Reboot, "b"},
-		{"expired", fencing.StatePending, time.Hour, fencing.Off, "a"},
-		{"failed", fencing.StateFailed, 5 * time.Second, fencing.Off, "a"},
+		"while its executor is away":  {func(w *world) { w.sleep(time.Second) }, true},
+		"while its executor lists it": {reboots(order), true},
+		"until its executor omits it": {reboots(), false},
+		"until it is answered":        {func(w *world) { w.step(FenceReported{fencing.Result{Term: 3, Fence: 1, Step: 1}}) }, false},
+		"until it has expired":        {func(w *world) { w.sleep(2 * time.Minute) }, false},
+		"although its executor is fenced": {func(w *world) {
+			w.status("c", membership.Failed)
+			w.step(FenceConfirmed{Target: "c", Origin: "user root"})
+		}, true},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			w := switched(t, "bmc")
-			next, err := cib.Apply(w.snap.CIB, fencer.Record(cib.FenceEvent{Target: "a", Action: fencing.Reboot, State: c.state, Started: w.now.Add(-c.age).UnixMilli()}))
-			if err != nil {
-				t.Fatal(err)
-			}
-			w.snap.CIB = next
-			w.step(Changed{Snapshot: w.snap, Why: "a test"})
-			w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: fencing.Reboot, Node: "c"})
-			if got := w.ordered("bmc", c.action).Node; got != c.executor {
-				t.Errorf("%s runs the device, want %s", got, c.executor)
+		t.Run(name, func(t *testing.T) {
+			w := inheriting(t, "c", "b", "id-a", "id-b", "id-c")
+			c.then(w)
+			recorded := facts.Powering.For("off:3.1.1").Has(w.state("c"))
+			if held := w.core.fencer.Claims("b"); held != c.held || recorded != c.held {
+				t.Errorf("held: %v, recorded: %v, want %v", held, recorded, c.held)
 			}
 		})
+	}
+}
+
+func TestTheSurvivorOfTwoIsNotHeld(t *testing.T) {
+	if w := inheriting(t, "c", "a", "id-a"); w.core.fencer.Claims("a") {
+		t.Error("a is held, although no other node can run the services")
+	}
+}
+
+func TestAFencingOutlivesAVoterThatAnEarlierCoordinatorSwitchesOff(t *testing.T) {
+	w := inheriting(t, "c", "a", "id-a", "id-b", "id-c")
+	w.step(FenceAsked{Target: "c", Action: fencing.Reboot, Origin: "user root"})
+	w.sleep(2 * time.Second)
+	if got := w.ordered("bmc", fencing.Reboot).Node; got != "b" {
+		t.Errorf("%s runs the device, want b", got)
 	}
 }

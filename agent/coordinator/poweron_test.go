@@ -125,12 +125,12 @@ func TestAnUnansweredOffDelaysThePowerOn(t *testing.T) {
 
 func TestAnOrderThatWasLostWithItsSessionDelaysNothing(t *testing.T) {
 	for name, next := range map[string]struct {
-		incarnation string
-		idle, over  bool
+		listed func(fencing.Order) []fencing.Order
+		over   bool
 	}{
-		"idle":           {"inc1", true, true},
-		"busy":           {"inc1", false, false},
-		"another daemon": {"inc2", true, false},
+		"idle":             {func(fencing.Order) []fencing.Order { return []fencing.Order{} }, true},
+		"busy":             {func(o fencing.Order) []fencing.Order { return []fencing.Order{o} }, false},
+		"previous release": {func(fencing.Order) []fencing.Order { return nil }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := switched(t, "bmc")
@@ -141,7 +141,7 @@ func TestAnOrderThatWasLostWithItsSessionDelaysNothing(t *testing.T) {
 			w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
 			w.sleep(time.Second)
 			w.noOrder("the first order may still restore the power")
-			up.Incarnation, up.FencingIdle = next.incarnation, next.idle
+			up.FenceOrders = next.listed(lost.Order)
 			if w.step(up); next.over {
 				w.ordered("bmc", fencing.Off)
 			}
@@ -166,7 +166,7 @@ func TestPowerOnIsRetriedAndReported(t *testing.T) {
 	w.sleep(time.Hour)
 	w.noOrder("after the success")
 	left := slices.Collect(cib.Pairs(w.state("c").Attributes))
-	if len(left) != 1 || left[0].Name != facts.Confirmers.Name || len(slices.Collect(facts.PoweringOn.All(w.snap.CIB))) > 0 {
+	if len(left) != 1 || left[0].Name != facts.Confirmers.Name || len(slices.Collect(facts.Powering.All(w.snap.CIB))) > 0 {
 		t.Errorf("records are left: %+v", w.snap.CIB.Status.Nodes)
 	}
 }

@@ -31,10 +31,6 @@ type session struct {
 
 	strandedSince time.Time // see markStranded
 
-	// unanswered are the fence orders without a result; see orderFence. Those from before the latest dial are inDoubt: they are over if the
-	// same daemon then reports that it is idle. An agent may outlive its daemon, so otherwise they count until they time out.
-	unanswered, inDoubt []fencing.Result
-
 	// inFlight counts, by resource, the results still to come of operations that earlier coordinators ordered.
 	inFlight   map[string]int
 	inFlightBy time.Time
@@ -77,7 +73,6 @@ func (c *Core) open(now time.Time, node, address string) {
 	s := c.session(node)
 	if s.downSince = cmp.Or(s.downSince, now); !s.opening && !c.before(now, s.retryAt) {
 		s.opening, s.address = true, address
-		s.inDoubt, s.unanswered = append(s.inDoubt, s.unanswered...), nil
 		c.emit(OpenSession{Node: node, Addr: address})
 	}
 }
@@ -97,11 +92,6 @@ func (c *Core) connect(now time.Time, m membership.Member) {
 
 func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	s := c.session(e.Node)
-	if e.FencingIdle && e.Incarnation == s.Incarnation {
-		for _, lost := range s.inDoubt {
-			c.fencer.Report(now, lost)
-		}
-	}
 	*s = session{SessionUp: e, up: true, remote: s.remote, address: s.address, stranger: s.stranger}
 	if c.policies.number > 0 { // the policy in its Hello may be older
 		c.emit(Inform{Node: e.Node, Number: c.policies.number, CIB: c.snap.CIB})
@@ -109,10 +99,8 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.jobs.resetNode(e.Node)
 	c.tied[e.Node] = now
 	c.inherit(now, s, e)
-	for _, o := range e.FenceOrders {
-		if !s.remote {
-			c.fencer.Track(now, e.Node, o)
-		}
+	if e.FenceOrders != nil && !s.remote {
+		c.fencer.Resume(now, e.ID, e.FenceOrders)
 	}
 	c.afresh()
 	c.dropStalePending(e)

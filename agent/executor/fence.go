@@ -57,6 +57,9 @@ func (e *Executor) fenceForbidden(o fencing.Order, arrived time.Time) string {
 	if o.Term > e.term {
 		return fmt.Sprintf("the request is from term %d, but the session is from term %d", o.Term, e.term)
 	}
+	if arrived.Before(e.opened) { // see Welcome.FenceOrders
+		return "a newer session has replaced that of the request"
+	}
 	if o.Budget <= 0 || o.Delay < 0 {
 		return "the request has no valid timeout"
 	}
@@ -86,7 +89,9 @@ func (e *Executor) runFence(o fencing.Order, arrived time.Time) error {
 // beginFence writes that a device is about to run. A failure does not prevent that, which would block recovery forever: the device's own
 // history, the coordinator's and the log have it.
 func (e *Executor) beginFence(o fencing.Order) {
+	o.Device, o.Delay, o.StartedMS = fencing.Device{ID: o.Device.ID, Agent: o.Device.Agent}, 0, time.Now().UnixMilli()
 	line := Entry{Kind: KindFenceBegin, Fence: fenceLine(o)}
+	line.Fence.Order = &o
 	if err := e.j.append(line, true, journalWait); err != nil {
 		e.log.Error("running a fence request that could not be written to the operation log", "target", o.Target, "cause", err)
 		e.j.force(line)
@@ -111,7 +116,9 @@ func (e *Executor) fenced(o fencing.Order, arrived time.Time, err error) {
 	r.Took = time.Since(arrived)
 	line := fenceLine(o)
 	line.OK = r.OK
-	e.j.note(Entry{Kind: KindFenceEnd, Fence: line, Reason: r.Detail})
+	if r.OK || e.ctx.Err() == nil { // otherwise the exit has killed the agent, and the device may continue
+		e.j.note(Entry{Kind: KindFenceEnd, Fence: line, Reason: r.Detail})
+	}
 	e.fenceOut = append(e.fenceOut, r)
 	if len(e.fenceOut) > OutboxMax {
 		e.fenceOut = e.fenceOut[1:]

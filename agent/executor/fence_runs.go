@@ -1,12 +1,14 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -65,15 +67,30 @@ func (e *Executor) isServed(o fencing.Order) (served bool) {
 	return served
 }
 
-// ordersAtDevices returns Welcome.FenceOrders; e.mu is held.
-func (e *Executor) ordersAtDevices() (out []fencing.Order) {
-	for _, r := range e.fenceRuns {
-		if o := r.Order; r.result == nil {
-			o.Device.Params = nil
+// ordersAtDevices returns Welcome.FenceOrders. A device outlives the daemon and the boot that gave the order, so the wall clock has to serve.
+func (e *Executor) ordersAtDevices() []fencing.Order {
+	out := []fencing.Order{}
+	for _, o := range e.j.snapshot().Fences {
+		if o.Budget = timeLeft(o, time.Now().UnixMilli()); o.Budget > 0 {
 			out = append(out, o)
 		}
 	}
 	return out
+}
+
+// timeLeft returns the rest of a journaled order's budget. A clock that was set back uses it up, too.
+func timeLeft(o fencing.Order, wallMS int64) time.Duration {
+	return o.Budget - (time.Duration(wallMS-o.StartedMS) * time.Millisecond).Abs()
+}
+
+func (s *State) noteFence(e Entry) {
+	f := cmp.Or(e.Fence, &FenceLine{})
+	s.Fences = lists.Filter(s.Fences, func(o fencing.Order) bool {
+		return timeLeft(o, e.WallMS) > 0 && (o.Term != f.Term || o.Fence != f.Fence || o.Step != f.Step)
+	})
+	if f.Order != nil {
+		s.Fences = append(s.Fences, *f.Order)
+	}
 }
 
 // LastFence returns the latest coordinator's order that this node sent to a device and that completes a fencing, with its result if it has

@@ -135,10 +135,9 @@ type Welcome struct {
 	Inventory []Item `json:"inventory"`
 	// Running lists operations in flight and waiting, of whatever term.
 	Running []Running `json:"running"`
-	// FenceOrders lists the orders on which devices are working, without parameters. Their results follow. Release 852a561 lists none.
-	FenceOrders []fencing.Order `json:"fence_orders,omitempty"`
-	// FencingIdle says that every fence order that has reached this daemon has ended.
-	FencingIdle bool `json:"fencing_idle,omitempty"`
+	// FenceOrders lists the orders on which devices may be working, without parameters, and with the time that they have left. The results
+	// of this daemon's orders follow. No other order of an earlier session will reach a device. Release 852a561 sends nil.
+	FenceOrders []fencing.Order `json:"fence_orders"`
 	// Unacked are the resources of results that follow, one for each: they were not acknowledged. Of recurring monitors none.
 	Unacked []string `json:"unacked,omitempty"`
 	// CutOff says why the node has acted for itself since the last session; empty if it has not.

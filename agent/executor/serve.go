@@ -124,7 +124,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	if h.Term < e.term {
 		e.voidAll("refused: this node has joined another cluster")
 	}
-	e.session, e.term = s, h.Term
+	e.session, e.term, e.opened = s, h.Term, time.Now()
 	e.cfg.Disks.Joined(h.Serial)
 	before.CutOff = e.cutOffWas
 	e.cutOffWas = ""
@@ -136,7 +136,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		}
 	}
 	e.stepLease(leaseHello{lease: h.NodeLease, policy: h.Policy})
-	before.Running, before.FenceOrders, before.FencingIdle = e.inFlight(), e.ordersAtDevices(), e.fencings == 0
+	before.Running, before.FenceOrders = e.inFlight(), e.ordersAtDevices()
 	for _, r := range e.j.unacked(nil) {
 		if r.IntervalMS == 0 {
 			before.Unacked = append(before.Unacked, r.Resource)

@@ -8,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/transition"
+	"paceline/fencing"
 	"paceline/resources"
 )
 
@@ -91,6 +92,8 @@ type FenceLine struct {
 	Action string `json:"action"`
 	Target string `json:"target"`
 	OK     bool   `json:"ok,omitempty"`
+	// Order is set in a fence-begin. Its StartedMS is when it went to the device.
+	Order *fencing.Order `json:"order,omitempty"`
 }
 
 // Role is what is known of a resource that may be active.
@@ -156,6 +159,8 @@ type State struct {
 	// Unstarted are resources that a failed probe alone speaks for.
 	Unstarted []string `json:"unstarted,omitempty"`
 	Runs      []JobRun `json:"runs,omitempty"` // the newest of each job, in the order of their begins
+	// Fences are the orders that have gone to a device, and have no end. They outlast a reboot.
+	Fences []fencing.Order `json:"fences,omitempty"`
 }
 
 // Fold applies the entries to an empty State.
@@ -204,6 +209,8 @@ func (s *State) Apply(e Entry) {
 		s.runBegan(e)
 	case KindRunEnd:
 		s.runEnded(e)
+	case KindFenceBegin, KindFenceEnd:
+		s.noteFence(e)
 	case KindForget:
 		s.forget(e.Resource, e.Operation, e.IntervalMS)
 	case KindAck:

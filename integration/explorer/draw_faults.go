@@ -228,6 +228,10 @@ func (s subject) network() {
 }
 
 func (s subject) device() {
+	if s.oneIn(4) {
+		s.slowDevice()
+		return
+	}
 	if s.oneIn(3) {
 		s.do("fence " + s.member())
 		return
@@ -242,6 +246,25 @@ func (s subject) device() {
 	device := s.of("power", "power", "spare")
 	s.do("break "+device, s.of("poweroff "+s.node, "kill "+s.node, words("partition", s.node, "30s")), "wait 5s")
 	s.do(s.of("repair "+device, "repair "+device, "fence same"))
+}
+
+// slowDevice disturbs the other members while a device is switching one off. Any of them may have sent the order.
+func (s subject) slowDevice() {
+	target := s.member()
+	s.do("lag power "+s.of("8s", "15s"), s.of("fence "+target, words("partition", target, "4s")), "wait "+s.of("1s", "3900ms", "5s"))
+	for range 1 + s.IntN(2) {
+		other := s.member()
+		switch s.IntN(4) {
+		case 0:
+			s.do("elect")
+		case 1:
+			s.do("kill "+other, "wait 100ms", "join same")
+		default:
+			s.do("poweroff "+other, "wait "+s.of("100ms", "2s", "20s"), "poweron same")
+		}
+		s.do("wait " + s.of("100ms", "1s"))
+	}
+	s.do("settle", "lag power 0s")
 }
 
 // replaceRemote leaves a service on the remote node's machine, and gives the node a new one. off ends the present maintenance.

@@ -33,13 +33,14 @@ type machine struct {
 	fenceable  bool        // it has given the cluster a reason to fence it in this boot
 	leftHeld   bool        // it had a holder when it was last released
 
-	executor   *executor.Executor // nil while no daemon runs
-	daemons    int                // how many have started
-	exiting    bool               // the last executor has not closed yet
-	wanted     bool               // a daemon is to run
-	leaving    bool               // the daemon has asked to be released
-	operations int                // in flight, without recurring monitors
-	migrations []*operation       // the migrate_to of VMs among them
+	executor    *executor.Executor // nil while no daemon runs
+	daemons     int                // how many have started
+	exiting     bool               // the last executor has not closed yet
+	wanted      bool               // a daemon is to run
+	leaving     bool               // the daemon has asked to be released
+	activations int                // starts and promotions that coordinators have ordered
+	operations  int                // in flight, without recurring monitors
+	migrations  []*operation       // the migrate_to of VMs among them
 
 	blocked     bool // its peer port: sessions stall
 	isolated    bool // gossip fails as well

@@ -152,7 +152,7 @@ func (p *policies) of(c *cib.CIB, node string) executor.Policy {
 
 func sessionUp(w *executor.Welcome) coordinator.SessionUp {
 	up := coordinator.SessionUp{
-		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, Batches: w.Batches, Unacked: w.Unacked, FenceOrders: w.FenceOrders, FencingIdle: w.FencingIdle,
+		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, Batches: w.Batches, Unacked: w.Unacked, FenceOrders: w.FenceOrders,
 		Inventory: inventoryOf(w.Inventory, w.Unacked),
 	}
 	up.Inventory.Monitors = w.Monitors()

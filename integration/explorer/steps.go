@@ -60,6 +60,7 @@ var verbs = map[string]verb{
 	"byhand": {"start|upgrade|stop|promote|demote SERVICE NODE", "", (*world).changeByHand},
 	"break":  {"DEVICE", "", (*world).setDevice},
 	"repair": {"DEVICE", "", (*world).setDevice},
+	"lag":    {"DEVICE TIME", "", func(w *world, s Step) error { w.device(s.arg(0)).lag = s.duration(1); return nil }},
 
 	"elect":     {"", "", func(w *world, _ Step) error { w.depose(); return nil }},
 	"poweroff":  machineFault("NODE", (*machine).cutPower),

@@ -14,6 +14,7 @@ import (
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/store/quorum"
+	"paceline/resources"
 )
 
 // term drives one coordinator.Core. It does what coordinator.Runner does, but in events, because the way in which the Runner batches
@@ -108,6 +109,9 @@ func (t *term) carryOut(effect coordinator.Effect) {
 			t.after(0, t.write)
 		}
 	case coordinator.Send:
+		if op := e.Order.Action.Operation; op == resources.Start || op == resources.Promote || op == resources.MigrateFrom {
+			t.w.machine(e.Node).activations++
+		}
 		t.send(e.Node, func(s *executor.Session) error { return s.Send(e.Order) })
 	case coordinator.SendProbes:
 		t.send(e.Node, func(s *executor.Session) error { return s.SendProbes(e.Order) })

@@ -1,7 +1,7 @@
 // Package facts is the codec for what the cluster records about a node.
 //
 // Each fact is stored as a transient attribute, which every release can replicate, and ends when its node is fenced or reboots, except
-// for Machine, Match and WrongDevice. The encodings are stored formats. An absent attribute or a malformed field decodes to the zero value.
+// for Machine and those in Lasting. The encodings are stored formats. An absent attribute or a malformed field decodes to the zero value.
 package facts
 
 import (

@@ -128,14 +128,14 @@ var (
 			return when(len(p.Devices) > 0, join(fmt.Sprint(p.Since.Unix()), strings.Join(p.Devices, "+"), fmt.Sprint(p.Shared), p.Failure))
 		}}
 
-	// PoweringOn, by the numbers of the order, is an "on" that this node may be running.
-	PoweringOn = Fact[OnOrder]{"#powering-on:",
-		func(s string) OnOrder {
+	// Powering, by "on:NUMBER" or "off:NUMBER", is an order that this node may be running.
+	Powering = Fact[PowerOrder]{"#powering-",
+		func(s string) PowerOrder {
 			w := words(s, 3)
 			budget, _ := time.ParseDuration(w[2])
-			return OnOrder{w[0], w[1], budget}
+			return PowerOrder{w[0], w[1], budget}
 		},
-		func(o OnOrder) string { return join(o.Target, o.Device, o.Budget.String()) }}
+		func(o PowerOrder) string { return join(o.Target, o.Device, o.Budget.String()) }}
 )
 
 // MachineIn returns a node's Machine. Each field that another node has too, as in a multi-node chassis, is repeated with the prefix "shared-".
@@ -151,9 +151,10 @@ func MachineIn(c *cib.CIB, st *cib.NodeState) string {
 	return text
 }
 
-// Verdicts returns the entries of Match and WrongDevice, which outlast a node's boot and its record. Their keys are whole attribute names.
-func Verdicts(c *cib.CIB) (out []Entry[string]) {
-	for _, f := range []Fact[string]{Match, WrongDevice} {
+// Lasting returns the entries of Match and WrongDevice, and each "off" of Powering. They are about devices, so they outlast a node's boot
+// and its record. Their keys are whole attribute names.
+func Lasting(c *cib.CIB) (out []Entry[string]) {
+	for _, f := range []Fact[string]{Match, WrongDevice, Text(Powering.Name + "off")} {
 		for e := range f.All(c) {
 			e.Key = f.Name + e.Key
 			out = append(out, e)
@@ -206,8 +207,8 @@ type PendingOn struct {
 	Failure string    // why the last attempt failed
 }
 
-// OnOrder is an order to switch the power on.
-type OnOrder struct {
+// PowerOrder is an order to switch a node's power.
+type PowerOrder struct {
 	Target, Device string
 	Budget         time.Duration
 }
@@ -245,7 +246,7 @@ func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
 		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Match.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
-		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, PoweringOn.Name,
+		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name,
 	}, func(fact string) bool {
 		return name == fact || strings.TrimRight(fact, ":-") != fact && strings.HasPrefix(name, fact)
 	})

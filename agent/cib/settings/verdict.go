@@ -47,7 +47,7 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 
 // Removal returns the changes that drop a node, and keep the verdicts in its record. Another node holds them as "KEY@NAME".
 func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
-	for _, v := range facts.Verdicts(c) {
+	for _, v := range facts.Lasting(c) {
 		if key, target, _ := strings.Cut(v.Key, "@"); v.Node.Uname == name {
 			changes = append(changes, facts.Text(key+"@"+cmp.Or(target, name)).Set(holderID, v.Value))
 		}
@@ -57,7 +57,7 @@ func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
 
 // InheritVerdicts returns the changes that give a joining node the verdicts of the removed or replaced node of its name.
 func InheritVerdicts(c *cib.CIB, name, id string) (changes []cib.Change) {
-	for _, v := range facts.Verdicts(c) {
+	for _, v := range facts.Lasting(c) {
 		key, parked := strings.CutSuffix(v.Key, "@"+name)
 		if parked {
 			changes = append(changes, facts.Text(v.Key).Clear(v.Node.ID))

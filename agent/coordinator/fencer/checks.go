@@ -55,7 +55,7 @@ func (f *Fencer) checksEnabled() bool {
 }
 
 // devicesBusy reports whether a fencing or a power-on may keep a device from responding: many accept one login at a time.
-func (f *Fencer) devicesBusy() bool { return len(f.fences)+len(f.power.orders) > 0 }
+func (f *Fencer) devicesBusy() bool { return len(f.fences)+len(f.orders) > 0 }
 
 func (f *Fencer) neededChecks() []settings.Check {
 	if c := f.state(); f.checks.of != c {

@@ -165,7 +165,7 @@ func unfencedUntil(now time.Time, c *cib.CIB, target string, devices []fencing.D
 // UndoneUntil returns until when the recorded orders of an earlier coordinator may undo a fencing.
 func UndoneUntil(now time.Time, c *cib.CIB, s Status) time.Time {
 	until := unfencedUntil(now, c, s.Target, settings.Devices(c))
-	for o := range facts.PoweringOn.All(c) {
+	for o := range facts.Powering.For(fencing.On).All(c) {
 		if mayUndo(c, o.Value, s) {
 			until = lifecycle.Latest(until, now.Add(o.Value.Budget+orderGrace))
 		}

@@ -188,33 +188,7 @@ func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fenc
 
 // Runs reports whether a node may lose its power at any moment.
 func (f *Fencer) Runs(node string) bool {
-	for r := range f.offOrders {
-		if r.target == node {
-			return true
-		}
-	}
-	return f.Due(node) && f.fences[node].attempt.running()
-}
-
-// route is the node that runs an order, and its target.
-type route struct{ executor, target string }
-
-func (f *Fencer) sendTracked(now time.Time, ask fencing.Ask) {
-	f.Send(now, ask)
-	f.Track(now, ask.Node, ask.Order)
-}
-
-// Track takes in an order of any term. One that cuts the power counts until it is answered or expires, because the device outlives the executor.
-// A poison pill is not tracked: the target's next session or boot makes it void.
-func (f *Fencer) Track(now time.Time, executor string, o fencing.Order) {
-	if r := (route{executor, o.Target}); (o.Action == fencing.Off || o.Action == fencing.Reboot) && !isTimed(o.Device) {
-		o.Budget += o.Delay
-		f.offOrders[r].cancel()
-		f.offOrders[r] = f.await(now, fencing.Ask{Order: o}, func(now time.Time, _ fencing.Result) {
-			delete(f.offOrders, r)
-			f.WakeAt(now) // to admit the target
-		})
-	}
+	return slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return o.cuts() && o.Value.Target == node }) || f.Due(node) && f.fences[node].attempt.running()
 }
 
 // Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
@@ -257,7 +231,7 @@ func (f *Fencer) stepFences(now time.Time) {
 		case x.offAsked != 0 && f.Cluster().Committing && facts.OffAsked.Of(f.node(x.Target)) != x.offAsked: // the order may kill this coordinator
 		case f.dying.running(): // with swapped plugs, this fencing would make the other's confirmation come true
 		case !f.mayBeUnblocked(x) && f.Before(now, x.notBefore), !x.manual && f.Before(now, f.Link(x.Target).Spared):
-		case slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return mayUndo(f.state(), o.OnOrder, x.Status) }):
+		case slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return !o.cuts() && mayUndo(f.state(), o.Value, x.Status) }):
 			x.Detail = "waiting for a power-on of the node to finish"
 		case f.costsQuorum(now, x):
 			x.Detail = "waiting for a majority without this node; bring back or remove the unreachable voters"
@@ -295,8 +269,9 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	x.obsolete, x.ordered = false, f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
-	// An earlier coordinator's order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
-	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && now.Sub(PendingSince(f.state(), n)) < req.Timeout })
+	// An earlier order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
+	// Waiting for that order is no remedy: the reboot of a dead voter may be what keeps the majority.
+	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && f.Runs(n) })
 	for i, d := range req.Devices {
 		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, endangered)
 	}
@@ -308,7 +283,15 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 		}
 	}
 	f.Commit(nil, Record(cib.FenceEvent{Target: x.Target, Action: x.Action, Origin: x.Origin, State: fencing.StatePending, Started: now.UnixMilli(), Attempt: x.Attempt}))
-	x.attempt = f.start(now, &task{fencing.NewMachine(req), f.sendTracked, func(now time.Time, d fencing.Done) { f.awaitDeath(now, x, d) }})
+	t := &task{machine: fencing.NewMachine(req), done: func(now time.Time, d fencing.Done) { f.awaitDeath(now, x, d) }}
+	t.ask = func(now time.Time, ask fencing.Ask) {
+		if isCut(ask.Order) {
+			f.sendRecorded(ask, t.running)
+		} else {
+			f.Send(now, ask)
+		}
+	}
+	x.attempt = f.start(now, t)
 }
 
 func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {

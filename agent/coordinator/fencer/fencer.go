@@ -77,9 +77,8 @@ type Fencer struct {
 	fences    map[string]*fence // by target
 	confirmed map[string]confirmation
 	tests     map[string]*task
-	// offOrders may still cut the power, even if their attempt has ended: an order that was sent cannot be recalled.
-	offOrders map[route]*task
-	dying     *task // see death
+	orders    []*powerOrder // nil until the recorded ones were read
+	dying     *task         // see death
 	power     powerOns
 	checks    checks
 	survey    survey
@@ -90,10 +89,9 @@ type Fencer struct {
 func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 	return &Fencer{
 		Host: h, Tasks: Tasks{Send: send}, fences: map[string]*fence{}, confirmed: map[string]confirmation{}, tests: map[string]*task{},
-		offOrders: map[route]*task{},
-		power:     powerOns{frozen: map[string]int{}},
-		checks:    checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
-		survey:    survey{retries: map[subject]retry{}},
+		power:  powerOns{jobs: map[string]*powerOn{}, frozen: map[string]int{}},
+		checks: checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
+		survey: survey{retries: map[subject]retry{}},
 	}
 }
 

@@ -36,9 +36,8 @@ const (
 )
 
 type powerOns struct {
-	jobs   map[string]*powerOn // by target; nil until the state was first read
+	jobs   map[string]*powerOn // by target
 	frozen map[string]int      // by target: commits in flight that replace or cancel its power-on
-	orders []*onOrder
 }
 
 // powerOn switches the devices of one target on, one after the other.
@@ -108,10 +107,6 @@ func (f *Fencer) CancelPowerOn(target string) {
 
 // loadPowerOns loads the recorded power-ons, also those of renamed nodes.
 func (f *Fencer) loadPowerOns(now time.Time) {
-	if f.power.jobs == nil {
-		f.power.jobs = map[string]*powerOn{}
-		f.loadOnOrders(now)
-	}
 	for _, st := range f.state().Status.Nodes {
 		if facts.PowerOn.Has(st) && f.power.jobs[st.Uname] == nil && !f.Concluding(st.Uname) && f.node(st.Uname) == st {
 			p := facts.PowerOn.Of(st)
@@ -124,7 +119,6 @@ func (f *Fencer) loadPowerOns(now time.Time) {
 // stepPowerOns starts the power-ons that are due. None starts during a fencing, because many devices accept one login at a time.
 func (f *Fencer) stepPowerOns(now time.Time) {
 	f.loadPowerOns(now)
-	f.dropOnOrders(func(o *onOrder) bool { return !o.until.IsZero() && (!f.isRecorded(o) || !f.Before(now, o.until)) })
 	for _, target := range slices.Sorted(maps.Keys(f.power.jobs)) {
 		p, st := f.power.jobs[target], f.node(target)
 		switch {
@@ -164,7 +158,7 @@ func (f *Fencer) startPowerOn(now time.Time, target string, p *powerOn) {
 	}
 	t := &task{machine: fencing.NewMachine(req), done: func(now time.Time, d fencing.Done) { f.powerOnEnded(now, s, p, d) }}
 	t.ask = func(_ time.Time, ask fencing.Ask) {
-		f.sendOn(ask, func() bool { return t.running() && settings.WantsPowerOn(f.node(target), p.PendingOn) })
+		f.sendRecorded(ask, func() bool { return t.running() && settings.WantsPowerOn(f.node(target), p.PendingOn) })
 	}
 	p.task = f.start(now, t)
 }

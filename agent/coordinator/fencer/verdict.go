@@ -130,7 +130,7 @@ func (f *Fencer) isInUse(d fencing.Device) bool {
 	c := f.Cluster()
 	return len(d.ActiveOn) == 0 && (c.Transition || c.Replanning) || f.checks.running[d.ID] ||
 		f.anyRuns(func(target string) bool { return settings.MayReach(d, target) }) ||
-		slices.ContainsFunc(f.power.orders, func(o *onOrder) bool { return o.Device == d.ID })
+		slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return o.Value.Device == d.ID })
 }
 
 // observePower takes a device's response to a power query for an online node, and reports whether it shows the device to be right.

@@ -152,7 +152,7 @@ func sessionUpFrom(w *executor.Welcome) coordinator.SessionUp {
 	up := coordinator.SessionUp{
 		Node: w.Node, ID: w.ID, Incarnation: w.Incarnation, Boot: w.Boot, Machine: w.Machine, PresumedDead: w.PresumedDead,
 		Watchdog: w.Watchdog, Releases: w.Releases, PillWait: w.PillWait, PillSet: w.PillSet,
-		Batches: w.Batches, Unacked: w.Unacked, Attributes: w.Attributes, FenceOrders: w.FenceOrders, FencingIdle: w.FencingIdle,
+		Batches: w.Batches, Unacked: w.Unacked, Attributes: w.Attributes, FenceOrders: w.FenceOrders,
 	}
 	up.Inventory = inventoryOf(w.Inventory, w.Unacked)
 	up.Inventory.Monitors = w.Monitors()

@@ -40,7 +40,7 @@ func FencedCause(action string) string { return "fenced (" + action + ")" }
 func Cleared(c *cib.CIB, source *cib.NodeState) []cib.Change {
 	out := []cib.Change{{ClearNode: &cib.ClearNode{ID: source.ID}}}
 	out = append(out, facts.Machine.Update(&cib.NodeState{ID: source.ID}, facts.Machine.Of(source))...)
-	for _, v := range facts.Verdicts(c) {
+	for _, v := range facts.Lasting(c) {
 		if v.Node.ID == source.ID {
 			out = append(out, facts.Text(v.Key).Set(source.ID, v.Value))
 		}

@@ -1,0 +1,108 @@
+package fencer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/fencing"
+)
+
+// An order that switches the power cannot be recalled, and outlives its attempt and its coordinator. The target of an "off" must get no
+// work meanwhile. An "on" must not take effect after a permanent "off", or between the two "off" of a node's power supplies.
+//
+// So each order is committed before it is sent, as a fact of the node that runs it. It counts until that node answers it, or opens a
+// session without listing it, or until it expires. An "on" also ends when that node is fenced or reboots, because recovery may be waiting
+// for it. No clocks are compared: a coordinator that finds a record waits for the order's full timeout.
+
+// powerOrder is an order that may still be carried out. Its Node is the executor.
+type powerOrder struct {
+	facts.Entry[facts.PowerOrder]
+	until time.Time // zero while its record is being committed
+}
+
+func (o *powerOrder) cuts() bool { return !strings.HasPrefix(o.Key, fencing.On) }
+
+func orderNumber(term, fence uint64, step int) string {
+	return fmt.Sprintf(":%d.%d.%d", term, fence, step)
+}
+
+func recordOf(executor *cib.NodeState, o fencing.Order) facts.Entry[facts.PowerOrder] {
+	return facts.Entry[facts.PowerOrder]{
+		Node:  cmp.Or(executor, &cib.NodeState{}), // the commit for an unknown node is refused
+		Key:   strings.Replace(o.Action, fencing.Reboot, fencing.Off, 1) + orderNumber(o.Term, o.Fence, o.Step),
+		Value: facts.PowerOrder{Target: o.Target, Device: o.Device.ID, Budget: o.Delay + o.Budget},
+	}
+}
+
+// isCut reports whether an order takes the power or the storage away. A poison pill is no such order: the target's next session or boot
+// makes it void.
+func isCut(o fencing.Order) bool {
+	return (o.Action == fencing.Off || o.Action == fencing.Reboot) && !isTimed(o.Device)
+}
+
+// mayUndo reports whether an "on" could undo a fencing. A reboot by a single device is safe from it: the device confirms that the power
+// was off, and the node is to be switched on anyway.
+func mayUndo(c *cib.CIB, o facts.PowerOrder, s Status) bool {
+	return o.Target == s.Target && (s.Action == fencing.Off || s.Action == fencing.Reboot && sharesLevel(c, o.Device, s.Target))
+}
+
+// sendRecorded commits an order, and sends it if it is still wanted then.
+func (f *Fencer) sendRecorded(ask fencing.Ask, wanted func() bool) {
+	order := ask.Order
+	o := &powerOrder{Entry: recordOf(f.node(ask.Node), order)}
+	f.orders = append(f.orders, o)
+	f.Commit(func(now time.Time, err error) {
+		if o.until = now.Add(o.Value.Budget + orderGrace); err == nil && wanted() && f.Link(ask.Node).Up {
+			f.Send(now, ask)
+		} else {
+			f.Report(now, fencing.Result{Term: order.Term, Fence: order.Fence, Step: order.Step, Node: ask.Node, Detail: nodeLost})
+		}
+	}, facts.Powering.For(o.Key).Set(o.Node.ID, o.Value))
+}
+
+// inherit takes in an order that was sent earlier. The survivor of two has waited for its peer's orders before it took over.
+func (f *Fencer) inherit(now time.Time, e facts.Entry[facts.PowerOrder]) {
+	if c := f.Cluster(); c.Voters > 1 || e.Value.Target != c.Self {
+		f.orders = append(f.orders, &powerOrder{e, now.Add(e.Value.Budget + orderGrace)})
+	}
+}
+
+// Resume takes in the orders that a member lists when its session opens. They include those of a takeover, which cannot be committed.
+func (f *Fencer) Resume(now time.Time, executorID string, listed []fencing.Order) {
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return o.Node.ID == executorID && !o.until.IsZero() })
+	for _, o := range listed {
+		if isCut(o) || o.Action == fencing.On {
+			f.inherit(now, recordOf(&cib.NodeState{ID: executorID}, o))
+		}
+	}
+}
+
+// Report takes in the result of an order, of this term or an earlier one.
+func (f *Fencer) Report(now time.Time, r fencing.Result) {
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) })
+	f.Handle(now, r)
+}
+
+// StepOrders drops the orders that have ended, and their records. It must precede each use of Runs in a step.
+func (f *Fencer) StepOrders(now time.Time) {
+	c := f.Cluster()
+	if f.orders == nil {
+		f.orders = []*powerOrder{}
+		for e := range facts.Powering.All(c.CIB) {
+			f.inherit(now, e)
+		}
+	}
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
+		return !o.until.IsZero() && (!o.cuts() && !facts.Powering.For(o.Key).Has(c.CIB.NodeState(o.Node.ID)) || !f.Before(now, o.until))
+	})
+	for e := range facts.Powering.All(c.CIB) {
+		if !c.Committing && !slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return o.Key == e.Key }) {
+			f.Commit(nil, facts.Powering.For(e.Key).Clear(e.Node.ID))
+		}
+	}
+}
