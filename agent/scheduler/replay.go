@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/resources"
 )
 
 // replay goes through the history of one instance on one node and leaves the instance in the state that it means.
@@ -365,12 +367,7 @@ func (k *record) words() string {
 }
 
 func exitName(rc int) string {
-	names := map[int]string{1: "error", 2: "invalid parameter", 3: "unimplemented feature", 4: "insufficient privileges",
-		5: "not installed", 6: "not configured", 7: "not running", 8: "promoted", 9: "failed while promoted"}
-	if n, ok := names[rc]; ok {
-		return n
-	}
-	return fmt.Sprintf("exit code %d", rc)
+	return cmp.Or(map[int]string{0: "exit code 0", 3: "unimplemented feature", 9: "failed while promoted"}[rc], resources.ExitCode(rc).String())
 }
 
 // finish applies what the history on this node means to the instance.

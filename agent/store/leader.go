@@ -16,17 +16,17 @@ func (s *Store) follow(r *run) {
 	last := Leadership{Term: math.MaxUint64}
 	for {
 		var retry <-chan time.Time
-		addr, id := node.LeaderWithID()
-		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id), LeaderAddr: string(addr)}
+		_, id := node.LeaderWithID()
+		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id)}
 		if node.State() == raft.Leader {
 			if led != now.Term && s.barrier(r) && node.State() == raft.Leader && node.CurrentTerm() == now.Term {
 				led = now.Term
 				s.updateOwnAddress(r)
 			}
 			now.Leader = led == now.Term && r.fsm.haltedBy() == nil
-			now.LeaderID, now.LeaderAddr = s.cfg.ID, s.cfg.Address
+			now.LeaderID = s.cfg.ID
 			if !now.Leader {
-				now.LeaderID, now.LeaderAddr = "", ""
+				now.LeaderID = ""
 				retry = time.After(s.cfg.Timings.Election)
 			}
 			if r.fsm.haltedBy() != nil {

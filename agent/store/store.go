@@ -58,10 +58,9 @@ type Snapshot struct {
 // Leadership says who leads.
 type Leadership struct {
 	// Leader: this node leads, in Term, and Snapshot holds everything that was committed before.
-	Leader     bool
-	Term       uint64
-	LeaderID   string // "" when none is known
-	LeaderAddr string
+	Leader   bool
+	Term     uint64
+	LeaderID string // "" when none is known
 }
 
 // Command is what Apply commits.

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -59,9 +60,8 @@ func suffer(t *testing.T, n int, faults []fault) error {
 	running := map[int]*Membership{}
 	start := func(i int) {
 		if running[i] == nil {
-			c := w.config(i, LAN)
-			c.Seeds = seeds
-			running[i] = w.start(c)
+			running[i] = w.start(w.config(i, LAN))
+			keepJoining(t, running[i], slices.Delete(slices.Clone(seeds), i-1, i)...)
 		}
 	}
 	for i := 1; i <= n; i++ {

@@ -39,8 +39,6 @@ type Config struct {
 	Links       []string // further IP addresses of this node, on networks of their own
 	Keys        [][]byte // of 32 bytes, the one that encrypts first: peer.Key.GossipKey
 	Profile     Profile
-	// Seeds are addresses ("IP:port") of members, called again and again as long as nobody else is alive here.
-	Seeds []string
 	// Transport replaces the kernel's sockets: over several links, or for simulation.
 	Transport memberlist.Transport
 	// Learn is told of each member that is let in, before the gossip believes in it: it calls it at its first address then, and the
@@ -458,7 +456,7 @@ func (m *Membership) Close() error {
 	return nil
 }
 
-// rejoin calls failed members again and again, and the seeds while nobody is there, so that a partition heals as soon as
+// rejoin calls failed members again and again, so that a partition heals as soon as
 // it can.
 func (m *Membership) rejoin() {
 	next := time.NewTimer(0)
@@ -556,14 +554,5 @@ func (m *Membership) lost() (addrs []string, alone bool) {
 			targets[endpoint(o)] = true
 		}
 	}
-	alone = len(v.Alive()) <= 1
-	if alone {
-		self := net.JoinHostPort(m.config.Address, strconv.Itoa(m.config.Port))
-		for _, s := range m.config.Seeds {
-			if s != self {
-				targets[s] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(targets)), alone
+	return slices.Sorted(maps.Keys(targets)), len(v.Alive()) <= 1
 }

@@ -374,8 +374,8 @@ func TestMovedNodeIsLetInOnceItsOldSelfIsMissed(t *testing.T) {
 		ms := w.cluster(3, LAN)
 		c := w.config(3, LAN)
 		c.Address = ipOf(33)
-		c.Seeds = []string{ipOf(1) + ":7946"}
 		moved := w.start(c)
+		keepJoining(t, moved, ipOf(1)+":7946")
 		await(t, moved, time.Second, "n3 has reached its seed", status("n1", Alive))
 		w.kill(ms[2]) // only now, or the seed might suspect it already
 		if synctest.Wait(); moved.guard.rival.Load() == nil || moved.RespondingTwin() != "" {
@@ -512,15 +512,19 @@ func TestProblemsAreBounded(t *testing.T) {
 	})
 }
 
-func TestSeedsAreCalledUntilSomebodyAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		c := w.config(1, LAN)
-		c.Seeds = []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
-		first := w.start(c)
-		time.Sleep(time.Minute)
-		w.start(w.config(2, LAN))
-		await(t, first, HealMax, "n2 is there", status("n2", Alive))
+// keepJoining calls the addresses whenever a member is alone, as the daemon does.
+func keepJoining(t testing.TB, m *Membership, addrs ...string) {
+	m.run(func() {
+		for {
+			if len(m.View().Alive()) <= 1 {
+				_, _ = m.Join(t.Context(), addrs) // the test awaits the result
+			}
+			select {
+			case <-m.stop:
+				return
+			case <-time.After(m.config.Profile.Rejoin / aloneFactor):
+			}
+		}
 	})
 }
 
@@ -604,12 +608,12 @@ func loopback(t testing.TB, p Profile) []*Membership {
 	for i := 1; i <= 3; i++ {
 		c := w.config(i, p)
 		c.Address, c.Port = fmt.Sprintf("127.0.77.%d", i), port
-		if i > 1 {
-			c.Seeds = []string{fmt.Sprintf("127.0.77.1:%d", port)}
-		}
 		m, err := Start(c)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if i > 1 {
+			keepJoining(t, m, fmt.Sprintf("127.0.77.1:%d", port))
 		}
 		t.Cleanup(func() { m.Close() })
 		ms = append(ms, m)
