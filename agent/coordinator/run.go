@@ -201,9 +201,9 @@ func (c *Core) issue(now time.Time, m *transition.Machine) {
 			case o.Action.Kind == transition.KindCluster:
 				c.clusterAction(now, o.Action)
 				again = true // there may have been nothing to do
-			case !c.isUp(o.Action.Node):
+			case !c.isUp(o.Action.Node), c.intended(o.Action) && c.fencer.Claims(o.Action.Node): // a confirmed fencing must cover all that was started
 				m.Fail(o.Action.ID)
-				c.replan("there is no session with " + o.Action.Node)
+				c.replan(o.Action.Node + " has no session, or is being fenced")
 				again = true
 			case c.intended(o.Action):
 				intents = append(intents, c.intent(now, o)...)
@@ -235,9 +235,6 @@ func (c *Core) send(o transition.Order) {
 // forExecutor returns an action as it is sent, and notes that it is.
 func (c *Core) forExecutor(planned *transition.Action) *transition.Action {
 	a := *planned
-	if c.intended(&a) {
-		c.fencer.Activated(a.Node)
-	}
 	a.Resource = outcome.HistoryName(&a)
 	a.Meta, a.CloneLists = agentMeta(&a, &c.snap.CIB.Configuration), nil
 	c.addGuestMeta(&a)

@@ -71,7 +71,6 @@ type fence struct {
 	waited    bool  // for an order that unfences the target
 	staysOff  bool  // see keepOff
 	offAsked  int64 // facts.OffAsked, which may not be committed yet
-	obsolete  bool  // the target was given work during the attempt, possibly after it had rebooted
 	canceled  string
 
 	// ordered and began are the state and the contact when the last attempt began. Its result is judged by them, whatever has changed since.
@@ -176,13 +175,6 @@ func (f *Fencer) Retain(g *transition.Graph) {
 	}
 }
 
-// Activated notes that a node was told to start something, so that the success of a running attempt does not count.
-func (f *Fencer) Activated(node string) {
-	if f.Due(node) {
-		f.fences[node].obsolete = true
-	}
-}
-
 // Due reports whether a node is to be fenced.
 func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fences[node].unfences() }
 
@@ -266,7 +258,7 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 		return
 	}
 	x.Attempt++
-	x.obsolete, x.ordered = false, f.state()
+	x.ordered = f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
 	// An earlier order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
@@ -298,8 +290,6 @@ func (f *Fencer) attemptEnded(now time.Time, x *fence, d fencing.Done) {
 	switch {
 	case x.unfences() && x.canceled != "" && (!x.manual || slices.ContainsFunc(settings.Devices(f.state()), ByAccess)): // the node has rebooted meanwhile
 		d.OK, d.Detail = false, x.canceled
-	case d.OK && x.obsolete:
-		d.OK, d.Detail = false, "confirmed, but operations were sent to the node in the meantime: its resources may have started after the fencing"
 	case d.OK && f.Link(x.Target).Tied.After(x.began.Tied) && slices.ContainsFunc(named(x.ordered, d.Device), isTimed):
 		d.OK, d.Detail = false, "the node had a new session, which restarted its watchdog countdown"
 	}
