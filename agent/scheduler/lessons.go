@@ -47,8 +47,8 @@ func (w *world) learnFromBlocks() {
 		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool {
-		// One that keeps failing adds to the load only if this attempt succeeds. One that is active twice may be assigned to another node after each stop.
-		return r.current().usable() && r.stale.has(r.current()) || r.assigned != nil && (w.keepsFailing(r) || r.managed && r.activeTwice())
+		// One that keeps failing adds to the load only if an attempt succeeds. One that is active twice may be assigned to another node after each stop.
+		return r.current().usable() && r.stale.has(r.current()) || (r.assigned != nil || r.failTimeout > 0) && w.keepsFailing(r) || r.assigned != nil && r.managed && r.activeTwice()
 	}) ||
 		slices.ContainsFunc(w.nodes, func(n *node) bool { return n.kind == kindRemote && n.online && booting(n) && n.stat.Boot != "" })
 	pins, disconnects, restarted := maps.Clone(w.pinned), false, map[[2]string]string{}

@@ -210,7 +210,7 @@ func (a *action) stuck() bool {
 	}
 	switch a.task {
 	case taskStop:
-		return a.rsc.isRunningOn(a.node)
+		return slices.Contains(a.rsc.copies(), a.node)
 	case taskDemote:
 		return a.rsc.role == rolePromoted
 	}
