@@ -71,7 +71,7 @@ docs: ## regenerate the references in docs/reference: commands, JSON, routes (an
 	$(GO) test -count=1 -run '^TestOpenAPIIsCurrent$$' ./agent/server -update-openapi
 	$(GO) test -count=1 -run '^TestConfigurationReference$$' ./integration/lint -update-docs
 	$(GO) test -count=1 -run '^TestAgentPagesAreCurrent$$' ./integration/lint -update-docs
-	$(GO) test -count=1 -run '^TestFiguresAreDocumented$$' ./integration/e2e/operator -update-metrics
+	$(GO) test -count=1 -run '^TestMetricsAreDocumented$$' ./agent/server/metrics -update-metrics
 
 .PHONY: install
 PACKAGING := $(dir $(realpath Makefile))integration/packaging

@@ -72,7 +72,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 	e := lifecycle.Evidence{
 		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Claims(m.Name) || c.fencer.Claims(name),
 	}
-	e.FenceDue = c.fencer.Due(name) || !e.FencedAt.IsZero()
+	e.FenceDue, e.OrdersEnd = c.fencer.Due(name) || !e.FencedAt.IsZero(), c.fencer.OrdersEnd(name)
 	if m.ID != c.cfg.SelfID {
 		e.Heard = c.heard[m.Name]
 	}

@@ -14,18 +14,18 @@ func awaitedOf(list []coordinator.Awaited) map[string]status.Awaited {
 	left := func(t time.Time) string { return time.Until(t).Round(100 * time.Millisecond).String() }
 	out := map[string]status.Awaited{}
 	for _, a := range list {
+		state, cause := api.NodePending, a.Reason+"; it is considered failed in "+left(a.Deadline)
 		switch {
-		case a.State == lifecycle.Fencing:
-			out[a.Node] = status.Awaited{State: api.NodePending, Cause: "an earlier fence order may still cut its power: it gets no work until that has ended or timed out"}
 		case time.Until(a.Until) <= 0, time.Since(a.Since) < time.Second && (a.Wait == lifecycle.Session || a.Wait == lifecycle.RemoteSession): // sessions are reopened routinely
+			continue
+		case a.Wait == lifecycle.Order:
+			cause = a.Reason + ": it gets no work until that has ended, or for " + left(a.Until)
 		case a.Wait == lifecycle.Reload:
-			out[a.Node] = status.Awaited{State: api.NodeRestarting,
-				Cause: "its daemon announced a restart and is expected back within " + left(a.Until) + ": it is not fenced until then, and a slow start gets more time"}
+			state, cause = api.NodeRestarting, "its daemon announced a restart and is expected back within "+left(a.Until)+": it is not fenced until then, and a slow start gets more time"
 		case a.Wait.Polls:
-			out[a.Node] = status.Awaited{State: api.NodePending, Cause: a.Reason + ", and will be fenced unless it responds within " + left(a.Deadline)}
-		default:
-			out[a.Node] = status.Awaited{State: api.NodePending, Cause: a.Reason + "; it is considered failed in " + left(a.Deadline)}
+			cause = a.Reason + ", and will be fenced unless it responds within " + left(a.Deadline)
 		}
+		out[a.Node] = status.Awaited{State: state, Cause: cause}
 	}
 	return out
 }

@@ -180,7 +180,7 @@ func (f *Fencer) Due(node string) bool { return f.fences[node] != nil && !f.fenc
 
 // Runs reports whether a node may lose its power at any moment.
 func (f *Fencer) Runs(node string) bool {
-	return slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return o.cuts() && o.Value.Target == node }) || f.Due(node) && f.fences[node].attempt.running()
+	return !f.OrdersEnd(node).IsZero() || f.Due(node) && f.fences[node].attempt.running()
 }
 
 // Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.

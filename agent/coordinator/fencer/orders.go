@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/coordinator/lifecycle"
 	"paceline/fencing"
 )
 
@@ -80,6 +81,16 @@ func (f *Fencer) Resume(now time.Time, executorID string, listed []fencing.Order
 			f.inherit(now, recordOf(&cib.NodeState{ID: executorID}, o))
 		}
 	}
+}
+
+// OrdersEnd returns until when an order that was sent may cut a node's power; the zero time if there is none.
+func (f *Fencer) OrdersEnd(node string) (end time.Time) {
+	for _, o := range f.orders {
+		if o.cuts() && o.Value.Target == node {
+			end = lifecycle.Latest(end, o.until)
+		}
+	}
+	return end
 }
 
 // Report takes in the result of an order, of this term or an earlier one.

@@ -76,6 +76,7 @@ type Evidence struct {
 
 	FenceDue  bool      // its fencing is requested, or confirmed
 	FenceRuns bool      // a device is working on it
+	OrdersEnd time.Time // when the orders that may cut its power expire
 	FencedAt  time.Time // when its fencing was confirmed in this term
 
 	Switching time.Duration // pair: how long the fence order that it has announced may take
@@ -211,7 +212,8 @@ func (n *Node) judge(now time.Time) State {
 		}
 	case n.FenceRuns:
 		if !n.FenceDue {
-			n.Excluded, n.Reason = true, "an earlier fence order may still cut its power"
+			n.Verdict = Order.Verdict(n)
+			n.Excluded = true
 		}
 		return Fencing
 	case n.Connected:

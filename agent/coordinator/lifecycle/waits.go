@@ -38,7 +38,7 @@ func (w *Wait) EndsIfOff() bool { return w.Polls && w != Refusal }
 const loss = "its loss"
 
 // Waits has all waits. Those that delay the loss of a node are in the order of precedence.
-var Waits = []*Wait{Response, Reload, Election, Switch, Refusal, Timeout, SelfStop, Vote, Session, Startup, RemoteSession, Disconnected, Contest, Reboot, ColdStart, Unfenced, Confirmation}
+var Waits = []*Wait{Response, Reload, Election, Switch, Refusal, Timeout, SelfStop, Vote, Session, Startup, RemoteSession, Disconnected, Contest, Reboot, Order, ColdStart, Unfenced, Confirmation}
 
 // The waits.
 var (
@@ -134,6 +134,11 @@ var (
 		end: func(n *Node) (time.Time, bool) {
 			return Latest(n.reported(), n.keptOut).Add(n.NodeLease), n.alive() && n.Record.Boot != "" && n.Gossip.Boot != "" && n.Gossip.Boot != n.Record.Boot
 		},
+	}
+	Order = &Wait{
+		Delays: "its admission, and any work on it", When: "An order to cut its power has not been answered.",
+		Length: "the order's timeout and 5 s; from the election if its sender cannot be asked", reason: "an earlier fence order may still cut its power",
+		end: func(n *Node) (time.Time, bool) { return n.OrdersEnd, true },
 	}
 	// A member that has power may have continued alone, behind a switch that is still booting.
 	ColdStart = &Wait{

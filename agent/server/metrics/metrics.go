@@ -2,9 +2,7 @@ package metrics
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"paceline/agent/api"
@@ -252,25 +250,6 @@ func active(f *Facts, emit extension.Emit) {
 			emit(1, r.ID, i.Node, i.Role)
 		}
 	}
-}
-
-// Reference is one row of the documentation.
-type Reference struct {
-	Name, Kind, Help string
-	Labels           string
-	Cluster          bool // a cluster metric, not a node metric
-}
-
-// References lists paceline's own metrics in table order.
-func References() []Reference {
-	var out []Reference
-	for i, list := range [][]metric{clusterMetrics(), nodeMetrics()} {
-		for _, f := range list {
-			labels := slices.Concat([]string{"cluster", "node"}[:i+1], f.labels)
-			out = append(out, Reference{Name: "paceline_" + f.name, Kind: string(f.kind), Help: f.help, Labels: strings.Join(labels, ", "), Cluster: i == 0})
-		}
-	}
-	return out
 }
 
 // flag is a gauge that is 1 or 0.

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -66,9 +68,14 @@ func TestMetrics(t *testing.T) {
 	for _, f := range families {
 		there[f.GetName()] = true
 	}
-	for _, f := range metrics.References() {
-		if !there[f.Name] {
-			t.Errorf("%s is in the table, and nobody told it", f.Name)
+	page, err := os.ReadFile("../../../../docs/reference/metrics.md") // TestMetricsAreDocumented keeps it current
+	rows := regexp.MustCompile("(?m)^\\| `(paceline_\\w+)` ").FindAllStringSubmatch(string(page), -1)
+	if len(rows) == 0 {
+		t.Fatalf("the manual lists no metrics: %v", err)
+	}
+	for _, row := range rows {
+		if !there[row[1]] {
+			t.Errorf("%s is in the manual, but is not exported", row[1])
 		}
 	}
 }
