@@ -135,7 +135,7 @@ func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func
 	} else if w.takes.device > 0 { // logging in takes its share
 		sent = w.between(sent, acts)
 	}
-	gone := false
+	gone, work := false, target.work
 	w.after(sent, func() { gone = by.boot != boot || !by.power })
 	d.pending++
 	w.after(acts, func() {
@@ -151,6 +151,9 @@ func (d *device) do(by *node, o fencing.Order, expires time.Duration, reply func
 		}
 		w.out.Fencings++
 		w.fact(invariants.Fact{Kind: invariants.FenceActs, Node: by.name, Target: target.name, Until: expires})
+		if target.work != work && target.name == o.Target { // an order does not follow a rename
+			w.violate(noWorkBeforeCut, "%s was given work after %s had sent the order to switch it off", target.name, by.name)
+		}
 		if w.out.Violation != nil {
 			return
 		}

@@ -22,10 +22,12 @@ type executor struct {
 	runs   map[string]*operation // by resource: at most one at a time
 	starts int
 
-	callID  int64
-	highest uint64
-	unacked []transition.Result
-	begun   map[string]*transition.Action // operations without an end in the journal
+	callID   int64
+	highest  uint64
+	hellos   int         // sessions that it has accepted
+	atDevice []sentOrder // fence orders without an end in the journal
+	unacked  []transition.Result
+	begun    map[string]*transition.Action // operations without an end in the journal
 
 	lost     []string        // what runs although its stop ended well: it was told to stop something else
 	tried    map[string]bool // whose start was ever begun in this boot
@@ -73,7 +75,7 @@ type monitor struct {
 // reset is a machine without power.
 func (e *executor) reset() {
 	e.endRun(jobs.Lost)
-	*e = executor{n: e.n, run: e.run, callID: e.callID, highest: e.highest, active: map[string]*service{}, runs: map[string]*operation{},
+	*e = executor{n: e.n, run: e.run, callID: e.callID, highest: e.highest, atDevice: e.atDevice, active: map[string]*service{}, runs: map[string]*operation{},
 		queue: map[string][]job{}, monitors: map[string]*monitor{}, begun: map[string]*transition.Action{}, tried: map[string]bool{}, foreign: map[string]bool{}}
 }
 
@@ -125,7 +127,7 @@ func (e *executor) hello(s *session) string {
 	if s.term < e.highest && !e.n.w.opt.Broken.StaleOrders {
 		return "an earlier term"
 	}
-	e.highest = max(e.highest, s.term)
+	e.highest, e.hellos = max(e.highest, s.term), e.hellos+1
 	e.n.w.fact(invariants.Fact{Kind: invariants.Session, Node: e.n.name, Term: s.term})
 	if e.session != nil && !e.n.w.opt.Broken.StaleOrders {
 		e.session.endTo()
@@ -150,6 +152,7 @@ func (e *executor) told(c *cib.CIB) {
 
 // running reports the operations that run or wait, except monitors that nobody waits for.
 func (e *executor) running(up *coordinator.SessionUp) {
+	up.FenceOrders = e.ordersAtDevice()
 	add := func(name string, j job) {
 		if a := j.order.Action; a.IntervalMS == 0 && !(j.unasked && a.Operation == resources.Monitor) {
 			up.Runs(name, a.Operation)
@@ -558,13 +561,20 @@ func (e *executor) acked(call int64) {
 	e.unacked = slices.DeleteFunc(e.unacked, func(r transition.Result) bool { return r.CallID == call })
 }
 
-// fence carries a fence order out on this node, and answers.
-func (e *executor) fence(o fencing.Order, term uint64, answer func(fencing.Result)) {
+// fence carries a fence order out on this node, and answers over the session that it has then. The order of a takeover has no term.
+func (e *executor) fence(o fencing.Order, term uint64) {
 	n, w := e.n, e.n.w
-	inc := n.inc
+	inc, hellos := n.inc, e.hellos
 	reply := func(ok bool, detail string) {
 		n.when(inc, func() {
-			answer(fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: n.name, OK: ok, Detail: detail})
+			e.atDevice = slices.DeleteFunc(e.atDevice, func(x sentOrder) bool { return x.Term == o.Term && x.Fence == o.Fence && x.Step == o.Step })
+			r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: n.name, OK: ok, Detail: detail}
+			if term == 0 {
+				n.tellTakeover(coordinator.FenceReported{Result: r})
+			}
+			if e.session != nil {
+				e.session.fenceResult(r)
+			}
 		})
 	}
 	if term < e.highest && term != 0 && !w.opt.Broken.StaleOrders {
@@ -577,7 +587,7 @@ func (e *executor) fence(o fencing.Order, term uint64, answer func(fencing.Resul
 	}
 	expires := w.now + o.Delay + o.Budget
 	n.later(o.Delay, func() {
-		if (w.now > expires || term != 0 && term < e.highest) && !w.opt.Broken.LateFences {
+		if (w.now > expires || term != 0 && (term < e.highest || hellos != e.hellos)) && !w.opt.Broken.LateFences {
 			reply(false, "expired")
 			return
 		}
@@ -585,6 +595,7 @@ func (e *executor) fence(o fencing.Order, term uint64, answer func(fencing.Resul
 			reply(false, "the peer came back meanwhile")
 			return
 		}
+		e.atDevice = append(e.atDevice, sentOrder{o, w.now})
 		if o.Action == fencing.On {
 			w.device.switchOn(n, o, reply)
 			return

@@ -36,6 +36,7 @@ type node struct {
 	view     membership.View
 	wanted   map[string]bool // whom it will hear once the detection time has passed
 	circles  int
+	work     int           // see noteWork
 	skew     time.Duration // of its wall clock
 
 	takeover     *coordinator.Takeover
@@ -344,7 +345,7 @@ func (n *node) tellTakeover(ev coordinator.Event) {
 			n.w.takesOver(n, e.Order.Target)
 			n.w.say("%s, alone, orders: %s %s", n.name, e.Order.Action, e.Order.Target)
 			n.later(0, func() {
-				n.executor.fence(e.Order, 0, func(r fencing.Result) { n.tellTakeover(coordinator.FenceReported{Result: r}) })
+				n.executor.fence(e.Order, 0)
 			})
 		case coordinator.TakeOver:
 			n.later(0, func() { n.takeOver(e) })
@@ -508,7 +509,6 @@ func (n *node) carryOut(e coordinator.Effect) {
 		if n.ordersNoFencing(e) {
 			return
 		}
-		n.w.unanswered = append(n.w.unanswered, sentOrder{e.Order, n.w.now})
 		w.busy()
 		w.say("%s orders %s: %s %s", n.name, e.Node, e.Order.Action, e.Order.Target)
 		w.paced(n.coreTerm, e.Order)
@@ -561,6 +561,7 @@ func (n *node) give(e coordinator.Send) {
 
 func (n *node) noteGiven(to string, o transition.Order) {
 	a := o.Action
+	n.noteWork(to, a)
 	n.w.say("%s orders %s: %s %s every %d", n.name, to, a.Operation, a.Resource, a.IntervalMS)
 	if a.Agent.Class != "stonith" {
 		n.w.fact(invariants.Fact{Kind: invariants.Given, Node: n.name, Target: to, Resource: a.Resource, Operation: a.Operation,

@@ -156,14 +156,11 @@ func (s *session) inform(c *cib.CIB, number uint64) {
 }
 
 func (s *session) fence(o fencing.Order) {
-	s.toNode(func() {
-		s.to.executor.fence(o, s.term, func(r fencing.Result) {
-			s.toCore(func() {
-				s.from.w.noteAnswer(r)
-				s.from.tellCore(coordinator.FenceReported{Result: r})
-			})
-		})
-	})
+	s.toNode(func() { s.to.executor.fence(o, s.term) })
+}
+
+func (s *session) fenceResult(r fencing.Result) {
+	s.toCore(func() { s.from.tellCore(coordinator.FenceReported{Result: r}) })
 }
 
 func (s *session) result(r transition.Result) {

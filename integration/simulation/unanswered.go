@@ -4,25 +4,46 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/transition"
 	"paceline/fencing"
+	"paceline/resources"
 )
 
-// sentOrder is a coordinator's order to cut a node's power. If it or its result is lost with a session, the node rejoins only when it has expired.
+// sentOrder is an order that has gone to the device. If its executor dies, its target rejoins only when it has expired.
 type sentOrder struct {
 	fencing.Order
 	at time.Duration
 }
 
 // expiryGrace is the time to miss the result of an order, and to admit its target.
-const expiryGrace = 3 * time.Second
-
-func (w *world) noteAnswer(r fencing.Result) {
-	w.unanswered = slices.DeleteFunc(w.unanswered, func(o sentOrder) bool { return o.Term == r.Term && o.Fence == r.Fence && o.Step == r.Step })
-}
+const expiryGrace = 6 * time.Second
 
 // mayLosePower reports whether an unanswered order against a node, also under its former name, has yet to expire.
 func (w *world) mayLosePower(n *node) bool {
-	return slices.ContainsFunc(w.unanswered, func(o sentOrder) bool {
-		return (o.Target == n.name || o.Target+renamedMark == n.name) && w.now < o.at+o.Delay+o.Budget+expiryGrace
+	return slices.ContainsFunc(w.nodes, func(by *node) bool {
+		return slices.ContainsFunc(by.executor.atDevice, func(o sentOrder) bool {
+			return (o.Target == n.name || o.Target+renamedMark == n.name) && w.now < o.at+o.Budget+expiryGrace
+		})
 	})
+}
+
+// ordersAtDevice returns SessionUp.FenceOrders.
+func (e *executor) ordersAtDevice() []fencing.Order {
+	out := []fencing.Order{}
+	for _, o := range e.atDevice {
+		if o.Delay, o.Budget = 0, o.at+o.Budget-e.n.w.now; o.Budget > 0 {
+			out = append(out, o.Order)
+		}
+	}
+	return out
+}
+
+// noWorkBeforeCut is the rule that a node is given no work while a device is switching it off. The survivor of two is exempt.
+const noWorkBeforeCut = "no work for a node that is being switched off"
+
+// noteWork counts the starts and promotions that n orders.
+func (n *node) noteWork(to string, a *transition.Action) {
+	if (a.Operation == resources.Start || a.Operation == resources.Promote) && len(n.log.latest()) > 1 {
+		n.w.node(to).work++
+	}
 }

@@ -168,9 +168,8 @@ type world struct {
 	cleared time.Duration    // when a person last looked after failures
 	fencing time.Duration    // when a healed cluster was last seen to fence
 
-	unanswered []sentOrder
-	traps      []*trap
-	moves      map[string]int // starts since nothing changed from outside, by resource
+	traps []*trap
+	moves map[string]int // starts since nothing changed from outside, by resource
 
 	reloads map[string]*reload // by node
 
