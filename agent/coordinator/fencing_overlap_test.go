@@ -104,7 +104,7 @@ func TestARecordedOrderHoldsItsTarget(t *testing.T) {
 		"while its executor is away":  {func(w *world) { w.sleep(time.Second) }, true},
 		"while its executor lists it": {reboots(order), true},
 		"until its executor omits it": {reboots(), false},
-		"until it is answered":        {func(w *world) { w.step(FenceReported{fencing.Result{Term: 3, Fence: 1, Step: 1}}) }, false},
+		"until it is answered":        {func(w *world) { w.step(FenceReported{fencing.Result{Term: 3, Fence: 1, Step: 1, Node: "c"}}) }, false},
 		"until it has expired":        {func(w *world) { w.sleep(2 * time.Minute) }, false},
 		"although its executor is fenced": {func(w *world) {
 			w.status("c", membership.Failed)

@@ -100,7 +100,7 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.tied[e.Node] = now
 	c.inherit(now, s, e)
 	if e.FenceOrders != nil && !s.remote {
-		c.fencer.Resume(now, e.ID, e.FenceOrders)
+		c.fencer.Resume(now, e.Node, e.FenceOrders)
 	}
 	c.afresh()
 	c.dropStalePending(e)

@@ -119,7 +119,7 @@ func (w *world) back(quiet time.Duration) {
 	}
 	late := quiet > viewMax+coordinatorMax+rejoinMax && w.now-w.fencing > time.Second // to join after the fencing's end
 	for _, n := range w.nodes {
-		if n.leaving || w.mayLosePower(n) {
+		if n.leaving || w.mayLosePower(n) || lead.cannotAskAbout(n) {
 			continue
 		}
 		st := lead.snapshot().CIB.NodeState(n.id)

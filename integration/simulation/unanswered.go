@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/cib/facts"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -25,6 +26,16 @@ func (w *world) mayLosePower(n *node) bool {
 			return (o.Target == n.name || o.Target+renamedMark == n.name) && w.now < o.at+o.Budget+expiryGrace
 		})
 	})
+}
+
+// cannotAskAbout reports whether the coordinator waits for a recorded order against target, whose executor is kept out by another order.
+func (n *node) cannotAskAbout(target *node) bool {
+	for o := range facts.Powering.For(fencing.Off).All(n.snapshot().CIB) {
+		if o.Value.Target == target.name && n.sessions[o.Node.Uname] == nil && n.w.now < n.coreSince+o.Value.Budget+expiryGrace {
+			return true
+		}
+	}
+	return false
 }
 
 // ordersAtDevice returns SessionUp.FenceOrders.

@@ -74,11 +74,11 @@ func (f *Fencer) inherit(now time.Time, e facts.Entry[facts.PowerOrder]) {
 }
 
 // Resume takes in the orders that a member lists when its session opens. They include those of a takeover, which cannot be committed.
-func (f *Fencer) Resume(now time.Time, executorID string, listed []fencing.Order) {
-	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return o.Node.ID == executorID && !o.until.IsZero() })
+func (f *Fencer) Resume(now time.Time, executor string, listed []fencing.Order) {
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return o.Node.Uname == executor && !o.until.IsZero() })
 	for _, o := range listed {
 		if isCut(o) || o.Action == fencing.On {
-			f.inherit(now, recordOf(&cib.NodeState{ID: executorID}, o))
+			f.inherit(now, recordOf(f.node(executor), o))
 		}
 	}
 }
@@ -95,7 +95,9 @@ func (f *Fencer) OrdersEnd(node string) (end time.Time) {
 
 // Report takes in the result of an order, of this term or an earlier one.
 func (f *Fencer) Report(now time.Time, r fencing.Result) {
-	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) })
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
+		return o.Node.Uname == r.Node && strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) // the takeovers of two nodes use the same numbers
+	})
 	f.Handle(now, r)
 }
 
