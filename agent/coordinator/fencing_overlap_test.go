@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -119,6 +120,32 @@ func TestARecordedOrderHoldsItsTarget(t *testing.T) {
 				t.Errorf("held: %v, recorded: %v, want %v", held, recorded, c.held)
 			}
 		})
+	}
+}
+
+func TestARecordedOrderOutlastsTheRemovalOfItsExecutor(t *testing.T) {
+	w := inheriting(t, "c", "b", "id-a", "id-b", "id-c")
+	next, err := cib.Apply(w.snap.CIB, cib.Change{Batch: settings.Removal(w.snap.CIB, "c", "id-a")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.snap.CIB = next
+	w.step(Changed{Snapshot: w.snap, Why: "a test"})
+	w.core = NewCore(w.core.cfg)
+	w.step(Elected{Term: 5, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b"}})
+	if w.step(SessionUp{Node: "a", ID: "id-a", Boot: "boot1", Incarnation: "inc1", FenceOrders: []fencing.Order{}}); !w.core.fencer.Claims("b") {
+		t.Error("b is not held")
+	}
+}
+
+func TestTheRebootOfAHeldNodeIsRecorded(t *testing.T) {
+	w := inheriting(t, "c", "b", "id-a", "id-b", "id-c")
+	w.view.Members[1] = member("b", "boot2", "inc2")
+	w.step(SessionDown{Node: "b"})
+	w.step(Viewed{View: w.view})
+	w.up("b", "boot2", "inc2")
+	if st := w.state("b"); st.Boot != "boot2" || st.Join != "pending" {
+		t.Errorf("b is %s in %s, want pending in boot2", st.Join, st.Boot)
 	}
 }
 

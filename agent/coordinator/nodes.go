@@ -70,7 +70,7 @@ func (c *Core) reconcileNodes(now time.Time) {
 func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeState) lifecycle.Evidence {
 	name := nameIn(st)
 	e := lifecycle.Evidence{
-		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Claims(m.Name) || c.fencer.Claims(name),
+		Record: st, Gossip: m, Voted: c.outvoices(now, m), FencedAt: c.fencer.ConfirmedAt(name), FenceRuns: c.fencer.Attempts(m.Name) || c.fencer.Attempts(name),
 	}
 	e.FenceDue, e.OrdersEnd = c.fencer.Due(name) || !e.FencedAt.IsZero(), c.fencer.OrdersEnd(name)
 	if m.ID != c.cfg.SelfID {

@@ -183,10 +183,13 @@ func (f *Fencer) Runs(node string) bool {
 	return !f.OrdersEnd(node).IsZero() || f.Due(node) && f.fences[node].attempt.running()
 }
 
-// Claims is Runs, but includes an operator's request that waits for its turn. Such a node does not join, and gets no work.
-func (f *Fencer) Claims(node string) bool {
-	return f.Runs(node) || f.Due(node) && f.fences[node].manual
+// Attempts reports whether an attempt to fence a node is running, or an operator's request waits for its turn. Such a node does not join.
+func (f *Fencer) Attempts(node string) bool {
+	return f.Due(node) && (f.fences[node].manual || f.fences[node].attempt.running())
 }
+
+// Claims reports whether a node must get no work.
+func (f *Fencer) Claims(node string) bool { return f.Runs(node) || f.Attempts(node) }
 
 func (f *Fencer) anyRuns(matches func(target string) bool) bool {
 	return slices.ContainsFunc(f.Pending(), func(s Status) bool { return f.Runs(s.Target) && matches(s.Target) })
@@ -261,14 +264,11 @@ func (f *Fencer) startFence(now time.Time, x *fence) {
 	x.ordered = f.state()
 	req := f.request(x.Status, devices)
 	req.PriorityDelay, req.Rand, req.Exhaustive = x.delay, f.Cluster().Rand, x.manual
-	// An earlier order may still switch these nodes off. They could then neither finish a reboot nor form the majority for its "on".
-	// Waiting for that order is no remedy: the reboot of a dead voter may be what keeps the majority.
-	endangered := lists.Filter(req.Live, func(n string) bool { return f.fences[n] == nil && f.Runs(n) })
 	for i, d := range req.Devices {
-		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, endangered)
+		req.Devices[i].FailsOn = slices.Concat(d.FailsOn, lists.Filter(req.Live, f.Runs)) // they might not finish a reboot
 	}
 	if st != nil {
-		req.DeferOn, req.StayOff = f.QuorateWithout(st) && len(endangered) == 0, f.keepOff(x, st, devices)
+		req.DeferOn, req.StayOff = f.QuorateWithout(st), f.keepOff(x, st, devices)
 		// The previous coordinator's order against this boot counts, unless it proved false or relies on the passing of time.
 		if !x.unfences() && x.Attempt == 1 && st.Fenced == "" && f.confirmed[x.Target].boot != st.Boot && facts.Survivor.Of(st) != st.Boot && !slices.ContainsFunc(devices, isTimed) {
 			req.Boot = st.Boot

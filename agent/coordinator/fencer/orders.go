@@ -75,7 +75,9 @@ func (f *Fencer) inherit(now time.Time, e facts.Entry[facts.PowerOrder]) {
 
 // Resume takes in the orders that a member lists when its session opens. They include those of a takeover, which cannot be committed.
 func (f *Fencer) Resume(now time.Time, executor string, listed []fencing.Order) {
-	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return o.Node.Uname == executor && !o.until.IsZero() })
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
+		return o.Node.Uname == executor && !o.until.IsZero() && !strings.Contains(o.Key, "@") // that of a removed node; see settings.Removal
+	})
 	for _, o := range listed {
 		if isCut(o) || o.Action == fencing.On {
 			f.inherit(now, recordOf(f.node(executor), o))
@@ -114,7 +116,7 @@ func (f *Fencer) StepOrders(now time.Time) {
 		return !o.until.IsZero() && (!o.cuts() && !facts.Powering.For(o.Key).Has(c.CIB.NodeState(o.Node.ID)) || !f.Before(now, o.until))
 	})
 	for e := range facts.Powering.All(c.CIB) {
-		if !c.Committing && !slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return o.Key == e.Key }) {
+		if !c.Committing && !slices.ContainsFunc(f.orders, func(o *powerOrder) bool { return strings.HasPrefix(e.Key, o.Key) }) {
 			f.Commit(nil, facts.Powering.For(e.Key).Clear(e.Node.ID))
 		}
 	}

@@ -75,7 +75,7 @@ type Evidence struct {
 	Duplicable bool // all resources are safe to duplicate
 
 	FenceDue  bool      // its fencing is requested, or confirmed
-	FenceRuns bool      // a device is working on it
+	FenceRuns bool      // an attempt to fence it is running
 	OrdersEnd time.Time // when the orders that may cut its power expire
 	FencedAt  time.Time // when its fencing was confirmed in this term
 
@@ -210,7 +210,7 @@ func (n *Node) judge(now time.Time) State {
 		if !n.before(now, Confirmation.End(n)) {
 			return Barred
 		}
-	case n.FenceRuns:
+	case n.FenceRuns, !n.OrdersEnd.IsZero() && Reboot.End(n).IsZero(): // a new boot is recorded first, so that its former resources can be recovered
 		if !n.FenceDue {
 			n.Verdict = Order.Verdict(n)
 			n.Excluded = true

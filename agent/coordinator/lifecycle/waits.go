@@ -130,13 +130,13 @@ var (
 	}
 	// Its session will show the new boot too, and what it ran is then known to be over.
 	Reboot = &Wait{
-		Delays: "its fencing", When: "It has rebooted, and has not joined yet.", Length: "one lease after any fence order has ended",
+		Delays: "its fencing", When: "It has rebooted, and has not joined yet.", Length: "one lease after any attempt to fence it has ended",
 		end: func(n *Node) (time.Time, bool) {
 			return Latest(n.reported(), n.keptOut).Add(n.NodeLease), n.alive() && n.Record.Boot != "" && n.Gossip.Boot != "" && n.Gossip.Boot != n.Record.Boot
 		},
 	}
 	Order = &Wait{
-		Delays: "its admission, and any work on it", When: "An order to cut its power has not been answered.",
+		Delays: "any work on it", When: "An order to cut its power has not been answered.",
 		Length: "the order's timeout and 5 s; from the election if its sender cannot be asked", reason: "an earlier fence order may still cut its power",
 		end: func(n *Node) (time.Time, bool) { return n.OrdersEnd, true },
 	}
