@@ -10,6 +10,7 @@
 package resources
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,35 +47,13 @@ func (c ExitCode) Defined() bool {
 
 // String returns the code's name in words.
 func (c ExitCode) String() string {
-	switch c {
-	case OK:
-		return "ok"
-	case GenericError:
-		return "error"
-	case InvalidArgument:
-		return "invalid parameter"
-	case Unimplemented:
-		return "unimplemented"
-	case InsufficientPriv:
-		return "insufficient privileges"
-	case NotInstalled:
-		return "not installed"
-	case NotConfigured:
-		return "not configured"
-	case NotRunning:
-		return "not running"
-	case RunningPromoted:
-		return "promoted"
-	case FailedPromoted:
-		return "promoted (failed)"
-	case Degraded:
-		return "degraded"
-	case DegradedPromoted:
-		return "promoted (degraded)"
-	case Unknown:
-		return "unknown"
-	}
-	return fmt.Sprintf("exit code %d", int(c))
+	return cmp.Or(exitNames[c], fmt.Sprintf("exit code %d", c))
+}
+
+var exitNames = map[ExitCode]string{
+	OK: "ok", GenericError: "error", InvalidArgument: "invalid parameter", Unimplemented: "unimplemented", InsufficientPriv: "insufficient privileges",
+	NotInstalled: "not installed", NotConfigured: "not configured", NotRunning: "not running", RunningPromoted: "promoted",
+	FailedPromoted: "promoted (failed)", Degraded: "degraded", DegradedPromoted: "promoted (degraded)", Unknown: "unknown",
 }
 
 // Names of operations.

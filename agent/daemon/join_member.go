@@ -85,7 +85,7 @@ func (n *node) joinConflict(req peer.JoinRequest) (why, hint string) {
 				"give the new node another name (--node), or remove the old node from the cluster first"
 		}
 		for _, at := range append([]string{req.Address}, req.Links...) {
-			if slices.Contains(m.Addresses(), at) && int(m.PeerPort) == req.PeerPort && m.Name != req.Name {
+			if slices.Contains(m.Addresses(), at) && m.PeerPort == req.PeerPort && m.Name != req.Name {
 				return fmt.Sprintf("address %s is already used by %s, so %s cannot use it", at, m.Name, req.Name), ""
 			}
 		}

@@ -80,7 +80,7 @@ func (e *Executor) ordersAtDevices() []fencing.Order {
 
 // timeLeft returns the rest of a journaled order's budget. A clock that was set back uses it up, too.
 func timeLeft(o fencing.Order, wallMS int64) time.Duration {
-	return o.Budget - (time.Duration(wallMS-o.StartedMS) * time.Millisecond).Abs()
+	return o.Budget - time.Duration(wallMS-o.StartedMS).Abs()*time.Millisecond
 }
 
 func (s *State) noteFence(e Entry) {

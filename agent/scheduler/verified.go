@@ -83,7 +83,7 @@ func (w *world) needsFencing(n *node) bool {
 
 // copies lists the nodes where a primitive is active, or where an incomplete migration may have left it.
 func (r *rsc) copies() []*node {
-	return append(r.running[:len(r.running):len(r.running)], r.dangling...)
+	return append(slices.Clip(r.running), r.dangling...)
 }
 
 func (r *rsc) mayBePromoted() bool {

@@ -3,6 +3,7 @@ package keepalived
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -24,11 +25,8 @@ func (c *converter) scriptProbe(s *statement, id string) params {
 		return params{{"kind", "tcp"}, {"target", host + ":" + m[2]}}
 	}
 	words := strings.Fields(s.arg(0))
-	for _, file := range words[:min(len(words), 2)] { // the first may be an interpreter
-		if c.stopsKeepalived(file) {
-			c.remark(Lost, s, "it stops keepalived, which no longer moves the addresses; make it exit with status 1 instead")
-			break
-		}
+	if slices.ContainsFunc(words[:min(len(words), 2)], c.stopsKeepalived) { // the first may be an interpreter
+		c.remark(Lost, s, "it stops keepalived, which no longer moves the addresses; make it exit with status 1 instead")
 	}
 	return params{{"kind", "command"}, {"target", c.shellCommand(s, id)}}
 }

@@ -34,8 +34,7 @@ type controller interface {
 // switchOff cuts the power and waits until it is off. The command is sent whatever the state is, because a reported state may be stale.
 func switchOff(ctx context.Context, c controller, s settings) error {
 	if err := c.set(ctx, off); err != nil {
-		var refused refusal
-		if !errors.As(err, &refused) {
+		if !errors.As(err, new(refusal)) {
 			return err
 		}
 		// Many BMCs refuse to switch off a system that is off.

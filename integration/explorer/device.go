@@ -44,9 +44,9 @@ func (a agent) fence(ctx context.Context, o fencing.Order) (err error) {
 			w.logf("%s fences %s with %s", a.m.name, target.name, o.Device.ID)
 			w.checkFencing(target)
 			if lags = d.lag > 0; lags {
-				target.switchOffAfter(d.lag, switched)
+				target.switchOffAfter(d.lag, fenceTime+d.lag < o.Budget, switched)
 			} else {
-				target.switchOff()
+				target.switchOff(bootTime)
 			}
 		}
 	})
@@ -61,26 +61,26 @@ func (a agent) fence(ctx context.Context, o fencing.Order) (err error) {
 	}
 }
 
-// switchOffAfter cuts the power after a device's lag. Until then, the machine must be given no work.
-func (m *machine) switchOffAfter(lag time.Duration, switched chan<- struct{}) {
+// switchOffAfter cuts the power after a device's lag. Until then, the machine must be given no work, unless the order times out first.
+func (m *machine) switchOffAfter(lag time.Duration, inTime bool, switched chan<- struct{}) {
 	w, given := m.w, m.activations
 	w.expectReaction(lag + bootTime)
 	w.after(lag, func() {
-		if m.activations != given {
+		if m.activations != given && inTime {
 			w.violate(RuleFenced, w.lastInput, "%s was given work while a device was switching it off", m.name)
 		}
 		w.noteCause()
 		m.expectLoss()
-		m.switchOff()
+		m.switchOff(bootTime + lag) // a server boots more slowly than its device switches
 		close(switched)
 	})
 }
 
 // switchOff cuts the power. The machine boots again whatever the action, as if an operator had powered it on.
-func (m *machine) switchOff() {
+func (m *machine) switchOff(boot time.Duration) {
 	m.powerOff("fenced")
 	m.unfenced = false
-	m.w.after(bootTime, func() {
+	m.w.after(boot, func() {
 		if !m.unplugged {
 			m.powerOn()
 		}

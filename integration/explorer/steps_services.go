@@ -104,7 +104,8 @@ func (w *world) changeByHand(s Step) error {
 		}
 	case action == "stop" && x != nil:
 		x.crashed = true
-		if x.healthy() && x.started && w.inMaintenance(c, m) {
+		replaced := l.clone != nil && slices.ContainsFunc(others, func(y *instance) bool { return y != x && y.foreign }) // as above
+		if x.healthy() && x.started && w.inMaintenance(c, m) && !replaced {
 			service.paused = x
 		}
 	case action == "demote" && x != nil && x.promoted:

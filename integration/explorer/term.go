@@ -47,6 +47,9 @@ func newTerm(leader *machine, number uint64) *term {
 			return plan
 		},
 	})
+	if !slices.Contains(w.voters, leader.name) { // any member may be elected here, but a coordinator is always a voter
+		w.voters = append(w.voters, leader.name)
+	}
 	t.notify(coordinator.Elected{Term: number, Snapshot: w.snapshot(), View: w.view, Voters: slices.Clone(w.voters)})
 	return t
 }

@@ -103,11 +103,11 @@ func (f *farm) addHostRule(t *testing.T, i int, kind string) string {
 			for _, hook := range []*nftables.ChainHook{nftables.ChainHookPrerouting, nftables.ChainHookOutput} {
 				c := s.hook(fmt.Sprint("nat", *hook), nftables.ChainTypeNAT, hook, *nftables.ChainPriorityNATDest)
 				for _, p := range f.service.Ports[:len(f.service.Ports)-1] {
-					s.rule(c, part{s.destination(r0), is(f.address(i).AsSlice())}, portIn(transport(2, 2, r0), p.Backend()), s.dnat(f.address(to), uint16(port+i)))
+					s.rule(c, part{s.destination(), is(f.address(i).AsSlice())}, portIn(transport(2, 2, r0), p.Backend()), s.dnat(f.address(to), uint16(port+i)))
 				}
 			}
 			s.rule(s.hook("masquerade", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource),
-				part{s.destination(r0), is(f.address(2).AsSlice()), &expr.Masq{}})
+				part{s.destination(), is(f.address(2).AsSlice()), &expr.Masq{}})
 		}})
 	})
 	return server.Name

@@ -151,7 +151,7 @@ func (s *script) directReturn(h Holder) {
 	s.rule(s.chain("defragment"), part{ct(expr.CtKeySTATE)})
 
 	other := s.chain("other")
-	s.rule(pre, part{s.destination(r0), in(sets.open, true)}, jump(other))
+	s.rule(pre, part{s.destination(), in(sets.open, true)}, jump(other))
 	// The reply to a probe has been captured by now. Routing would log it as a martian, since its source is this node's own address.
 	s.rule(other, part{s.source(r0), in(sets.open, false)}, external, port(probePorts), flags(syn|ack, expr.CmpOpEq, syn|ack), drop)
 	// Accept what another node forwarded, whatever the local table says, so that no packet is forwarded twice. This excludes a node's own

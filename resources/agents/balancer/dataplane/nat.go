@@ -21,7 +21,7 @@ func (s *script) translate(h Holder) {
 	out := s.hook("depart", nat, output, beforeOthers)
 	post := s.hook("postrouting", nat, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource)
 	stray := s.hook("stray", filter, nftables.ChainHookForward, *nftables.ChainPriorityFilter)
-	called := part{s.destination(r0), in(sets.open, false)}
+	called := part{s.destination(), in(sets.open, false)}
 	choose, refresh := s.chooser(h, sets)
 	address, _ := s.types()
 	entered, left := s.dynamic(&nftables.Set{Name: enteredName, KeyType: nftables.TypeMark}), s.dynamic(&nftables.Set{Name: leftName, KeyType: address})
@@ -35,7 +35,7 @@ func (s *script) translate(h Holder) {
 	}
 	leave := s.chain("leave")
 	s.rule(leave, part{meta(expr.MetaKeyOIFTYPE, r0), is(nativeShort(unix.ARPHRD_LOOPBACK))}, accept) // a local backend
-	s.rule(leave, part{s.destination(r0), record(left, evidenceTime)})
+	s.rule(leave, part{s.destination(), record(left, evidenceTime)})
 	if !h.Service.NoSNAT { // backends see the holder as their client, and reply to it
 		s.rule(leave, part{constant(virtual.AsSlice(), r0), &expr.NAT{Type: expr.NATTypeSourceNAT, Family: uint32(s.table.Family), RegAddrMin: r0}})
 	}

@@ -153,11 +153,11 @@ func (s *script) source(register uint32) expr.Any {
 	return network(8, 16, register)
 }
 
-func (s *script) destination(register uint32) expr.Any {
+func (s *script) destination() expr.Any {
 	if s.addressRegisters() == 1 {
-		return network(16, 4, register)
+		return network(16, 4, r0)
 	}
-	return network(24, 16, register)
+	return network(24, 16, r0)
 }
 
 // port matches a protocol and destination port.
@@ -184,7 +184,7 @@ func meta(key expr.MetaKey, register uint32) expr.Any {
 }
 
 // to matches a destination address.
-func (s *script) to(a netip.Addr) part { return part{s.destination(r0), is(a.AsSlice())} }
+func (s *script) to(a netip.Addr) part { return part{s.destination(), is(a.AsSlice())} }
 
 // calling matches the packets of connections that a client opened to an address.
 func calling(a netip.Addr) part { return part{ct(expr.CtKeyDST), is(a.AsSlice())} }
