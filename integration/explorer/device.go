@@ -43,8 +43,8 @@ func (a agent) fence(ctx context.Context, o fencing.Order) (err error) {
 		case o.Action == fencing.Off || o.Action == fencing.Reboot:
 			w.logf("%s fences %s with %s", a.m.name, target.name, o.Device.ID)
 			w.checkFencing(target)
-			if lags = d.lag > 0; lags {
-				target.switchOffAfter(d.lag, fenceTime+d.lag < o.Budget, switched)
+			if lags = d.lag > 0 && fenceTime+d.lag < o.Budget; lags { // the manual demands a timeout that covers the device
+				target.switchOffAfter(d.lag, switched)
 			} else {
 				target.switchOff(bootTime)
 			}
@@ -61,12 +61,12 @@ func (a agent) fence(ctx context.Context, o fencing.Order) (err error) {
 	}
 }
 
-// switchOffAfter cuts the power after a device's lag. Until then, the machine must be given no work, unless the order times out first.
-func (m *machine) switchOffAfter(lag time.Duration, inTime bool, switched chan<- struct{}) {
+// switchOffAfter cuts the power after a device's lag. Until then, the machine must be given no work.
+func (m *machine) switchOffAfter(lag time.Duration, switched chan<- struct{}) {
 	w, given := m.w, m.activations
 	w.expectReaction(lag + bootTime)
 	w.after(lag, func() {
-		if m.activations != given && inTime {
+		if m.activations != given {
 			w.violate(RuleFenced, w.lastInput, "%s was given work while a device was switching it off", m.name)
 		}
 		w.noteCause()
