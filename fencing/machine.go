@@ -292,13 +292,15 @@ func (m *Machine) advance(now time.Time) []Effect {
 	return nil
 }
 
+func (r Request) order(step int, d Device, action string, budget time.Duration) Order {
+	return Order{Term: r.Term, View: r.View, Fence: r.Number, Step: step, Device: d, Action: action, Target: r.Target, Budget: budget}
+}
+
 func (m *Machine) ask(now time.Time, node string, hold, budget time.Duration) []Effect {
 	m.step++
 	t := m.current()
-	o := Order{
-		Term: m.req.Term, View: m.req.View, Fence: m.req.Number, Step: m.step,
-		Device: t.dev, Action: t.action, Target: m.req.Target, Delay: hold, Budget: budget,
-	}
+	o := m.req.order(m.step, t.dev, t.action, budget)
+	o.Delay = hold
 	others := slices.ContainsFunc(m.list[m.way].tasks, func(x task) bool { return x.dev.ID != t.dev.ID })
 	if !others && (t.action == Off || t.action == Reboot) { // of several outlets one may be on again
 		o.Boot = m.req.Boot

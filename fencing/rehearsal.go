@@ -145,10 +145,7 @@ func (r *Rehearsal) advance(now time.Time) []Effect {
 			c.dev = Identifying(c.dev)
 		}
 		r.step++
-		o := Order{
-			Term: r.req.Term, View: r.req.View, Fence: r.req.Number, Step: r.step,
-			Device: c.dev, Action: c.action, Target: r.req.Target, Budget: budget,
-		}
+		o := r.req.order(r.step, c.dev, c.action, budget)
 		r.pending = &pending{node: nodes[0], order: o, until: now.Add(budget + answerGrace)}
 		return []Effect{Ask{Node: nodes[0], Order: o}}
 	}

@@ -19,7 +19,10 @@ import (
 func (c *Core) admit(now time.Time, n *tracked, st *cib.NodeState) {
 	m := n.Gossip
 	s := c.session(m.Name)
-	s.stranger = time.Time{}
+	if s.stranger = (time.Time{}); !n.OrdersEnd.IsZero() { // it has rebooted, but may still lose its power: as a pending member, it would delay all starts
+		c.nodeCommit(m.ID, m.Name+" has rebooted", outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now))
+		return
+	}
 	if !settings.Online(st) || st.Boot != s.Boot || st.Incarnation != s.Incarnation || !c.configured(m) {
 		if n.released != s.Incarnation && (settings.InMembership(st) || !c.isLastToExit() || !c.before(now, c.tied[m.Name].Add(c.cluster.HeardAgain))) {
 			c.join(now, m, s, st)

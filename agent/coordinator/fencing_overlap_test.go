@@ -144,8 +144,25 @@ func TestTheRebootOfAHeldNodeIsRecorded(t *testing.T) {
 	w.step(SessionDown{Node: "b"})
 	w.step(Viewed{View: w.view})
 	w.up("b", "boot2", "inc2")
-	if st := w.state("b"); st.Boot != "boot2" || st.Join != "pending" {
-		t.Errorf("b is %s in %s, want pending in boot2", st.Join, st.Boot)
+	if st := w.state("b"); st.Fenced == "" || settings.InMembership(st) {
+		t.Errorf("b is not recorded as down: %+v", st)
+	}
+	w.sleep(2 * time.Minute)
+	if st := w.state("b"); st.Boot != "boot2" || !settings.Online(st) {
+		t.Errorf("b has not joined after the order's timeout: %+v", st)
+	}
+}
+
+func TestTheOnlyReachableMemberIsNotHeld(t *testing.T) {
+	w := inheriting(t, "c", "a", "id-a", "id-b", "id-c")
+	for _, other := range []string{"b", "c"} {
+		if !w.core.fencer.Claims("a") {
+			t.Errorf("a is not held, although %s is reachable", other)
+		}
+		w.status(other, membership.Failed)
+	}
+	if w.core.fencer.Claims("a") {
+		t.Error("a is held, although no other node can run the services")
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/fencing"
+	"paceline/agent/cib/facts"
 )
 
 // The peer's delay may have run out while this node stood still.
@@ -23,12 +23,15 @@ func TestAStalledCoordinatorGoesSecond(t *testing.T) {
 }
 
 func TestANodeThatIsBeingFencedDoesNotFenceBack(t *testing.T) {
-	for age, waits := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
+	for target, waits := range map[string]bool{"a": true, "c": false} {
 		p := newPair(t, device(&cib.CIB{}))
-		p.cib.Status.Fencing = []*cib.FenceEvent{{Target: "a", Action: fencing.Off, State: fencing.StatePending, Started: p.now.Add(-age).UnixMilli()}}
+		var err error
+		if p.cib, err = cib.Apply(p.cib, facts.Powering.For("off:1.1.1").Set("id-a", facts.PowerOrder{Target: target, Budget: time.Minute})); err != nil {
+			t.Fatal(err)
+		}
 		p.view.Members[1].Since = p.now
 		if p.together("id-a"); (len(p.fences) == 0) != waits {
-			t.Errorf("its own fencing began %v ago; orders: %+v", age, p.fences)
+			t.Errorf("with an order against %s, the orders are %+v", target, p.fences)
 		}
 		if p.pass(2 * time.Minute); len(p.fences) == 0 {
 			t.Error("the wait does not end")
@@ -42,5 +45,18 @@ func TestTheHeadStartFollowsTheLatestOperation(t *testing.T) {
 	c.Status.Nodes[0].Resources = []*cib.ResourceHistory{{ID: "power", Ops: []*cib.OpRecord{monitor, start}}}
 	if got, want := courtesy(c), courtesyMin+200*time.Millisecond; got != want {
 		t.Errorf("the head start is %v, want %v", got, want)
+	}
+}
+
+// A node that a fabric switch has fenced keeps running, and can fence back.
+func TestOnlyTheLastCoordinatorTakesOverByAFabricSwitch(t *testing.T) {
+	for leader, fences := range map[string]bool{"id-a": true, "id-b": false} {
+		c := device(&cib.CIB{})
+		c.Configuration.Resources[0].Meta = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "provides", Value: "unfencing"}}}}
+		p := newPair(t, c)
+		p.together(leader)
+		if p.pass(time.Minute); (len(p.fences) > 0) != fences {
+			t.Errorf("after %s has coordinated, the orders of a are %+v", leader, p.fences)
+		}
 	}
 }

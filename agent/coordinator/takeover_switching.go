@@ -8,7 +8,6 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
-	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
 	"paceline/fencing"
@@ -87,16 +86,12 @@ func (t *Takeover) switching() bool {
 // switchingWait returns how long an order against self may still take at a failed peer: one that the peer has announced, or one of the last
 // coordinator. A device's own timeout may exceed the cluster's.
 func switchingWait(c *cib.CIB, self string, peer membership.Member) time.Duration {
-	if peer.Status != membership.Failed {
-		return 0
+	ordered := quorum.ParseStanding(peer.Standing).Rank == quorum.Switching
+	for o := range facts.Powering.For(fencing.Off).All(c) {
+		ordered = ordered || o.Value.Target == self
 	}
-	var elapsed time.Duration
-	if quorum.ParseStanding(peer.Standing).Rank != quorum.Switching {
-		since, st := fencer.PendingSince(c, self), c.NodeState(self)
-		if st == nil || since.UnixMilli() < st.Since { // none since this node has joined
-			return 0
-		}
-		elapsed = max(peer.Since.Sub(since), 0)
+	if !ordered || peer.Status != membership.Failed {
+		return 0
 	}
 	wait := settings.FencingTimeout(c)
 	for _, d := range settings.Devices(c) {
@@ -106,5 +101,5 @@ func switchingWait(c *cib.CIB, self string, peer membership.Member) time.Duratio
 			wait = max(wait, off, reboot)
 		}
 	}
-	return max(wait-elapsed, 0)
+	return wait
 }

@@ -228,12 +228,13 @@ func (w *world) sortNodes(list []*node, current *node, value func(*node) int) {
 
 // anyAvailable tells whether some node could be chosen with these scores.
 func (w *world) anyAvailable(scores []int) bool {
-	return slices.ContainsFunc(w.nodes, func(n *node) bool { return scores[n.idx] >= 0 && n.usable() && w.guestReady(n) })
+	return w.leavesNode(nil, scores)
 }
 
 // leavesNode tells whether r could still go somewhere with these scores: a wish is no reason to stay down where no other node has room.
+// Without r, capacity is ignored.
 func (w *world) leavesNode(r *rsc, scores []int) bool {
-	unlimited := w.opts.placement == "default" || len(r.util) == 0
+	unlimited := r == nil || w.opts.placement == "default" || len(r.util) == 0
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
 		return scores[n.idx] >= 0 && n.usable() && w.guestReady(n) && (unlimited || w.hasRoom(n, r))
 	})

@@ -9,7 +9,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
-	"paceline/agent/coordinator/fencer"
+	"paceline/fencing"
 	"paceline/resources"
 )
 
@@ -223,7 +223,7 @@ func (w *world) checkFencing(m *machine) {
 	if w.layout(c).ticketFences && w.ticketLost {
 		return
 	}
-	if began := fencer.PendingSince(c, m.name); !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && !admitted {
+	if began := pendingSince(c, m.name); !began.IsZero() && began.Before(m.bootedAt.Add(justBooted)) && !admitted {
 		return // the attempt began before this boot, which is not admitted until it has ended
 	}
 	if m.fenceAsked {
@@ -236,6 +236,18 @@ func (w *world) checkFencing(m *machine) {
 	}
 }
 
+// pendingSince returns when the attempt to fence a node began that the history shows as running; the zero time if there is none.
+func pendingSince(c *cib.CIB, node string) (since time.Time) {
+	for _, e := range c.Status.Fencing {
+		if e.Target == node && (e.Action == fencing.Off || e.Action == fencing.Reboot) {
+			if since = (time.Time{}); e.State == fencing.StatePending {
+				since = time.UnixMilli(e.Started)
+			}
+		}
+	}
+	return since
+}
+
 // isCutOff reports whether no member can connect to a remote node. A deleted connection is not recovered after a fault.
 func (w *world) isCutOff(remote *machine) bool {
 	c := w.state()
@@ -245,7 +257,7 @@ func (w *world) isCutOff(remote *machine) bool {
 			return false
 		}
 		inMode := func(mode string) bool { return w.layout(c).NodeTrue(c.NodeByName(k.name), c.NodeState(k.name), mode) }
-		return k.reachable() && !k.leaving && fencer.PendingSince(c, k.name).IsZero() && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance") && !w.repels(k, remote)
+		return k.reachable() && !k.leaving && pendingSince(c, k.name).IsZero() && settings.Online(c.NodeState(k.name)) && !inMode("standby") && !inMode("maintenance") && !w.repels(k, remote)
 	})
 }
 

@@ -112,7 +112,8 @@ func (t *term) carryOut(effect coordinator.Effect) {
 			t.after(0, t.write)
 		}
 	case coordinator.Send:
-		if op := e.Order.Action.Operation; op == resources.Start || op == resources.Promote || op == resources.MigrateFrom {
+		alone := !slices.ContainsFunc(t.w.view.Alive(), func(name string) bool { return name != e.Node }) // it then gets work although it may lose its power
+		if op := e.Order.Action.Operation; !alone && (op == resources.Start || op == resources.Promote || op == resources.MigrateFrom) {
 			t.w.machine(e.Node).activations++
 		}
 		t.send(e.Node, func(s *executor.Session) error { return s.Send(e.Order) })

@@ -54,7 +54,7 @@ const noWorkBeforeCut = "no work for a node that is being switched off"
 
 // noteWork counts the starts and promotions that n orders.
 func (n *node) noteWork(to string, a *transition.Action) {
-	if (a.Operation == resources.Start || a.Operation == resources.Promote) && len(n.log.latest()) > 1 {
+	if (a.Operation == resources.Start || a.Operation == resources.Promote) && len(n.log.latest()) > 1 && len(n.view.Alive()) > 1 {
 		n.w.node(to).work++
 	}
 }

@@ -42,30 +42,14 @@ func revokesAccess(c *cib.CIB, ids string) bool {
 	return len(slices.DeleteFunc(named(c, ids), ByAccess)) == 0
 }
 
-func isFencing(e *cib.FenceEvent, target string) bool {
-	return e.Target == target && (e.Action == fencing.Off || e.Action == fencing.Reboot)
-}
-
 // FencedByAccess reports whether a node's last fencing only revoked its storage access, and names the devices. It may still be reachable.
 func FencedByAccess(c *cib.CIB, node string) (devices string, yes bool) {
 	for _, e := range slices.Backward(c.Status.Fencing) {
-		if isFencing(e, node) && e.State == fencing.StateOK {
+		if e.Target == node && (e.Action == fencing.Off || e.Action == fencing.Reboot) && e.State == fencing.StateOK {
 			return e.Device, revokesAccess(c, e.Device)
 		}
 	}
 	return "", false
-}
-
-// PendingSince returns when the attempt to fence a node began that the history shows as running; the zero time if there is none.
-func PendingSince(c *cib.CIB, node string) (since time.Time) {
-	for _, e := range c.Status.Fencing {
-		if isFencing(e, node) {
-			if since = (time.Time{}); e.State == fencing.StatePending {
-				since = time.UnixMilli(e.Started)
-			}
-		}
-	}
-	return since
 }
 
 // ReachesStopped reports whether a device may be able to fence a node whose daemon is stopped.

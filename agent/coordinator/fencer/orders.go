@@ -20,9 +20,12 @@ import (
 // session without listing it, or until it expires. An "on" also ends when that node is fenced or reboots, because recovery may be waiting
 // for it. No clocks are compared: a coordinator that finds a record waits for the order's full timeout.
 
-// powerOrder is an order that may still be carried out. Its Node is the executor.
+// orderRecord is an order as it is committed. Its Node is the executor.
+type orderRecord = facts.Entry[facts.PowerOrder]
+
+// powerOrder is an order that may still be carried out.
 type powerOrder struct {
-	facts.Entry[facts.PowerOrder]
+	orderRecord
 	until time.Time // zero while its record is being committed
 }
 
@@ -32,8 +35,8 @@ func orderNumber(term, fence uint64, step int) string {
 	return fmt.Sprintf(":%d.%d.%d", term, fence, step)
 }
 
-func recordOf(executor *cib.NodeState, o fencing.Order) facts.Entry[facts.PowerOrder] {
-	return facts.Entry[facts.PowerOrder]{
+func recordOf(executor *cib.NodeState, o fencing.Order) orderRecord {
+	return orderRecord{
 		Node:  cmp.Or(executor, &cib.NodeState{}), // the commit for an unknown node is refused
 		Key:   strings.Replace(o.Action, fencing.Reboot, fencing.Off, 1) + orderNumber(o.Term, o.Fence, o.Step),
 		Value: facts.PowerOrder{Target: o.Target, Device: o.Device.ID, Budget: o.Delay + o.Budget},
@@ -54,20 +57,22 @@ func mayUndo(c *cib.CIB, o facts.PowerOrder, s Status) bool {
 
 // sendRecorded commits an order, and sends it if it is still wanted then.
 func (f *Fencer) sendRecorded(ask fencing.Ask, wanted func() bool) {
-	order := ask.Order
-	o := &powerOrder{Entry: recordOf(f.node(ask.Node), order)}
+	o := &powerOrder{orderRecord: recordOf(f.node(ask.Node), ask.Order)}
 	f.orders = append(f.orders, o)
 	f.Commit(func(now time.Time, err error) {
-		if o.until = now.Add(o.Value.Budget + orderGrace); err == nil && wanted() && f.Link(ask.Node).Up {
+		switch o.until = now; {
+		case !wanted():
+		case err == nil && f.Link(ask.Node).Up:
+			o.until = now.Add(o.Value.Budget + orderGrace)
 			f.Send(now, ask)
-		} else {
-			f.Report(now, fencing.Result{Term: order.Term, Fence: order.Fence, Step: order.Step, Node: ask.Node, Detail: nodeLost})
+		default:
+			f.Handle(now, fencing.NodeLost{Node: ask.Node})
 		}
 	}, facts.Powering.For(o.Key).Set(o.Node.ID, o.Value))
 }
 
 // inherit takes in an order that was sent earlier. The survivor of two has waited for its peer's orders before it took over.
-func (f *Fencer) inherit(now time.Time, e facts.Entry[facts.PowerOrder]) {
+func (f *Fencer) inherit(now time.Time, e orderRecord) {
 	if c := f.Cluster(); c.Voters > 1 || e.Value.Target != c.Self {
 		f.orders = append(f.orders, &powerOrder{e, now.Add(e.Value.Budget + orderGrace)})
 	}
@@ -85,10 +90,12 @@ func (f *Fencer) Resume(now time.Time, executor string, listed []fencing.Order) 
 	}
 }
 
-// OrdersEnd returns until when an order that was sent may cut a node's power; the zero time if there is none.
+// OrdersEnd returns until when an order that was sent may cut a node's power; the zero time if there is none, or if no other member is
+// reachable: the services would run nowhere meanwhile.
 func (f *Fencer) OrdersEnd(node string) (end time.Time) {
+	other := func(n *cib.Node) bool { return n.Uname != node && f.Link(n.Uname).Reachable }
 	for _, o := range f.orders {
-		if o.cuts() && o.Value.Target == node {
+		if o.cuts() && o.Value.Target == node && slices.ContainsFunc(f.state().Configuration.Members(), other) {
 			end = lifecycle.Latest(end, o.until)
 		}
 	}

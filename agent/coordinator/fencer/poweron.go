@@ -134,7 +134,7 @@ func (f *Fencer) stepPowerOns(now time.Time) {
 		case p.task.running(), f.Runs(target):
 		case !now.Before(p.Since.Add(settings.PowerOnWindow)):
 			p.Failure = cmp.Or(p.Failure, "no coordinator could attempt it in time")
-		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns(func(other string) bool { return f.Due(other) && f.fences[other].attempt.running() }):
+		case !f.Before(now, p.notBefore) && f.Cluster().Ready && !f.anyRuns(f.Attempts):
 			f.startPowerOn(now, target, p)
 		}
 		if update := facts.PowerOn.Update(st, p.PendingOn); update != nil && !p.writing {

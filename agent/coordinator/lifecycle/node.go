@@ -210,7 +210,7 @@ func (n *Node) judge(now time.Time) State {
 		if !n.before(now, Confirmation.End(n)) {
 			return Barred
 		}
-	case n.FenceRuns, !n.OrdersEnd.IsZero() && Reboot.End(n).IsZero(): // a new boot is recorded first, so that its former resources can be recovered
+	case n.FenceRuns, !n.OrdersEnd.IsZero() && (st.Expected != "member" || Reboot.End(n).IsZero()): // a reboot is recorded first, so that its resources are recovered
 		if !n.FenceDue {
 			n.Verdict = Order.Verdict(n)
 			n.Excluded = true
