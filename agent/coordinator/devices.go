@@ -61,10 +61,10 @@ func courtesy(c *cib.CIB) time.Duration {
 }
 
 // switchMargin is what courtesy lacks of switchTime: monitors switch nothing, so they do not show how long "off" takes. It is 0 with poison
-// pills alone, which decide a race themselves, and with storage fencing, where the waiting node's lease would expire.
+// pills alone, which decide a race themselves. So do SCSI reservations, with which the waiting node's lease would expire.
 func switchMargin(c *cib.CIB) (margin time.Duration) {
 	for _, d := range settings.Devices(c) {
-		if d.Unfencing != "" {
+		if d.Unfencing == fencing.UnfencedByTarget {
 			return 0
 		}
 		if d.Agent != settings.PillAgent {

@@ -124,7 +124,8 @@ func (c *Core) reconcileMember(now time.Time, m membership.Member) (settled bool
 		}
 		return c.await(now, n, other)
 	case lifecycle.Fencing:
-		if settings.InMembership(st) && !n.Connected && !n.FenceDue { // the order may fail, so it keeps its lease
+		// The order may fail, so a member keeps its lease. A node that is recorded as down may know that its own order has ended.
+		if !n.Connected && (settings.InMembership(st) && !n.FenceDue || n.Record.Expected == "down" && !n.FenceRuns) {
 			c.approach(now, n, other)
 		}
 		c.exclude(now, n)

@@ -387,12 +387,6 @@ func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration, turn f
 	if !takesTurns(t.snap) {
 		req.Rand = t.rng
 	}
-	for i, d := range req.Devices {
-		// A switch also obeys the node that it has fenced, so no delay picks a winner. Only one of the two can have coordinated last.
-		if d.Unfencing == fencing.UnfencedByAny && !t.ledLast() {
-			req.Devices[i].Unsafe = map[string]string{f.Target: d.ID + " leaves " + f.Target + " running, so both nodes could take over"}
-		}
-	}
 	f.machine, f.number, f.held, f.turn, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), turn, t.poll.Continued()
 	t.step(now, nil)
 }

@@ -3,7 +3,9 @@ package coordinator
 import (
 	"slices"
 
+	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -33,8 +35,12 @@ func (t *Takeover) HoldsLease() bool {
 		return true
 	}
 	// A node that was fenced by access lives on, and does not notice it. The peer may run its resources by now.
-	byAccess := func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, t.self) }
-	return !slices.ContainsFunc(settings.Devices(t.snap), byAccess) && t.reaches(peer)
+	return Revokers(t.snap, t.self) == nil && t.reaches(peer)
+}
+
+// Revokers returns the devices that can take a node's access to the shared storage away.
+func Revokers(c *cib.CIB, node string) []fencing.Device {
+	return lists.Filter(settings.Devices(c), func(d fencing.Device) bool { return d.Unfencing != "" && settings.MayReach(d, node) })
 }
 
 // reaches reports whether this node has a device that may reach the peer.

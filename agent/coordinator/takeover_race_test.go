@@ -47,16 +47,3 @@ func TestTheHeadStartFollowsTheLatestOperation(t *testing.T) {
 		t.Errorf("the head start is %v, want %v", got, want)
 	}
 }
-
-// A node that a fabric switch has fenced keeps running, and can fence back.
-func TestOnlyTheLastCoordinatorTakesOverByAFabricSwitch(t *testing.T) {
-	for leader, fences := range map[string]bool{"id-a": true, "id-b": false} {
-		c := device(&cib.CIB{})
-		c.Configuration.Resources[0].Meta = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "provides", Value: "unfencing"}}}}
-		p := newPair(t, c)
-		p.together(leader)
-		if p.pass(time.Minute); (len(p.fences) > 0) != fences {
-			t.Errorf("after %s has coordinated, the orders of a are %+v", leader, p.fences)
-		}
-	}
-}

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/fencer"
@@ -155,7 +156,11 @@ func (n *node) handleRecordFence(ctx context.Context, _ peer.Identity, ev cib.Fe
 	if wrong := fencer.Disprove(n.State(), ev.Target, ev.Device); ev.Detail == fencer.Survived && wrong != nil {
 		err = n.commitHere(ctx, ev.Target+" has survived its fencing", cib.Change{Batch: wrong})
 	} else if !coordinator.Recorded(n.State(), ev.Target, ev.Started) {
-		err = n.commitHere(ctx, "fencing of "+ev.Target+" finished", fencer.Record(ev))
+		batch := []cib.Change{fencer.Record(ev)}
+		if st := n.State().NodeState(ev.Target); st != nil { // the pair has continued together, so a target that has lost its storage is unfenced again
+			batch = append(batch, facts.Unfenced.Clear(st.ID))
+		}
+		err = n.commitHere(ctx, "fencing of "+ev.Target+" finished", cib.Change{Batch: batch})
 	}
 	return nodeapi.None{}, err
 }

@@ -13,7 +13,10 @@ import (
 // answers for its right to fence, and is asked before the device runs whether a delayed order is still due; the order's delay, budget and line
 // in the truth journal are as ever. An order during whose delay this node stood still longer than its lease is void (rule
 // 10). It returns nil when the device confirmed the action.
-func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool) error {
+//
+// A node whose storage was revoked keeps running, and must not fence back. So it queries its own access at the revokers before the order,
+// and after one that leaves the peer running: of two nodes that revoke each other's access, at least one then notices.
+func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool, revokers ...fencing.Device) error {
 	if o.Target == e.cfg.Node {
 		return errors.New(againstItself)
 	}
@@ -42,9 +45,21 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 			return fmt.Sprintf("this node was paused for %v, longer than its lease", paused)
 		}
 		return ""
-	})
+	}, revokers...)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.fenced(o, arrived, err) // a coordinator that was elected meanwhile waits for the result
 	return err
+}
+
+// checkAccess fails if a device reports this node's access as revoked. One that does not respond must not prevent a takeover by another.
+func (e *Executor) checkAccess(ctx context.Context, o fencing.Order, revokers []fencing.Device) error {
+	ctx, cancel := context.WithTimeout(ctx, o.Budget/4)
+	defer cancel()
+	for _, d := range revokers {
+		if o.Action != fencing.Status && e.fenceResult(o, e.cfg.Fence(ctx, fencing.Order{Device: d, Action: fencing.Status, Target: e.cfg.Node})).PowerOff() {
+			return errors.New("this node has lost its own access to the shared storage, so the other node may have taken over: reboot this one")
+		}
+	}
+	return nil
 }

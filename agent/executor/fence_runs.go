@@ -25,8 +25,8 @@ type fenceRun struct {
 
 func (r *fenceRun) isExpired() bool { return r.result != nil && time.Since(r.ended) >= fenceReuse }
 
-// runDevice journals and runs an order, unless obstacle, which is called with e.mu held, returns a reason not to.
-func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func() string) error {
+// runDevice journals and runs an order, unless obstacle, which is called with e.mu held, returns a reason not to. For revokers, see FenceAlone.
+func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func() string, revokers ...fencing.Device) error {
 	e.beginFence(o)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -41,7 +41,13 @@ func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func
 	e.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, o.Budget)
 	defer cancel()
-	err := e.cfg.Fence(ctx, o)
+	err := e.checkAccess(ctx, o, revokers)
+	if err == nil {
+		err = e.cfg.Fence(ctx, o)
+	}
+	if err == nil && o.Device.Unfencing != "" {
+		err = e.checkAccess(ctx, o, revokers)
+	}
 	e.mu.Lock()
 	run.result, run.ended = new(e.fenceResult(o, err)), time.Now()
 	close(run.done)

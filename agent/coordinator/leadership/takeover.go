@@ -148,7 +148,7 @@ func (m *Monitor) takeoverEffect(e coordinator.Effect, timer *time.Timer) {
 // fenceForTakeover runs a fence order on this node itself: there is nobody else.
 func (m *Monitor) fenceForTakeover(o fencing.Order) {
 	start := time.Now()
-	err := m.c.Exec.FenceAlone(m.ctx, o, func() bool { return m.Verdict().due == o.Fence })
+	err := m.c.Exec.FenceAlone(m.ctx, o, func() bool { return m.Verdict().due == o.Fence }, coordinator.Revokers(m.c.Store.Snapshot().CIB, m.c.Self.Node)...)
 	r := fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: m.c.Self.Node, OK: err == nil, Took: time.Since(start)}
 	if err != nil {
 		r.Detail = err.Error()

@@ -111,9 +111,6 @@ func deviceFault(c *cib.CIB, st *api.Status, e deviceState, id, node string) *un
 	if why := d.Unsafe[node]; why != "" {
 		return fault(why, "`paceline doctor configuration` shows how to fix "+id)
 	}
-	if d.Unfencing == fencing.UnfencedByAny && st.Quorum.Total == 2 && node == st.Coordinator {
-		return fault("of two nodes, only the coordinator may use "+id+", which leaves its target running", "add a witness, or a power device in a fencing level of its own")
-	}
 	if s, online := e.software[node]; online && d.Agent == cib.SBDAgent && s.SBDWatcher == "" {
 		return fault(id+" needs the sbd daemon on the node to be fenced, and the node has not reported whether it runs",
 			"older releases do not report this: upgrade that node")

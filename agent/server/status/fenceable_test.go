@@ -10,7 +10,6 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
-	"paceline/fencing"
 )
 
 // The line that operators rely on says yes only where a device that works reaches every member.
@@ -174,26 +173,6 @@ func TestRecoveryIsNotCalledBlockedWhileANodeIsAwaited(t *testing.T) {
 		list := problems(&cib.CIB{}, Live{Validation: &Validation{}, Awaited: map[string]Awaited{awaited: {State: api.NodePending}}}, plan, st, nil)
 		if slices.ContainsFunc(list, func(p api.Problem) bool { return p.Name == "recovery-blocked" }) != want {
 			t.Errorf("while %s is awaited: %+v", awaited, list)
-		}
-	}
-}
-
-func TestAFabricSwitchDoesNotCoverTheCoordinatorOfTwo(t *testing.T) {
-	for _, c := range []struct {
-		by     fencing.Unfencing
-		voters int
-		node   string
-		covers bool
-	}{
-		{fencing.UnfencedByAny, 2, "n1", false},
-		{fencing.UnfencedByAny, 2, "n2", true},
-		{fencing.UnfencedByAny, 3, "n1", true},
-		{fencing.UnfencedByTarget, 2, "n1", true},
-	} {
-		st := &api.Status{Coordinator: "n1", Quorum: api.Quorum{Total: c.voters}, Nodes: []api.Node{{Name: "n1", Role: api.RoleVoter}, {Name: "n2", Role: api.RoleVoter}}}
-		devices := []fencing.Device{{ID: "san", Unfencing: c.by, Params: map[string]string{"pcmk_host_list": "n1,n2"}}}
-		if gap := fencingGap(&cib.CIB{}, st, deviceState{devices: devices}, c.node); (gap == nil) != c.covers {
-			t.Errorf("%+v: the gap is %+v", c, gap)
 		}
 	}
 }
