@@ -2,8 +2,9 @@ package api
 
 import (
 	"cmp"
-	"strconv"
 	"time"
+
+	"paceline/resources"
 )
 
 // Schema is the version of all replies. It changes only if a field would change its meaning.
@@ -353,18 +354,9 @@ type Problem struct {
 	Since     time.Time `json:"since,omitzero"`
 }
 
-var rcTexts = map[int]string{
-	0: "ok", 1: "error", 2: "invalid parameter", 3: "unimplemented feature", 4: "insufficient privileges", 5: "not installed",
-	6: "not configured", 7: "not running", 8: "promoted", 9: "promoted (failed)", 190: "degraded", 191: "promoted (degraded)",
-	193: "unknown",
-}
-
 // RCText puts an exit status of an agent into words.
 func RCText(rc int) string {
-	if t, ok := rcTexts[rc]; ok {
-		return t
-	}
-	return "exit code " + strconv.Itoa(rc)
+	return cmp.Or(map[int]string{3: "unimplemented feature"}[rc], resources.ExitCode(rc).String())
 }
 
 // FenceTest is the most recent evidence of whether fencing of a node works.

@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"paceline/agent/network/peer"
 	"paceline/agent/services/config"
 	"paceline/agent/sys/durable"
 	"paceline/resources/host/procfs"
@@ -23,7 +22,7 @@ type identity struct {
 
 // identity also creates the directories that hold it.
 func (o *Options) identity() (identity, error) {
-	id := identity{Incarnation: randomName()}
+	id := identity{Incarnation: peer.NewID()}
 	err := errors.Join(os.MkdirAll(o.DataDir, 0o700), os.MkdirAll(o.RunDir, 0o755))
 	if err != nil {
 		return id, err
@@ -81,12 +80,6 @@ func loadOrCreateName(path string) (string, error) {
 	if name, err := readName(path); !errors.Is(err, fs.ErrNotExist) {
 		return name, err
 	}
-	name := randomName()
+	name := peer.NewID()
 	return name, durable.Write(path, 0o640, []byte(name+"\n"))
-}
-
-func randomName() string {
-	b := make([]byte, 8)
-	rand.Read(b) // never fails (crypto/rand)
-	return hex.EncodeToString(b)
 }

@@ -102,7 +102,8 @@ type Executor struct {
 	lease      *leaseCore
 	term       uint64 // the highest seen
 	session    *nodeSession
-	opened     time.Time // of the latest session
+	opened     time.Time   // of the latest session
+	revoked    atomic.Bool // see checkAccess
 	resources  map[string]*resource
 	runs       map[string]*jobRun // the newest of each job
 	starved    []*resource        // that wait for a slot

@@ -14,8 +14,8 @@ import (
 // in the truth journal are as ever. An order during whose delay this node stood still longer than its lease is void (rule
 // 10). It returns nil when the device confirmed the action.
 //
-// A node whose storage was revoked keeps running, and must not fence back. So it queries its own access at the revokers before the order,
-// and after one that leaves the peer running: of two nodes that revoke each other's access, at least one then notices.
+// A node whose storage was revoked keeps running, and must not fence back. So it queries its own access at the revokers before and after each
+// order to such a device: of two nodes that revoke each other's access, at least one then notices.
 func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool, revokers ...fencing.Device) error {
 	if o.Target == e.cfg.Node {
 		return errors.New(againstItself)
@@ -52,14 +52,18 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 	return err
 }
 
-// checkAccess fails if a device reports this node's access as revoked. One that does not respond must not prevent a takeover by another.
+// checkAccess fails once a device has reported this node's access as revoked, until the next session. An order to a power device makes no
+// query, which would use up its head start. A device that does not respond must not prevent a takeover by another.
 func (e *Executor) checkAccess(ctx context.Context, o fencing.Order, revokers []fencing.Device) error {
 	ctx, cancel := context.WithTimeout(ctx, o.Budget/4)
 	defer cancel()
 	for _, d := range revokers {
-		if o.Action != fencing.Status && e.fenceResult(o, e.cfg.Fence(ctx, fencing.Order{Device: d, Action: fencing.Status, Target: e.cfg.Node})).PowerOff() {
-			return errors.New("this node has lost its own access to the shared storage, so the other node may have taken over: reboot this one")
+		if o.Device.Unfencing != "" && e.fenceResult(o, e.cfg.Fence(ctx, fencing.Order{Device: d, Action: fencing.Status, Target: e.cfg.Node})).PowerOff() {
+			e.revoked.Store(true)
 		}
+	}
+	if e.revoked.Load() {
+		return errors.New("this node has lost its own access to the shared storage, so the other node may have taken over: reboot this one")
 	}
 	return nil
 }

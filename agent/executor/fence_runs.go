@@ -43,10 +43,7 @@ func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func
 	defer cancel()
 	err := e.checkAccess(ctx, o, revokers)
 	if err == nil {
-		err = e.cfg.Fence(ctx, o)
-	}
-	if err == nil && o.Device.Unfencing != "" {
-		err = e.checkAccess(ctx, o, revokers)
+		err = cmp.Or(e.cfg.Fence(ctx, o), e.checkAccess(ctx, o, revokers))
 	}
 	e.mu.Lock()
 	run.result, run.ended = new(e.fenceResult(o, err)), time.Now()

@@ -295,34 +295,43 @@ func TestAConfirmationDoesNotServeAnOrderForAnotherPlug(t *testing.T) {
 func TestANodeWithoutStorageAccessDoesNotTakeOver(t *testing.T) {
 	san, bmc := fencing.Device{ID: "san", Unfencing: fencing.UnfencedByAny}, fencing.Device{ID: "bmc"}
 	for name, c := range map[string]struct {
-		device         fencing.Device
 		before, after  error // the responses to the queries for its own access
 		acts, succeeds bool
 	}{
-		"it has access":              {san, nil, nil, true, true},
-		"it was fenced":              {bmc, fencing.ErrPowerOff, nil, false, false},
-		"it is fenced meanwhile":     {san, nil, fencing.ErrPowerOff, true, false},
-		"its peer has lost power":    {bmc, nil, fencing.ErrPowerOff, true, true},
-		"the switch does not answer": {bmc, context.DeadlineExceeded, nil, true, true},
+		"it has access":               {nil, nil, true, true},
+		"it was fenced":               {fencing.ErrPowerOff, nil, false, false},
+		"it is fenced meanwhile":      {nil, fencing.ErrPowerOff, true, false},
+		"the switch does not respond": {context.DeadlineExceeded, nil, true, true},
 	} {
 		bubble(t, func(t *testing.T, dir string, a *agents) {
-			cfg, acted := config(dir, a), false
+			cfg, acted, queries := config(dir, a), false, 0
 			cfg.Fence = func(_ context.Context, o fencing.Order) error {
-				switch {
-				case o.Action == fencing.Off:
+				if o.Action == fencing.Off {
 					acted = true
 					return nil
-				case o.Target != cfg.Node || o.Device.ID != san.ID:
+				}
+				if queries++; o.Target != cfg.Node || o.Device.ID != san.ID {
 					t.Errorf("%s: unexpected query %+v", name, o)
-				case acted:
+				}
+				if acted {
 					return c.after
 				}
 				return c.before
 			}
 			e := start(t, cfg)
-			err := e.FenceAlone(t.Context(), fencing.Order{Device: c.device, Action: fencing.Off, Target: "n2", Budget: time.Minute}, nil, san)
-			if acted != c.acts || (err == nil) != c.succeeds {
-				t.Errorf("%s: the device has acted: %v, and the result is %v", name, acted, err)
+			fence := func(d fencing.Device) error {
+				return e.FenceAlone(t.Context(), fencing.Order{Device: d, Action: fencing.Off, Target: "n2", Budget: time.Minute}, nil, san)
+			}
+			if err := fence(san); acted != c.acts || (err == nil) != c.succeeds {
+				t.Errorf("%s: the switch has acted: %v, and the result is %v", name, acted, err)
+			}
+			acted, queries = false, 0
+			if err := fence(bmc); acted != c.succeeds || queries > 0 {
+				t.Errorf("%s: the BMC has acted: %v, after %d queries, and the result is %v", name, acted, queries, err)
+			}
+			dial(t, e, hello(5)).close()
+			if err := fence(bmc); err != nil {
+				t.Errorf("%s: after a new session: %v", name, err)
 			}
 			stopExecutor(t, e)
 		})

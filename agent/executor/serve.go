@@ -125,6 +125,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		e.voidAll("refused: this node has joined another cluster")
 	}
 	e.session, e.term, e.opened = s, h.Term, time.Now()
+	e.revoked.Store(false)
 	e.cfg.Disks.Joined(h.Serial)
 	before.CutOff = e.cutOffWas
 	e.cutOffWas = ""

@@ -29,19 +29,11 @@ type replica struct {
 	inst      *rsc
 }
 
-func optionsByName(options []cib.Attr) map[string]string {
-	out := map[string]string{}
-	for _, a := range options {
-		out[a.Name] = a.Value
-	}
-	return out
-}
-
 func networkOptions(b *cib.Bundle) map[string]string {
 	if b.Network == nil {
 		return nil
 	}
-	return optionsByName(b.Network.Options)
+	return settings.ByName(b.Network.Options)
 }
 
 // bundleNodes adds the guest nodes of a bundle's replicas.

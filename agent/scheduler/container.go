@@ -13,7 +13,7 @@ import (
 // bundleContainer makes the primitive that runs one container of a bundle, with the options its runtime is given.
 func (w *world) bundleContainer(r *rsc, i int) *cib.Resource {
 	b := r.conf.Bundle
-	opt := optionsByName(b.Options)
+	opt := settings.ByName(b.Options)
 	count, _, _ := settings.BundleSize(r.conf.Bundle)
 	id := fmt.Sprintf("%s-%s-%d", r.id, b.Runtime, i)
 	run := &runOptions{rsc: r, number: i, count: count, inner: len(r.conf.Children) > 0, network: networkOptions(b)}
@@ -94,7 +94,7 @@ func (o *runOptions) mount(m cib.StorageMap, name string) {
 // ports forwards the mapped ports, and the one of the connection, to the container: on its own address if it has one.
 func (o *runOptions) ports(control string) {
 	b := o.rsc.conf.Bundle
-	if optionsByName(b.Options)["network"] == "host" {
+	if settings.ByName(b.Options)["network"] == "host" {
 		return // the container has the ports of its host
 	}
 	at := ""

@@ -131,7 +131,7 @@ func JoinAsArbitrator(ctx context.Context, c ArbitratorConfig, t peer.Token, nam
 	if kept := c.File.Load(); kept.Self != "" {
 		return fmt.Errorf("this machine is already arbitrator %s", c.File.Identity().Name)
 	}
-	self := Member{ID: newID(), Name: name, Arbitrator: true, Addresses: addresses}
+	self := Member{ID: peer.NewID(), Name: name, Arbitrator: true, Addresses: addresses}
 	group, key, err := fetchKey(ctx, t, name, self.ID, c.Dial)
 	if err != nil {
 		return err

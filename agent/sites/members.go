@@ -2,8 +2,6 @@ package sites
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,15 +19,9 @@ import (
 // Automatic is the number of members that automatic tickets require. With two, losing either would stop the dependent resources.
 const Automatic = 3
 
-func newID() string {
-	b := make([]byte, 8)
-	rand.Read(b) // never fails
-	return hex.EncodeToString(b)
-}
-
 // newMember returns a roster entry for this cluster. The addresses default to those of its nodes.
 func (s *Sites) newMember(name string, addresses []string) Member {
-	m := Member{ID: newID(), Name: name, Addresses: addresses, Given: len(addresses) > 0}
+	m := Member{ID: peer.NewID(), Name: name, Addresses: addresses, Given: len(addresses) > 0}
 	if !m.Given {
 		m.Addresses = s.node.Addresses()
 	}
@@ -49,7 +41,7 @@ func (s *Sites) Init(ctx context.Context, name string, addresses []string, r reg
 	if err != nil {
 		return err
 	}
-	return s.commitMembership(ctx, PersistentState{Self: self.ID, Group: newID(), Roster: roster}, peer.NewKey())
+	return s.commitMembership(ctx, PersistentState{Self: self.ID, Group: peer.NewID(), Roster: roster}, peer.NewKey())
 }
 
 func (s *Sites) checkNotSite() error {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"paceline/fencing"
 )
 
@@ -65,9 +67,7 @@ func uuidForms(text string) []string {
 	return forms
 }
 
-func formatUUID(b []byte) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func formatUUID(b []byte) string { return uuid.UUID(b).String() }
 
 func (id Identity) serials() []string {
 	return slices.DeleteFunc(slices.Clone(id.Serials), func(s string) bool { return normalizeID(s) == "" })

@@ -25,7 +25,7 @@ import (
 const (
 	user     = "admin"
 	password = "s3cret"
-	uuid     = ipmisim.UUID
+	testUUID     = ipmisim.UUID
 	serial   = "SN-4711"
 )
 
@@ -326,27 +326,27 @@ func TestNoLostReplyChangesAnIdentity(t *testing.T) {
 		if send(Identity{Serials: []string{"SN-4712"}}, fencing.Off) == nil {
 			t.Fatalf("reply %d lost: another machine was powered off", lost)
 		}
-		if err := send(Identity{strings.Replace(uuid, "3432", "3433", 1), []string{serial}}, fencing.Status); strings.Contains(fmt.Sprint(err), fencing.OtherMachine) {
+		if err := send(Identity{strings.Replace(testUUID, "3432", "3433", 1), []string{serial}}, fencing.Status); strings.Contains(fmt.Sprint(err), fencing.OtherMachine) {
 			t.Errorf("reply %d lost: %v", lost, err)
 		}
 	}
 	m.expect(t, false)
 }
 
-// identifies checks a device whose system has uuid and serial.
+// identifies checks a device whose system has testUUID and serial.
 func identifies(t *testing.T, dev fencing.Device) {
 	t.Helper()
 	ask := func(own Identity, err error) error {
 		return Driver{Identify: func(context.Context, string) (Identity, error) { return own, err }}.Do(t.Context(), dev, fencing.Status, "node2")
 	}
-	other := Identity{UUID: strings.Replace(uuid, "3432", "3433", 1)}
+	other := Identity{UUID: strings.Replace(testUUID, "3432", "3433", 1)}
 	must(t, ask(other, nil)) // only a rehearsal compares
 	corrected := func(own Identity, action string) error {
 		d := dev
 		d.Machine = own.Encode()
 		return Driver{}.Do(t.Context(), d, action, "node2")
 	}
-	must(t, corrected(Identity{UUID: uuid}, fencing.Status))
+	must(t, corrected(Identity{UUID: testUUID}, fencing.Status))
 	must(t, corrected(Identity{Serials: []string{serial}}, fencing.Status))
 	fails(t, corrected(other, fencing.Off), "controls another machine")
 	fails(t, corrected(Identity{Serials: []string{"SN-4712"}}, fencing.Off), "controls another machine")
@@ -359,18 +359,18 @@ func identifies(t *testing.T, dev fencing.Device) {
 	must(t, Driver{}.Do(t.Context(), neighbor, fencing.Status, "node2"))
 	neighbor.Machine += "&shared-serial=" + serial
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
-	neighbor.Machine = Identity{uuid, []string{"SN-4712"}}.Encode() + "&shared-uuid=" + uuid
+	neighbor.Machine = Identity{testUUID, []string{"SN-4712"}}.Encode() + "&shared-uuid=" + testUUID
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	neighbor.Machine = other.Encode() + "&shared-" + other.Encode()
 	fails(t, Driver{}.Do(t.Context(), neighbor, fencing.Off, "node2"), "controls another machine")
 	dev.Params[fencing.IdentifyParameter] = "true"
-	fails(t, ask(Identity{UUID: uuid}, nil), "uuid="+uuid) // a fencing.Match
+	fails(t, ask(Identity{UUID: testUUID}, nil), "uuid="+testUUID) // a fencing.Match
 	fails(t, ask(Identity{Serials: []string{serial}}, nil), "serial="+serial)
 	fails(t, ask(other, nil), "controls another machine")
 	fails(t, ask(Identity{Serials: []string{"SN-4712"}}, nil), "controls another machine")
 	fails(t, ask(Identity{}, nil), fencing.ErrUnidentified.Error())
-	must(t, corrected(Identity{UUID: uuid}, fencing.Off))
-	fails(t, corrected(Identity{UUID: uuid}, fencing.Status), fencing.ErrPowerOff.Error())
+	must(t, corrected(Identity{UUID: testUUID}, fencing.Off))
+	fails(t, corrected(Identity{UUID: testUUID}, fencing.Status), fencing.ErrPowerOff.Error())
 	fails(t, corrected(other, fencing.Status), "controls another machine") // its "off" says nothing about the target
 	must(t, corrected(other, fencing.On))
 	fails(t, ask(Identity{}, errors.New("an older release")), fencing.ErrUnidentified.Error())

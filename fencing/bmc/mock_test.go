@@ -71,7 +71,7 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		reply(http.StatusOK, fmt.Sprintf(`{"@odata.id": %q, "@odata.type": "#ComputerSystem.v1_5_0.ComputerSystem", "Id": "437XR1138R2", "Name": "Server",
 			"SystemType": "Physical", "UUID": %q, "SerialNumber": %q, "PowerState": %q,
 			"Actions": {"#ComputerSystem.Reset": {"target": %q, "ResetType@Redfish.AllowableValues": %s}}}`,
-			systemPath, uuid, serial, m.do("status"), resetPath, m.allowed))
+			systemPath, testUUID, serial, m.do("status"), resetPath, m.allowed))
 	case request == "POST "+resetPath:
 		var body map[string]string
 		err := json.NewDecoder(r.Body).Decode(&body)

@@ -105,12 +105,12 @@ func TestParametersAreThoseOfTheFenceAgents(t *testing.T) {
 func TestCompare(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.MkdirAll(filepath.Join(root, "sys/class/dmi/id"), 0o755))
-	for name, text := range map[string]string{"product_uuid": uuid, "product_serial": "Default string", "board_serial": serial} {
+	for name, text := range map[string]string{"product_uuid": testUUID, "product_serial": "Default string", "board_serial": serial} {
 		must(t, os.WriteFile(filepath.Join(root, "sys/class/dmi/id", name), []byte(text+"\n"), 0o600))
 	}
 	const same, other, unknown = "", "another machine", "only a real fencing"
 	for _, c := range []struct{ uuid, serial, want string }{
-		{strings.ToUpper(uuid), "differs", same},
+		{strings.ToUpper(testUUID), "differs", same},
 		{"44454c4c-4200-1035-8052-b4c04f333432", "", same},
 		{"3234334f-c0b4-5280-1035-420044454c4c", "", same},
 		{"", " sn-4711 ", same},

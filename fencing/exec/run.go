@@ -148,7 +148,7 @@ func (t *tail) Write(p []byte) (int, error) {
 func (o outcome) reason(dev fencing.Device, before string) string {
 	for _, out := range [][]byte{o.stderr, o.stdout} {
 		var lines []string
-		for line := range bytes.Lines(withoutNoise(out)) {
+		for line := range bytes.Lines(noise.ReplaceAll(out, nil)) {
 			text := strings.TrimSpace(strings.ToValidUTF8(string(line), ""))
 			if text != "" && (len(lines) == 0 || lines[len(lines)-1] != text) {
 				lines = append(lines, text)

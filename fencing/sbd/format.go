@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // Sizes of what lies on a device.
@@ -40,9 +42,7 @@ const (
 // UUID names a device, or a set of devices.
 type UUID [16]byte
 
-func (u UUID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-}
+func (u UUID) String() string { return uuid.UUID(u).String() }
 
 // Header says what a device is. It lies in blocks 0 and 1, and is written once.
 type Header struct {

@@ -107,7 +107,8 @@ func (c *check) checkStopOrder(o ordering) {
 			excused = excused || (heldElsewhere || c.recoversGroup()) && c.old.freezes && c.w.ticketLost // what is frozen is blocked
 			excused = excused || (heldElsewhere || c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(c.old.dependents(k), c.mayBeBlocked)
 			excused = excused || (c.recoversGroup() || len(c.leaf.ancestors) > 0 && c.w.ticketLost) && slices.ContainsFunc(append(c.old.dependents(k), k), c.isBlockedByCopy)
-			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt) // another site waits for the group
+			excused = excused || c.recoversGroup() && slices.ContainsFunc(c.then.Status.Nodes, func(st *cib.NodeState) bool { return st.Join == "pending" }) // a blocked probe blocks that stop
+			excused = excused || len(c.leaf.ancestors) > 0 && c.w.ticketLost && y.guest != "" && slices.ContainsFunc(c.old.list, c.exempt)                   // another site waits for the group
 			if !excused && y.healthy() && (y.promoted || !o.thenPromoted) {
 				c.violate(c.stopRule(), "%s: %s still runs on %s", o.id, k.ID, y.on.name)
 			}

@@ -61,7 +61,7 @@ func InFormerContainer(c *cib.CIB, guest, container string) bool {
 func replicas(bundle *cib.Resource, hostAttributes bool) []RemoteNode {
 	b, network := bundle.Bundle, map[string]string{}
 	if b.Network != nil {
-		network = byName(b.Network.Options)
+		network = ByName(b.Network.Options)
 	}
 	port := cmp.Or(network["control-port"], remotePort)
 	address, _ := netip.ParseAddr(network["ip-range-start"]) // not valid where there is none
@@ -82,7 +82,7 @@ const replicasMax = 10000
 
 // BundleSize returns how many replicas a bundle has, how many of them are promoted, and how many a node may have.
 func BundleSize(b *cib.Bundle) (replicas, promoted, perHost int) {
-	options := byName(b.Options)
+	options := ByName(b.Options)
 	number := func(text string) int {
 		n, _ := strconv.Atoi(text) // an invalid number counts as unset
 		return n
@@ -94,7 +94,8 @@ func BundleSize(b *cib.Bundle) (replicas, promoted, perHost int) {
 	return min(replicas, replicasMax), promoted, max(1, number(options["replicas-per-host"]))
 }
 
-func byName(list []cib.Attr) map[string]string {
+// ByName returns attributes as a map.
+func ByName(list []cib.Attr) map[string]string {
 	out := map[string]string{}
 	for _, a := range list {
 		out[a.Name] = a.Value

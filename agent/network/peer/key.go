@@ -158,3 +158,6 @@ func (k Key) LogValue() slog.Value { return slog.StringValue("(cluster key)") }
 func (k Key) MarshalText() ([]byte, error) {
 	return nil, errors.New("a cluster key is secret and is written only by Save")
 }
+
+// NewID returns 64 random bits in hexadecimal, as the ID of a node, a daemon or a site.
+func NewID() string { return NewKey().Hex()[:16] }

@@ -66,13 +66,12 @@ func New(c Config) *Runner {
 		Operations: map[string]native.Operation{
 			resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor, resources.ReloadAgent: r.reload,
 		},
-		Parse: func(req resources.Request) resources.Result {
+		Validate: func(_ context.Context, req resources.Request) resources.Result {
 			if _, err := pool.ReadService(req.Params); err != nil {
 				return supervisor.Invalidf("parameter %v", err)
 			}
 			return native.Refuse(r.vip.CheckParameters(vipRequest(req, resources.ValidateAll)))
 		},
-		Validate: func(_ context.Context, req resources.Request) resources.Result { return r.Parse(req) },
 		Requires: func(ctx context.Context, req resources.Request) resources.Result {
 			if isShared(req) {
 				return resources.Result{}

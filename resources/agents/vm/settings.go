@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"paceline/resources"
 	"paceline/resources/agents/process"
 	"paceline/resources/host/supervisor"
@@ -130,7 +132,7 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 	}
 	id := sha256.Sum256([]byte(cluster + "/" + identity))
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // RFC 9562, version 8
-	s.uuid = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
+	s.uuid = uuid.UUID(id[:16]).String()
 	s.cards = readCards(v, cluster+"/"+identity, resource)
 	s.interfaces = readInterfaces(v, s.cards)
 	if s.slots, err = parseLayout(v.String("slots")); err != nil {
