@@ -51,6 +51,7 @@ func (w *world) nodeRenamed() bool {
 		next = machine(n.name)
 	}
 	w.say("%s is called %s from now on", n.name, next)
+	n.renamed = true
 	if w.chance(0.5) {
 		w.powerOff(n, "a reboot under another name")
 		n.name = next

@@ -29,6 +29,7 @@ type node struct {
 	paused  time.Duration // until when the process stands still
 	mute    bool          // the daemon is being killed: what it sends does not go out any more
 	leaving bool          // the daemon is shutting down gracefully
+	renamed bool          // at some time in this run
 	wiped   bool          // its disk was emptied, and it has not caught up since
 
 	log      raftLog

@@ -28,10 +28,12 @@ func (w *world) mayLosePower(n *node) bool {
 	})
 }
 
-// cannotAskAbout reports whether the coordinator waits for a recorded order against target, whose executor is kept out by another order.
+// cannotAskAbout reports whether the coordinator waits for a recorded order against target, whose executor is kept out by another order, or
+// reports under another name.
 func (n *node) cannotAskAbout(target *node) bool {
 	for o := range facts.Powering.For(fencing.Off).All(n.snapshot().CIB) {
-		if o.Value.Target == target.name && n.sessions[o.Node.Uname] == nil && n.w.now < n.coreSince+o.Value.Budget+expiryGrace {
+		renamed := slices.ContainsFunc(n.w.nodes, func(by *node) bool { return by.id == o.Node.ID && by.renamed })
+		if machine(o.Value.Target) == machine(target.name) && (renamed || n.sessions[o.Node.Uname] == nil) && n.w.now < n.coreSince+o.Value.Budget+expiryGrace {
 			return true
 		}
 	}
