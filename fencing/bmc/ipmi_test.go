@@ -25,7 +25,7 @@ import (
 const (
 	user     = "admin"
 	password = "s3cret"
-	testUUID     = ipmisim.UUID
+	testUUID = ipmisim.UUID
 	serial   = "SN-4711"
 )
 
