@@ -34,7 +34,7 @@ func (t *Takeover) HoldsLease() bool {
 	if t.maintenance() {
 		return true
 	}
-	// A node that was fenced by access lives on, and does not notice it. The peer may run its resources by now.
+	// A node that was fenced by access lives on, and may not have noticed it. The peer may run its resources by now.
 	return Revokers(t.snap, t.self) == nil && t.reaches(peer)
 }
 

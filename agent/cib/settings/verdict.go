@@ -45,7 +45,7 @@ func WrongDevices(c *cib.CIB, devices []fencing.Device, f func(d *fencing.Device
 	}
 }
 
-// Removal returns the changes that drop a node, and keep the verdicts in its record. Another node holds them as "KEY@NAME".
+// Removal returns the changes that drop a node, and keep the facts.Lasting in its record. Another node holds them as "KEY@NAME".
 func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
 	for _, v := range facts.Lasting(c) {
 		if key, target, _ := strings.Cut(v.Key, "@"); v.Node.Uname == name {
@@ -55,7 +55,7 @@ func Removal(c *cib.CIB, name, holderID string) (changes []cib.Change) {
 	return append(changes, cib.Change{DropNode: &cib.DropNode{Uname: name}})
 }
 
-// InheritVerdicts returns the changes that give a joining node the verdicts of the removed or replaced node of its name.
+// InheritVerdicts returns the changes that give a joining node the facts.Lasting of the removed or replaced node of its name.
 func InheritVerdicts(c *cib.CIB, name, id string) (changes []cib.Change) {
 	for _, v := range facts.Lasting(c) {
 		key, parked := strings.CutSuffix(v.Key, "@"+name)

@@ -16,9 +16,10 @@ import (
 // An order that switches the power cannot be recalled, and outlives its attempt and its coordinator. The target of an "off" must get no
 // work meanwhile. An "on" must not take effect after a permanent "off", or between the two "off" of a node's power supplies.
 //
-// So each order is committed before it is sent, as a fact of the node that runs it. It counts until that node answers it, or opens a
-// session without listing it, or until it expires. An "on" also ends when that node is fenced or reboots, because recovery may be waiting
-// for it. No clocks are compared: a coordinator that finds a record waits for the order's full timeout.
+// So each "off", and the "on" that follows a recovery, is committed before it is sent, as a fact of the node that runs it. It counts until that
+// node answers it, or opens a session without listing it, or until it expires. An "on" also ends when that node is fenced or reboots,
+// because recovery may be waiting for it. The clocks of two nodes are never compared: a coordinator that finds a record waits for the
+// order's full timeout. For an unfencing or an operator's "on", see unfencedUntil.
 
 // orderRecord is an order as it is committed. Its Node is the executor.
 type orderRecord = facts.Entry[facts.PowerOrder]

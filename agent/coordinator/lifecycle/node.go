@@ -75,7 +75,7 @@ type Evidence struct {
 	Duplicable bool // all resources are safe to duplicate
 
 	FenceDue  bool      // its fencing is requested, or confirmed
-	FenceRuns bool      // an attempt to fence it is running
+	FenceRuns bool      // an attempt to fence it is running, or an operator's request is waiting
 	OrdersEnd time.Time // when the orders that may cut its power expire
 	FencedAt  time.Time // when its fencing was confirmed in this term
 
