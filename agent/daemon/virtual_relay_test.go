@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -75,5 +76,35 @@ func TestVoterSurvivesTheRelayOfItsSession(t *testing.T) {
 				return
 			}
 		}
+	})
+}
+
+// misjudgesVote describes a running node that disagrees with the coordinator about its own vote.
+func (w *whole) misjudgesVote(n *wholeNode) string {
+	d := n.daemon()
+	if d == nil || d.current() == nil {
+		return ""
+	}
+	if voters := w.votersOf(); d.current().Voter() != slices.Contains(voters, n.name) {
+		return fmt.Sprintf("%s is wrong about its vote; the voters are %v", n.name, voters)
+	}
+	return ""
+}
+
+// Raft sends the entry that removes a voter only once. A node that misses it learns the change from its session, or it would wait for an
+// election forever and refuse all commands.
+func TestAVoterThatMissesItsRemovalFindsTheCoordinator(t *testing.T) {
+	tellWithWitnesses(t, 4, 0, func(w *whole) {
+		leads, far := w.nodes[0], w.nodes[1]
+		w.blockStreams(leads.ip, far.ip, true)
+		if !w.votersBecome("n1", "n3", "n4") {
+			return
+		}
+		w.must(10*time.Second, "learn that the vote is gone", func() string {
+			if _, err := far.daemon().current().Coordinator(); err != nil {
+				return err.Error()
+			}
+			return w.misjudgesVote(far)
+		})
 	})
 }

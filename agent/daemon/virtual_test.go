@@ -940,6 +940,9 @@ func (w *whole) unrest(empty bool) string {
 		if st == nil || st.CRMD != "online" || st.Join != "member" {
 			return n.name + " is not online"
 		}
+		if wrong := w.misjudgesVote(n); wrong != "" {
+			return wrong
+		}
 	}
 	if empty {
 		return ""

@@ -235,8 +235,11 @@ func (s *Session) writeLoop() error {
 			m = s.renewal(time.Now(), p.number)
 			s.mu.Unlock()
 		}
-		if r, ok := m.(*Renew); ok && s.hello.Stamps != nil {
-			r.Stamps = s.hello.Stamps()
+		if r, ok := m.(*Renew); ok {
+			r.Voteless = s.hello.Votes != nil && !s.hello.Votes()
+			if s.hello.Stamps != nil {
+				r.Stamps = s.hello.Stamps()
+			}
 		}
 		if err := s.send(m, lease, len(s.out) > 0); err != nil {
 			return err

@@ -27,8 +27,8 @@ func (m *Monitor) Coordinator() (name string, here bool) {
 			return known.Name, false
 		}
 	}
-	// A non-voter learns the coordinator from its executor's session. So does a leaving node: it may never learn that its vote was removed,
-	// and would keep looking for a Raft leader.
+	// A non-voter learns the coordinator from its executor's session. So does a leaving node, which must not wait for a Raft leader that it
+	// may never hear from again.
 	if leaving || !m.Voter() {
 		if s := m.c.Exec.Status(); s.Connected {
 			return s.Coordinator, false
@@ -58,8 +58,8 @@ func (m *Monitor) Heard() bool {
 	return m.heard
 }
 
-// Voter reports whether this node has a vote. A node that was replaced while it was down still has its vote in its own log, and Raft does
-// not notify it. So while it knows no leader, it trusts the coordinator that opened a session to it. An earlier leader proves nothing: the
+// Voter reports whether this node has a vote. A node that missed its removal still has its vote in its own log, and Raft does not
+// notify it again. So while it knows no leader, it trusts the coordinator that has a session with it. An earlier leader proves nothing: the
 // vote may have been reassigned just after the node started.
 func (m *Monitor) Voter() bool {
 	if m.lastElection().LeaderID == "" && m.c.Exec.Status().Voteless {

@@ -119,7 +119,8 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 	hello := executor.Hello{Term: term, Heard: heard, Relayable: relayable}
 	configured := name
 	if known != nil {
-		hello.Voteless, configured = !slices.Contains(m.Voters(), known.ID), known.Uname
+		hello.Votes = func() bool { return slices.Contains(m.Voters(), known.ID) }
+		hello.Voteless, configured = !hello.Votes(), known.Uname
 	}
 	hello.Policy = m.policyOf(c, configured)
 	return e.open(ctx, conn, name, hello)
