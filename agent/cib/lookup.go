@@ -42,8 +42,13 @@ func (c *Configuration) Resource(id string) *Resource {
 			return r
 		}
 	}
+	return c.Template(id)
+}
+
+// Template returns the template of that ID, or nil.
+func (c *Configuration) Template(id string) *Resource {
 	for _, t := range c.Templates {
-		if t.ID == id {
+		if id != "" && t.ID == id {
 			return t
 		}
 	}

@@ -237,7 +237,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	if err != nil {
 		return fmt.Errorf("start membership: %w", err)
 	}
-	n.parts.onStop("membership", func() { n.members.Close() })
+	n.parts.onStop("membership", n.members.Close)
 	n.finders = []func() []api.Problem{
 		n.linkProblems, n.keys.Problems, n.contact.Problems, n.addressProblems, n.units.Problems,
 		n.memberProblems, n.peerProblems, n.storeProblems, n.lineageProblems, n.timeoutProblems, n.metricsProblems, n.reachProblems, n.guard.Problems,

@@ -42,7 +42,8 @@ func (n *node) withdrawIfTwin() {
 			displaced, contested = why != "", !answered
 		}
 		if displaced {
-			n.log.Error("this node stays out of the cluster", "err", errors.Join(errTwin, n.members.Close(), n.store.Close()))
+			n.members.Close()
+			n.log.Error("this node stays out of the cluster", "err", errors.Join(errTwin, n.store.Close()))
 			if station := n.guard.Station(); station != nil {
 				station.Close(false)
 			}

@@ -58,23 +58,15 @@ func isRemoteAgent(a cib.Agent) bool { return a == settings.RemoteAgent }
 
 // template returns the template of a primitive, or nil.
 func (w *world) template(c *cib.Resource) *cib.Resource {
-	if c.Template == "" {
-		return nil
+	t := w.cib.Configuration.Template(c.Template)
+	if t == nil && c.Template != "" {
+		w.problem("resource " + c.ID + ": there is no template " + c.Template)
 	}
-	for _, t := range w.cib.Configuration.Templates {
-		if t.ID == c.Template {
-			return t
-		}
-	}
-	w.problem("resource " + c.ID + ": there is no template " + c.Template)
-	return nil
+	return t
 }
 
 func (w *world) agentOf(c *cib.Resource) cib.Agent {
-	if t := w.template(c); t != nil && c.Agent.Type == "" {
-		return t.Agent
-	}
-	return c.Agent
+	return settings.Of(&w.cib.Configuration).Agent(c)
 }
 
 // ownMeta returns the meta attributes of a resource and its template, without what it inherits.

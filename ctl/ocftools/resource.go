@@ -171,12 +171,7 @@ func (r *resourceCall) get(c *call) error {
 	if err != nil {
 		return err
 	}
-	template := &cib.Resource{}
-	for _, t := range conf.Templates {
-		if rsc.Template != "" && t.ID == rsc.Template {
-			template = t
-		}
-	}
+	template := cmp.Or(conf.Template(rsc.Template), &cib.Resource{})
 	var lists [][]cib.NVSet
 	switch {
 	case r.utilization:

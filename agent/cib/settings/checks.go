@@ -125,7 +125,7 @@ func results(records []record, d fencing.Device) (worksOn []string, errs map[str
 func monitorInterval(c *cib.Configuration, id string) time.Duration {
 	r := c.Resource(id)
 	ops := r.Operations.Ops
-	if t := Of(c).template(r); t != nil {
+	if t := c.Template(r.Template); t != nil {
 		ops = slices.Concat(ops, t.Operations.Ops)
 	}
 	var least time.Duration

@@ -35,7 +35,7 @@ func ParseLinkReports(text string) (out []LinkReport) {
 }
 
 // LinkReports returns what a node has published.
-func LinkReports(c *cib.CIB, st *cib.NodeState) []LinkReport {
+func LinkReports(st *cib.NodeState) []LinkReport {
 	return ParseLinkReports(facts.Text(NetworkAttribute).Of(st))
 }
 

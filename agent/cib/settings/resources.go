@@ -6,22 +6,9 @@ import (
 	"paceline/agent/cib"
 )
 
-// template returns the template of a primitive, or nil.
-func (s *Settings) template(r *cib.Resource) *cib.Resource {
-	if r.Template == "" {
-		return nil
-	}
-	for _, t := range s.c.Templates {
-		if t.ID == r.Template {
-			return t
-		}
-	}
-	return nil
-}
-
 // Agent returns the agent of a primitive, from its template if it names none itself.
 func (s *Settings) Agent(r *cib.Resource) cib.Agent {
-	if t := s.template(r); t != nil && r.Agent.Type == "" {
+	if t := s.c.Template(r.Template); t != nil && r.Agent.Type == "" {
 		return t.Agent
 	}
 	return r.Agent
@@ -29,7 +16,7 @@ func (s *Settings) Agent(r *cib.Resource) cib.Agent {
 
 // Params returns the parameters of a primitive: its own, then its template's.
 func (s *Settings) Params(r *cib.Resource) map[string]string {
-	if t := s.template(r); t != nil {
+	if t := s.c.Template(r.Template); t != nil {
 		return s.Values(r.Params, t.Params)
 	}
 	return s.Values(r.Params)
@@ -40,7 +27,7 @@ func (s *Settings) Meta(r *cib.Resource, ancestors []*cib.Resource, name string)
 	if v, ok := s.Value(r.Meta, name); ok {
 		return v, true
 	}
-	if t := s.template(r); t != nil && r.Kind == cib.KindPrimitive {
+	if t := s.c.Template(r.Template); t != nil && r.Kind == cib.KindPrimitive {
 		if v, ok := s.Value(t.Meta, name); ok {
 			return v, true
 		}

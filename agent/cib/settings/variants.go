@@ -10,7 +10,7 @@ import (
 // those that hold when only that rule does.
 func (s *Settings) ParamVariants(r *cib.Resource) []map[string]string {
 	lists := [][]cib.NVSet{r.Params}
-	if t := s.template(r); t != nil {
+	if t := s.c.Template(r.Template); t != nil {
 		lists = append(lists, t.Params)
 	}
 	out := []map[string]string{s.Values(lists...)}

@@ -157,7 +157,7 @@ func (s *Settings) possibleValues(r *cib.Resource, name string) []string {
 		return []string{""}
 	}
 	out, sets := []string{s.Params(r)[name]}, r.Params
-	if t := s.template(r); t != nil {
+	if t := s.c.Template(r.Template); t != nil {
 		sets = slices.Concat(sets, t.Params)
 	}
 	for _, set := range sets {

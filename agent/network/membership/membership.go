@@ -437,7 +437,7 @@ func (m *Membership) Forget(name string) bool {
 
 // Close stops gossiping at once, without good-bye: to the others this node fails, unless it has left before. A leave that is under way
 // comes to its end first (Profile.LeaveWait three times at most). No goroutine of this package is left when it returns.
-func (m *Membership) Close() error {
+func (m *Membership) Close() {
 	m.closeOnce.Do(func() {
 		m.leaving.Lock()
 		m.closed = true
@@ -453,7 +453,6 @@ func (m *Membership) Close() error {
 		close(m.drained)
 	})
 	m.running.Wait()
-	return nil
 }
 
 // rejoin calls failed members again and again, so that a partition heals as soon as

@@ -13,7 +13,7 @@ func networkProblems(c *cib.CIB, st *api.Status) (out []api.Problem) {
 	nodes, able := map[string]int{}, map[string]int{} // by resource
 	each := func(f func(node string, r settings.LinkReport)) {
 		for _, n := range c.Status.Nodes {
-			for _, r := range settings.LinkReports(c, n) {
+			for _, r := range settings.LinkReports(n) {
 				if settings.Online(n) && !st.Stale && len(r.Resources) > 0 {
 					f(n.Uname, r)
 				}

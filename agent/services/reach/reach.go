@@ -169,7 +169,7 @@ func (s *Service) readReports(c *cib.CIB) (out []settings.LinkReport) {
 		if st.ID == s.c.ID || len(s.links) == 0 {
 			continue
 		}
-		for _, r := range settings.LinkReports(c, st) {
+		for _, r := range settings.LinkReports(st) {
 			for _, mac := range r.MACs {
 				s.peers[mac] = st.ID
 			}
