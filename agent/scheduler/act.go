@@ -214,7 +214,7 @@ func (w *world) orderPrimitive(r *rsc) {
 	}
 	for _, promote := range promotes {
 		w.orderBefore(starts, promote, needsFirst)
-		w.orderBefore(demotes, promote, 0)
+		w.orderBefore(demotes, promote, needsFirst)
 	}
 	w.orderProbes(r, starts)
 }
