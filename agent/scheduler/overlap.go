@@ -225,8 +225,9 @@ func (o *overlap) holdOperation(h hold, op Operation, n *node) (same *action) {
 	unplanned := same == nil && (!watches || op.TargetRC == rcNotRunning) // a recurring monitor changes no role, but that of the Stopped role must be canceled
 	for _, r := range instances {
 		if unplanned || r.removed {
-			h.addFrom(o.onNode[n], func(a *action) bool { // it may be another name of r
-				return endsRole(a) && (a.rsc.removed && a.rsc.agent == r.agent || sharesService(a.rsc, r, n))
+			h.addFrom(o.onNode[n], func(a *action) bool { // it may be another name of r, or move only because of its load
+				l := a.rsc
+				return endsRole(a) && (l.removed && l.agent == r.agent || sharesService(l, r, n) || l.changesFreely() && l.assigned != n && l.at(l.assigned) == l.at(n))
 			})
 		}
 		if unplanned {

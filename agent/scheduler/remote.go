@@ -37,7 +37,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 	}
 	host := c.current()
 	if host != nil && host.maintenance || c.container != nil && slices.ContainsFunc(c.container.running, func(h *node) bool { return h.maintenance }) {
-		n.maintenance = true // hands off what hangs on it, too
+		n.maintenance, c.managed = true, c.managed && host != nil // the maintenance extends to the node, which is not connected again meanwhile
 	}
 	switch {
 	case c.container != nil && (c.container.failedUnder(c) || slices.ContainsFunc(c.container.running, func(h *node) bool { return h.kind == kindGuest && h.needsReset })):

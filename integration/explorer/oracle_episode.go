@@ -63,7 +63,7 @@ func (c *check) recordChange() {
 func hasJoin(before, after *cib.CIB) bool {
 	return slices.ContainsFunc(after.Status.Nodes, func(st *cib.NodeState) bool {
 		was := before.NodeState(st.ID)
-		return settings.Online(st) && (!settings.Online(was) || was.Boot != st.Boot)
+		return settings.Online(st) && (!settings.Online(was) || was.Since != st.Since)
 	})
 }
 

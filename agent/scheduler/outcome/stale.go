@@ -71,7 +71,7 @@ func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory, stays bool) 
 		return nil
 	}
 	rc := resources.NotRunning
-	if f.State != instance.Stopped {
+	if f.State != instance.Stopped || f.Pending.Operation == resources.MigrateFrom { // migrate_to has brought it
 		rc = activeCode(f.Pending)
 	}
 	changes := assume(st, h, f.Pending, rc)
