@@ -20,7 +20,7 @@ func (c *Core) admit(now time.Time, n *tracked, st *cib.NodeState) {
 	m := n.Gossip
 	s := c.session(m.Name)
 	if s.stranger = (time.Time{}); !n.OrdersEnd.IsZero() { // it has rebooted, but may still lose its power: as a pending member, it would delay all starts
-		c.nodeCommit(m.ID, m.Name+" has rebooted", outcome.Fenced(c.snap.CIB, st, fencing.Reboot, now))
+		c.nodeCommit(m.ID, m.Name+" has rebooted", c.fencer.Rebooted(now, st))
 		return
 	}
 	if !settings.Online(st) || st.Boot != s.Boot || st.Incarnation != s.Incarnation || !c.configured(m) {

@@ -52,7 +52,7 @@ func TestADeviceIsCheckedFromOtherNodesAndFencesFromWhereItWorks(t *testing.T) {
 	w.status("c", membership.Failed)
 	w.log = nil
 	w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: "off", Node: "c"})
-	w.expectLog("commit fence-pending", "commit #powering-off:3.3.1=c power 1m0s", "fence off c by b")
+	w.expectLog("commit fence-pending", "commit #powering-off:3.3.1=c power 1m0s id-b", "fence off c by b")
 }
 
 func TestADeviceThatHangsEverywhereIsRecordedAsFailed(t *testing.T) {
@@ -75,7 +75,7 @@ func TestACheckInFlightDoesNotDelayAFencing(t *testing.T) {
 	w.status("c", membership.Failed)
 	w.log = nil
 	w.next(&transition.Action{ID: 1, Kind: transition.KindFence, Operation: "off", Node: "c"})
-	w.expectLog("commit fence-pending", "commit #powering-off:3.2.1=c power 1m0s", "fence off c by a")
+	w.expectLog("commit fence-pending", "commit #powering-off:3.2.1=c power 1m0s id-a", "fence off c by a")
 }
 
 // A BMC that is listed for two nodes belongs to one of them at most.

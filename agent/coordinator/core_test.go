@@ -307,7 +307,7 @@ func TestFenceThenStart(t *testing.T) {
 		&transition.Action{ID: 1, Kind: transition.KindFence, Operation: "off", Node: "c"},
 		op(2, "start", "web", "b", 1),
 	)
-	w.expectLog("commit fence-pending", "commit #powering-off:3.1.1=c power 1m0s", "fence off c by a")
+	w.expectLog("commit fence-pending", "commit #powering-off:3.1.1=c power 1m0s id-a", "fence off c by a")
 	w.hold = true
 	o := w.fences[0].Order
 	w.step(FenceReported{Result: fencing.Result{Term: o.Term, Fence: o.Fence, Step: o.Step, Node: "a", OK: true}})

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -75,7 +76,7 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 // That node has no session yet.
 func inheriting(t *testing.T, executor, target string, voters ...string) *world {
 	w := switched(t, "bmc")
-	next, err := cib.Apply(w.snap.CIB, facts.Powering.For("off:3.1.1").Set("id-"+executor, facts.PowerOrder{Target: target, Device: "bmc", Budget: time.Minute}))
+	next, err := cib.Apply(w.snap.CIB, facts.Powering.For("off:3.1.1").Set("id-"+executor, facts.PowerOrder{Target: target, Device: "bmc", Budget: time.Minute, Executor: "id-" + executor}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,12 +139,63 @@ func TestARecordedOrderOutlastsTheRemovalOfItsExecutor(t *testing.T) {
 	}
 }
 
-func TestTheRebootOfAHeldNodeIsRecorded(t *testing.T) {
+// A new machine with the executor's name has another journal, so its list of orders says nothing about the old one's.
+func TestARecordedOrderOutlastsTheReplacementOfItsExecutor(t *testing.T) {
 	w := inheriting(t, "c", "b", "id-a", "id-b", "id-c")
-	w.view.Members[1] = member("b", "boot2", "inc2")
+	next, err := cib.Apply(w.snap.CIB, cib.Change{Batch: settings.Removal(w.snap.CIB, "c", "id-a")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.snap.CIB, w.view.Members[2].ID = next, "id-new"
+	w.step(Changed{Snapshot: w.snap, Why: "a test"})
+	for term := range uint64(2) {
+		w.step(Viewed{View: w.view})
+		w.step(SessionUp{Node: "c", ID: "id-new", Boot: "boot1", Incarnation: "inc1", FenceOrders: []fencing.Order{}})
+		if st := w.snap.CIB.NodeState("id-new"); !settings.Online(st) || !w.core.fencer.Claims("b") {
+			t.Fatalf("coordinator %d: b is not held, or the new machine has not joined: %+v", term+1, st)
+		}
+		w.core = NewCore(w.core.cfg)
+		w.step(Elected{Term: 5 + term, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b"}})
+	}
+}
+
+// rebootedUnderOrder returns a world in which b has booted again while an order of the previous coordinator may still switch it off.
+func rebootedUnderOrder(t *testing.T, changes ...cib.Change) *world {
+	w := inheriting(t, "c", "b", "id-a", "id-b", "id-c")
+	next, err := cib.Apply(w.snap.CIB, cib.Change{Batch: append(changes, facts.Shutdown.Clear("id-b"))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.snap.CIB, w.view.Members[1] = next, member("b", "boot2", "inc2")
+	w.step(Changed{Snapshot: w.snap, Why: "a test"})
 	w.step(SessionDown{Node: "b"})
 	w.step(Viewed{View: w.view})
 	w.up("b", "boot2", "inc2")
+	return w
+}
+
+func TestAnInheritedRebootEndsWithAPowerOn(t *testing.T) {
+	if st := rebootedUnderOrder(t).state("b"); !slices.Equal(facts.PowerOn.Of(st).Devices, []string{"bmc"}) {
+		t.Errorf("no power-on is recorded: %+v", st)
+	}
+}
+
+func TestAnInheritedOffOfAnOperatorLasts(t *testing.T) {
+	if st := rebootedUnderOrder(t, facts.OffAsked.Set("id-b", switched(t, "bmc").now.UnixMilli())).state("b"); facts.PowerOn.Has(st) {
+		t.Errorf("a power-on is recorded: %+v", st)
+	}
+}
+
+func TestALateOrderEndsTheSessionOfItsTarget(t *testing.T) {
+	w := rebootedUnderOrder(t)
+	w.step(FenceReported{fencing.Result{Term: 3, Fence: 1, Step: 1, Node: "c", OK: true}})
+	if st := w.state("b"); settings.InMembership(st) {
+		t.Errorf("b has joined by a session from before it was switched off: %+v", st)
+	}
+}
+
+func TestTheRebootOfAHeldNodeIsRecorded(t *testing.T) {
+	w := rebootedUnderOrder(t)
 	if st := w.state("b"); st.Fenced == "" || settings.InMembership(st) {
 		t.Errorf("b is not recorded as down: %+v", st)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/agent/network/membership"
 	"paceline/fencing"
 )
@@ -100,7 +101,7 @@ func (c *Core) sessionUp(now time.Time, e SessionUp) {
 	c.tied[e.Node] = now
 	c.inherit(now, s, e)
 	if e.FenceOrders != nil && !s.remote {
-		c.fencer.Resume(now, e.Node, e.FenceOrders)
+		c.fencer.Resume(now, &cib.NodeState{ID: e.ID, Uname: e.Node}, e.FenceOrders)
 	}
 	c.afresh()
 	c.dropStalePending(e)

@@ -44,7 +44,7 @@ func TestStoredFormats(t *testing.T) {
 	stores(t, Check.For("bmc:n1"), CheckResult{Digest: "0a"}, "#fence-check:bmc:n1", "0a")
 	stores(t, Check.For("bmc:n1"), CheckResult{"0a", "no route"}, "#fence-check:bmc:n1", "0a no route")
 	stores(t, PowerOn, PendingOn{time.Unix(99, 0), []string{"a", "b"}, true, "no route"}, "#power-on", "99 a+b true no route")
-	stores(t, Powering.For("on:3.4.1"), PowerOrder{"n1", "bmc", time.Minute}, "#powering-on:3.4.1", "n1 bmc 1m0s")
+	stores(t, Powering.For("on:3.4.1"), PowerOrder{"n1", "bmc", time.Minute, "id-2"}, "#powering-on:3.4.1", "n1 bmc 1m0s id-2")
 }
 
 // settles checks that rewriting a record comes to an end. Otherwise the coordinator would commit forever.

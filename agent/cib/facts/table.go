@@ -131,11 +131,11 @@ var (
 	// Powering, by "on:NUMBER" or "off:NUMBER", is an order that this node may be running.
 	Powering = Fact[PowerOrder]{"#powering-",
 		func(s string) PowerOrder {
-			w := words(s, 3)
+			w := words(s, 4)
 			budget, _ := time.ParseDuration(w[2])
-			return PowerOrder{w[0], w[1], budget}
+			return PowerOrder{w[0], w[1], budget, w[3]}
 		},
-		func(o PowerOrder) string { return join(o.Target, o.Device, o.Budget.String()) }}
+		func(o PowerOrder) string { return join(o.Target, o.Device, o.Budget.String(), o.Executor) }}
 )
 
 // MachineIn returns a node's Machine. Each field that another node has too, as in a multi-node chassis, is repeated with the prefix "shared-".
@@ -211,6 +211,7 @@ type PendingOn struct {
 type PowerOrder struct {
 	Target, Device string
 	Budget         time.Duration
+	Executor       string // ID of the node whose journal has it; the record passes to another node if that one is removed
 }
 
 // list returns an attribute whose value is a set of words.

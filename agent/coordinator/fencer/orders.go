@@ -9,7 +9,9 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator/lifecycle"
+	"paceline/agent/scheduler/outcome"
 	"paceline/fencing"
 )
 
@@ -38,9 +40,9 @@ func orderNumber(term, fence uint64, step int) string {
 
 func recordOf(executor *cib.NodeState, o fencing.Order) orderRecord {
 	return orderRecord{
-		Node:  cmp.Or(executor, &cib.NodeState{}), // the commit for an unknown node is refused
+		Node:  executor,
 		Key:   strings.Replace(o.Action, fencing.Reboot, fencing.Off, 1) + orderNumber(o.Term, o.Fence, o.Step),
-		Value: facts.PowerOrder{Target: o.Target, Device: o.Device.ID, Budget: o.Delay + o.Budget},
+		Value: facts.PowerOrder{Target: o.Target, Device: o.Device.ID, Budget: o.Delay + o.Budget, Executor: executor.ID},
 	}
 }
 
@@ -58,7 +60,7 @@ func mayUndo(c *cib.CIB, o facts.PowerOrder, s Status) bool {
 
 // sendRecorded commits an order, and sends it if it is still wanted then.
 func (f *Fencer) sendRecorded(ask fencing.Ask, wanted func() bool) {
-	o := &powerOrder{orderRecord: recordOf(f.node(ask.Node), ask.Order)}
+	o := &powerOrder{orderRecord: recordOf(cmp.Or(f.node(ask.Node), &cib.NodeState{}), ask.Order)} // the commit for an unknown node is refused
 	f.orders = append(f.orders, o)
 	f.Commit(func(now time.Time, err error) {
 		switch o.until = now; {
@@ -80,13 +82,11 @@ func (f *Fencer) inherit(now time.Time, e orderRecord) {
 }
 
 // Resume takes in the orders that a member lists when its session opens. They include those of a takeover, which cannot be committed.
-func (f *Fencer) Resume(now time.Time, executor string, listed []fencing.Order) {
-	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
-		return o.Node.Uname == executor && !o.until.IsZero() && !strings.Contains(o.Key, "@") // that of a removed node; see settings.Removal
-	})
+func (f *Fencer) Resume(now time.Time, executor *cib.NodeState, listed []fencing.Order) {
+	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool { return o.Value.Executor == executor.ID && !o.until.IsZero() })
 	for _, o := range listed {
 		if isCut(o) || o.Action == fencing.On {
-			f.inherit(now, recordOf(f.node(executor), o))
+			f.inherit(now, recordOf(executor, o))
 		}
 	}
 }
@@ -105,10 +105,28 @@ func (f *Fencer) OrdersEnd(node string) (end time.Time) {
 
 // Report takes in the result of an order, of this term or an earlier one.
 func (f *Fencer) Report(now time.Time, r fencing.Result) {
-	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
+	if i := slices.IndexFunc(f.orders, func(o *powerOrder) bool {
 		return o.Node.Uname == r.Node && strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) // the takeovers of two nodes use the same numbers
-	})
+	}); i >= 0 {
+		o := f.orders[i]
+		f.orders = slices.Delete(f.orders, i, i+1)
+		if r.OK && o.cuts() && !f.Attempts(o.Value.Target) { // or it would join by the session that it had before
+			f.Disconnect(now, o.Value.Target, "the node was fenced")
+		}
+	}
 	f.Handle(now, r)
+}
+
+// Rebooted returns the changes for a node that has rebooted under an order. No attempt concludes that order, so they include its power-on.
+func (f *Fencer) Rebooted(now time.Time, st *cib.NodeState) []cib.Change {
+	c := f.state()
+	changes := outcome.Fenced(c, st, fencing.Reboot, now)
+	for _, o := range f.orders {
+		if o.Value.Target == st.Uname && settings.FencingAction(c) == fencing.Reboot && !offRequested(now, c, st, cib.FenceEvent{}) {
+			changes = append(changes, powerOnAfter(now, st, named(c, o.Value.Device))...)
+		}
+	}
+	return changes
 }
 
 // StepOrders drops the orders that have ended, and their records. It must precede each use of Runs in a step.
