@@ -40,8 +40,8 @@ type Hello struct {
 	Uptime func() time.Duration `json:"-"`
 	// Heard returns when the node lived for sure by what it answered beside this session; nil: it answers nothing else. It must not block.
 	Heard func() time.Time `json:"-"`
-	// Votes reports whether the node is among the voters now, for Renew.Voteless; it may be nil.
-	Votes func() bool `json:"-"`
+	// VotelessNow returns the value for Renew.Voteless; it may be nil.
+	VotelessNow func() bool `json:"-"`
 	// Stamps returns the value for Renew.Stamps; it may be nil.
 	Stamps func() []sbd.Stamp `json:"-"`
 }
@@ -97,7 +97,7 @@ type Renew struct {
 	// Stock asks for the node's inventory. Earlier releases ignore it.
 	Stock bool `json:"stock,omitempty"`
 	// Voteless updates Hello.Voteless: a voter may miss the Raft entry that removes it. Release 852a561 never sets it.
-	Voteless bool `json:"voteless,omitempty"`
+	Voteless *bool `json:"voteless,omitempty"`
 	// Stamps are the coordinator's latest writes to its SBD disks. Release 852a561 neither sends nor checks them.
 	Stamps []sbd.Stamp `json:"stamps,omitempty"`
 }

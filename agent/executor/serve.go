@@ -308,7 +308,9 @@ func (e *Executor) take(s *nodeSession, m any) error {
 		// A pause is seen first: renewals that waited in the socket while this process stood still prolong nothing.
 		e.stepLease(leaseRenew{})
 		s.renewAck, s.epoch, s.stock = x.Seq, x.Epoch, s.stock || x.Stock
-		s.hello.Voteless = s.hello.Voteless || x.Voteless
+		if x.Voteless != nil {
+			s.hello.Voteless = *x.Voteless
+		}
 		e.cfg.Disks.Expect(x.Stamps)
 		e.wakeSession()
 	case *transition.Order:

@@ -236,7 +236,9 @@ func (s *Session) writeLoop() error {
 			s.mu.Unlock()
 		}
 		if r, ok := m.(*Renew); ok {
-			r.Voteless = s.hello.Votes != nil && !s.hello.Votes()
+			if s.hello.VotelessNow != nil {
+				r.Voteless = new(s.hello.VotelessNow())
+			}
 			if s.hello.Stamps != nil {
 				r.Stamps = s.hello.Stamps()
 			}

@@ -1,7 +1,6 @@
 package leadership
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +94,7 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 		r.Address = addr // a stranded node is at its last address, which may no longer be the configured one
 		return e.dialRemote(ctx, c, r, term)
 	}
-	known := c.NodeByName(name)
+	id := m.c.Self.ID
 	var conn net.Conn
 	heard := time.Now
 	var relayable func() bool
@@ -112,18 +111,17 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 			p.Close()
 			return nil, coordinator.SessionUp{}, fmt.Errorf("%s responded at %s instead of %s", got, addr, name)
 		}
-		conn, heard = p, func() time.Time { return m.c.Store.Heard(p.Peer().ID) }
+		conn, id, heard = p, p.Peer().ID, func() time.Time { return m.c.Store.Heard(id) }
 		relayable = func() bool { return len(m.c.View().Members) > 2 }
-		known = cmp.Or(c.NodeByID(p.Peer().ID), known) // it may have been renamed
 	}
-	hello := executor.Hello{Term: term, Heard: heard, Relayable: relayable}
 	configured := name
-	if known != nil {
-		hello.Votes = func() bool { return slices.Contains(m.Voters(), known.ID) }
-		hello.Voteless, configured = !hello.Votes(), known.Uname
+	if known := c.NodeByID(id); known != nil { // it may have been renamed
+		configured = known.Uname
 	}
-	hello.Policy = m.policyOf(c, configured)
-	return e.open(ctx, conn, name, hello)
+	voteless := func() bool { return !slices.Contains(m.Voters(), id) }
+	return e.open(ctx, conn, name, executor.Hello{
+		Term: term, Heard: heard, Relayable: relayable, Voteless: voteless(), VotelessNow: voteless, Policy: m.policyOf(c, configured),
+	})
 }
 
 // open performs the handshake with a node's executor.
