@@ -89,7 +89,6 @@ func Run(ctx context.Context, opt Options, leave, restart <-chan struct{}) error
 		case <-leave:
 			d.leaveInGoodOrder(ctx)
 		case <-restart:
-			d.announceRestart(ctx)
 		case <-d.remote:
 			err = ErrRemoteNode
 		case <-d.arbitrator:

@@ -52,6 +52,9 @@ func (g reloadGate) watch(ctx context.Context, leave, requests <-chan struct{}) 
 		defer cancel()
 		for clock.Wait(attempt, requests) {
 			err := g.prepare(attempt)
+			if err == nil {
+				err = g.member().announceRestart(ctx)
+			}
 			if err != nil && attempt.Err() != nil {
 				continue
 			}

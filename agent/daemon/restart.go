@@ -12,23 +12,26 @@ import (
 	"paceline/resources/host/clock"
 )
 
-// announceRestart does what comes before a daemon ends to start anew, while its resources run on: it hands over what it led,
-// and has the coordinator commit that it is to be waited for. What does not work within the limits
-// is left to the others: they treat the node as one whose daemon just ended.
-func (d *Daemon) announceRestart(ctx context.Context) {
-	n := d.current()
+// announceRestart precedes the exit for a reload: the node hands over what it leads, and has the coordinator commit that it is to be waited
+// for. If that fails, the coordinator may just have been lost, so the reload may still be refused. n may be nil.
+func (n *node) announceRestart(ctx context.Context) error {
 	if n == nil || n.contact.Alone() {
-		return
+		return nil
 	}
 	n.handOver(ctx)
 	if n.file.Witness {
-		return // it runs nothing: nobody is in a hurry to have it fenced
+		return nil // it runs nothing: nobody is in a hurry to have it fenced
 	}
-	if err := n.sayRestart(ctx); err != nil {
-		d.log.Warn("cannot announce the daemon restart: this node is fenced if it stays down long enough for the other nodes to detect it", "err", err)
-		return
+	err := n.sayRestart(ctx)
+	if err == nil {
+		n.log.Info("the other nodes are waiting for this daemon to restart", "most", lifecycle.ReloadMax)
+	} else if refusal := n.admitSuccessor(LogFormat); refusal != nil {
+		n.exec.Resume()
+		return refusal
+	} else {
+		n.log.Warn("cannot announce the daemon restart: this node is fenced if it stays down long enough for the other nodes to detect it", "err", err)
 	}
-	d.log.Info("the other nodes are waiting for this daemon to restart", "most", lifecycle.ReloadMax)
+	return nil
 }
 
 // sayRestart has the restart committed by whoever coordinates, and returns when that is done. Between two coordinators it waits.

@@ -100,10 +100,9 @@ func (w *whole) routine(rng *rand.Rand) {
 // reloadNow is a reload at any moment: the daemon may be gone already, or lose its power in the middle.
 func (n *wholeNode) reloadNow(away time.Duration) {
 	d := n.daemon()
-	if d == nil || d.reloadGate().prepare(d.ctx) != nil {
+	if d == nil || d.reloadGate().prepare(d.ctx) != nil || d.current().announceRestart(d.ctx) != nil {
 		return
 	}
-	d.announceRestart(d.ctx)
 	if n.daemon() == d {
 		n.off(false, "SIGHUP")
 		time.Sleep(away)

@@ -23,7 +23,10 @@ func (n *wholeNode) reload(away time.Duration) {
 // requestReload returns when the daemon may exit, or has refused.
 func (n *wholeNode) requestReload() error {
 	d := n.daemon()
-	return d.reloadGate().prepare(d.ctx)
+	if err := d.reloadGate().prepare(d.ctx); err != nil {
+		return err
+	}
+	return d.current().announceRestart(d.ctx)
 }
 
 // hangUp ends the daemon with its announcement.
@@ -31,7 +34,6 @@ func (n *wholeNode) hangUp() {
 	if err := n.requestReload(); err != nil {
 		n.w.violate("%s refuses the reload: %v", n.name, err)
 	}
-	n.daemon().announceRestart(context.Background())
 	n.off(false, "SIGHUP")
 	n.mu.Lock()
 	stopped := n.stopped
