@@ -264,3 +264,19 @@ func TestReloadIsRefusedDuringATakeover(t *testing.T) {
 		}
 	})
 }
+
+// A reload that is requested before the loss of the peer has been noticed passes the first check. Its announcement then fails.
+func TestReloadJustAfterTheLossOfThePeerIsRefused(t *testing.T) {
+	eitherOfTwo(t, func(w *whole, victim, survivor *wholeNode) {
+		w.expectFencing()
+		check := w.untouched(survivor)
+		w.setDevice("refuses")
+		w.kill(victim)
+		if survivor.requestReload() == nil {
+			w.violate("the reload proceeds")
+			return
+		}
+		w.setDevice("")
+		w.takesOver(survivor, check)
+	})
+}
