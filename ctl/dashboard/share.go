@@ -1,9 +1,9 @@
 package dashboard
 
 import (
-	"bytes"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"sync"
 	"time"
 
@@ -19,18 +19,10 @@ type pageCache struct {
 
 // cachedPage is a recorded response. It may be read once done is closed.
 type cachedPage struct {
-	at     time.Time
-	done   chan struct{}
-	header http.Header
-	status int
-	body   bytes.Buffer
+	*httptest.ResponseRecorder
+	at   time.Time
+	done chan struct{}
 }
-
-func (a *cachedPage) Header() http.Header { return a.header }
-
-func (a *cachedPage) WriteHeader(status int) { a.status = status }
-
-func (a *cachedPage) Write(b []byte) (int, error) { return a.body.Write(b) }
 
 // cached renders a page once per cluster state: after a change, all windows request it.
 func (s *Server) cached(f sessionHandler) sessionHandler {
@@ -50,9 +42,9 @@ func (s *Server) cached(f sessionHandler) sessionHandler {
 		if !clock.Wait(r.Context(), a.done) {
 			return
 		}
-		maps.Copy(w.Header(), a.header)
-		w.WriteHeader(a.status)
-		_, _ = w.Write(a.body.Bytes())
+		maps.Copy(w.Header(), a.Header())
+		w.WriteHeader(a.Code)
+		_, _ = w.Write(a.Body.Bytes())
 	}
 }
 
@@ -66,7 +58,7 @@ func (a *pageCache) find(path string, version uint64, now time.Time) (*cachedPag
 	if known := a.made[path]; known != nil && now.Sub(known.at) < cacheTTL {
 		return known, false
 	}
-	x := &cachedPage{at: now, done: make(chan struct{}), header: http.Header{}, status: http.StatusOK}
+	x := &cachedPage{httptest.NewRecorder(), now, make(chan struct{})}
 	a.made[path] = x
 	return x, true
 }

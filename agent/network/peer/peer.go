@@ -163,33 +163,40 @@ func (p *Peer) DialBy(ctx context.Context, dial DialFunc, address, alpn string) 
 	if slices.Contains(forStrangers, alpn) {
 		return nil, errors.New("peer: a cluster node has a certificate and needs no token")
 	}
+	what := fmt.Sprintf("dial %s (%s)", address, alpn)
+	return p.connect(ctx, dial, address, alpn, what, func(chain []*x509.Certificate) (Identity, error) {
+		return verify(chain, p.keys.Load().trusted, p.config.Identity.Cluster, x509.ExtKeyUsageServerAuth, time.Now())
+	})
+}
+
+// connect opens a stream to a server that identify accepts, within DialMax. Its errors begin with what.
+func (p *Peer) connect(ctx context.Context, dial DialFunc, address, alpn, what string, identify func([]*x509.Certificate) (Identity, error)) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax)
 	defer cancel()
-	stop := context.AfterFunc(p.ctx, cancel)
-	defer stop()
+	defer context.AfterFunc(p.ctx, cancel)()
 	raw, err := dial(ctx, address)
 	if err != nil {
-		return nil, fmt.Errorf("dial %s (%s): %w", address, alpn, err)
+		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	var id Identity
 	conf := clientConfig(alpn, p.keys.Load())
 	conf.VerifyConnection = func(s tls.ConnectionState) (err error) {
-		id, err = verify(s.PeerCertificates, p.keys.Load().trusted, p.config.Identity.Cluster, x509.ExtKeyUsageServerAuth, time.Now())
+		id, err = identify(s.PeerCertificates)
 		return err
 	}
 	t := tls.Client(raw, conf)
 	if err := t.HandshakeContext(ctx); err != nil {
 		raw.Close()
-		return nil, fmt.Errorf("dial %s (%s): %w", address, alpn, handshakeError(err))
+		return nil, fmt.Errorf("%s: %w", what, handshakeError(err))
 	}
 	if t.ConnectionState().NegotiatedProtocol != alpn {
 		t.Close()
-		return nil, fmt.Errorf("dial %s (%s): the node does not support this protocol", address, alpn)
+		return nil, fmt.Errorf("%s: the node does not support this protocol", what)
 	}
 	c := &Conn{Conn: t, tls: t, peer: id, owner: p}
 	if !p.keep(c) {
 		c.Close()
-		return nil, fmt.Errorf("dial %s (%s): %w", address, alpn, net.ErrClosed)
+		return nil, fmt.Errorf("%s: %w", what, net.ErrClosed)
 	}
 	return c, nil
 }

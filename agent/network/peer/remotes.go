@@ -5,7 +5,6 @@ import (
 	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
@@ -117,35 +116,14 @@ var ErrNotEnrolled = errors.New("it has no valid certificate from this cluster")
 // cluster is accepted too, and known is false: the caller may ask it to identify itself, but must give it nothing. DialRemote takes at most
 // DialMax.
 func (p *Peer) DialRemote(ctx context.Context, dial DialFunc, address, node, alpn string, stranger bool) (c *Conn, known bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
-	defer cancel()
-	stop := context.AfterFunc(p.ctx, cancel)
-	defer stop()
-	raw, err := dial(ctx, address)
-	if err != nil {
-		return nil, false, err
-	}
-	keys := p.keys.Load()
-	conf := clientConfig(alpn, keys)
-	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		err := p.verifyRemote(s.PeerCertificates, keys, node)
-		known = err == nil
-		if stranger && errors.Is(err, ErrNotEnrolled) {
-			return nil
+	c, err = p.connect(ctx, dial, address, alpn, "dial "+node, func(chain []*x509.Certificate) (Identity, error) {
+		err := p.verifyRemote(chain, p.keys.Load(), node)
+		if known = err == nil; stranger && errors.Is(err, ErrNotEnrolled) {
+			err = nil
 		}
-		return err
-	}
-	t := tls.Client(raw, conf)
-	if err := t.HandshakeContext(ctx); err != nil {
-		raw.Close()
-		return nil, false, fmt.Errorf("connect to remote node %s at %s: %w", node, address, handshakeError(err))
-	}
-	c = &Conn{Conn: t, tls: t, peer: Identity{Cluster: p.config.Identity.Cluster, Node: node, ID: node}, owner: p}
-	if t.ConnectionState().NegotiatedProtocol != alpn || !p.keep(c) {
-		t.Close()
-		return nil, false, fmt.Errorf("connect to remote node %s at %s: it does not support %s", node, address, alpn)
-	}
-	return c, known, nil
+		return Identity{Cluster: p.config.Identity.Cluster, Node: node, ID: node}, err
+	})
+	return c, known && err == nil, err
 }
 
 // verifyRemote checks that a chain identifies the named remote node.
