@@ -4,8 +4,10 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/invariants"
+	"paceline/agent/scheduler/outcome"
 	"paceline/fencing"
 )
 
@@ -39,7 +41,8 @@ func (n *node) ordersNoFencing(e coordinator.SendFence) bool {
 				last = f.Action
 			}
 		}
-		if last != fencing.Reboot {
+		st := settings.StateOf(n.snapshot().CIB, o.Target) // a reboot under an inherited order is recorded only there
+		if last != fencing.Reboot && (st == nil || st.Cause != outcome.FencedCause(fencing.Reboot)) {
 			w.violate(onFollowsReboot, "%s is switched on, and its last committed fencing is %q", o.Target, last)
 		}
 		n.with(e.Node, func(s *session) { s.fence(o) })

@@ -44,6 +44,8 @@ func (n *node) cannotAskAbout(target *node) bool {
 func (e *executor) ordersAtDevice() []fencing.Order {
 	out := []fencing.Order{}
 	for _, o := range e.atDevice {
+		// As in the journal, an order replaces an earlier one with its number, such as that of a takeover in an earlier boot.
+		out = slices.DeleteFunc(out, func(x fencing.Order) bool { return x.Term == o.Term && x.Fence == o.Fence && x.Step == o.Step })
 		if o.Delay, o.Budget = 0, o.at+o.Budget-e.n.w.now; o.Budget > 0 {
 			out = append(out, o.Order)
 		}

@@ -105,13 +105,13 @@ func (f *Fencer) OrdersEnd(node string) (end time.Time) {
 
 // Report takes in the result of an order, of this term or an earlier one.
 func (f *Fencer) Report(now time.Time, r fencing.Result) {
-	if i := slices.IndexFunc(f.orders, func(o *powerOrder) bool {
-		return o.Node.Uname == r.Node && strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) // the takeovers of two nodes use the same numbers
-	}); i >= 0 {
-		o := f.orders[i]
-		f.orders = slices.Delete(f.orders, i, i+1)
-		if r.OK && o.cuts() && !f.Attempts(o.Value.Target) { // or it would join by the session that it had before
-			f.Disconnect(now, o.Value.Target, "the node was fenced")
+	for i, o := range f.orders {
+		if o.Node.Uname == r.Node && strings.HasSuffix(o.Key, orderNumber(r.Term, r.Fence, r.Step)) { // the takeovers of two nodes use the same numbers
+			f.orders = slices.Delete(f.orders, i, i+1)
+			if r.OK && o.cuts() && !f.Attempts(o.Value.Target) { // or it would join by the session that it had before
+				f.Disconnect(now, o.Value.Target, "the node was fenced")
+			}
+			break
 		}
 	}
 	f.Handle(now, r)
