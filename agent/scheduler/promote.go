@@ -124,12 +124,14 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 	}
 }
 
-// failedPromotions is how often an instance could not be promoted where it is; none for one that is promoted there, and works or cannot be
-// demoted. Where that failed least comes first, whatever the scores say: else the role would go back, again and again, from where it works
-// to where it does not.
+// failedPromotions is how often an instance could not be promoted where it is; 0 for a working primary, and -1 for one that cannot be demoted.
+// The lowest count comes first, whatever the scores say. Otherwise the role would keep returning to a node where it fails.
 func (w *world) failedPromotions(k *rsc) int {
 	n, l := k.assigned, firstLeaf(k)
-	if n == nil || l.role == rolePromoted && (!l.failed || !l.managed) || !n.failCounts || w.effective(l, n).count == 0 {
+	if l.role == rolePromoted && !l.managed {
+		return -1
+	}
+	if n == nil || l.role == rolePromoted && !l.failed || !n.failCounts || w.effective(l, n).count == 0 {
 		return 0
 	}
 	return rawFailures(l, n, taskPromote).count
