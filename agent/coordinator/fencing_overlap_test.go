@@ -75,10 +75,13 @@ func TestARefusalKeepsAPendingPowerOnOnRecord(t *testing.T) {
 // inheriting returns the world of a new coordinator, whose predecessor has sent an order to switch target off to the node executor.
 // That node has no session yet.
 func inheriting(t *testing.T, executor, target string, voters ...string) *world {
-	w := switched(t, "bmc")
+	return inheritingIn(switched(t, "bmc"), executor, target, voters...)
+}
+
+func inheritingIn(w *world, executor, target string, voters ...string) *world {
 	next, err := cib.Apply(w.snap.CIB, facts.Powering.For("off:3.1.1").Set("id-"+executor, facts.PowerOrder{Target: target, Device: "bmc", Budget: time.Minute, Executor: "id-" + executor}))
 	if err != nil {
-		t.Fatal(err)
+		w.t.Fatal(err)
 	}
 	w.snap.CIB, w.core = next, NewCore(w.core.cfg)
 	w.step(Elected{Term: 4, Snapshot: w.snap, View: w.view, Voters: voters})
@@ -181,8 +184,19 @@ func TestAnInheritedRebootEndsWithAPowerOn(t *testing.T) {
 }
 
 func TestAnInheritedOffOfAnOperatorLasts(t *testing.T) {
-	if st := rebootedUnderOrder(t, facts.OffAsked.Set("id-b", switched(t, "bmc").now.UnixMilli())).state("b"); facts.PowerOn.Has(st) {
-		t.Errorf("a power-on is recorded: %+v", st)
+	if st := rebootedUnderOrder(t, facts.OffAsked.Set("id-b", switched(t, "bmc").now.UnixMilli())).state("b"); facts.PowerOn.Has(st) || st.Cause != "fenced (off)" {
+		t.Errorf("a reboot is recorded: %+v", st)
+	}
+}
+
+func TestAnInheritedRebootRestoresAllPowerSupplies(t *testing.T) {
+	w := inheritingIn(switched(t, "first", "bmc"), "b", "c", "id-a", "id-b", "id-c")
+	w.view.Members[2] = member("c", "boot2", "inc2")
+	w.step(SessionDown{Node: "c"})
+	w.step(Viewed{View: w.view})
+	w.up("c", "boot2", "inc2")
+	if got := facts.PowerOn.Of(w.state("c")).Devices; !slices.Equal(got, []string{"first", "bmc"}) {
+		t.Errorf("the power-on is due for %v", got)
 	}
 }
 

@@ -146,8 +146,10 @@ func (n *node) admitSuccessor(logFormat int) error {
 	if err != nil {
 		return nil // the successor has accepted the files; it may know more settings than this release
 	}
-	if c := n.currentState(); f.Node != n.file.Node && (c.NodeByName(f.Node) != nil || coordinator.NameTaken(c, n.id.ID, f.Node) != "") {
-		return fmt.Errorf("%s is the name of another node, which a reload cannot take", f.Node)
+	if f.Node != n.file.Node { // currentState may take seconds, which would outdate the checks above
+		if c := n.currentState(); c.NodeByName(f.Node) != nil || coordinator.NameTaken(c, n.id.ID, f.Node) != "" {
+			return fmt.Errorf("%s is the name of another node, which a reload cannot take", f.Node)
+		}
 	}
 	return n.checkCompatibleFiles(f, ring)
 }

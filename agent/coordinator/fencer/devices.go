@@ -57,9 +57,15 @@ func ReachesStopped(c *cib.CIB, node string) bool {
 	return slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool { return !isTimed(d) && settings.MayReach(d, node) })
 }
 
-// sharesLevel reports whether a device switches one of several power supplies of a node.
-func sharesLevel(c *cib.CIB, device, node string) bool {
-	return slices.ContainsFunc(settings.Levels(c, node), func(ids []string) bool { return len(ids) > 1 && slices.Contains(ids, device) })
+// switchedWith returns the devices of the level in which a device switches one of several power supplies of a node, joined with "+".
+// Otherwise it returns the device.
+func switchedWith(c *cib.CIB, device, node string) string {
+	for _, ids := range settings.Levels(c, node) {
+		if len(ids) > 1 && slices.Contains(ids, device) {
+			return strings.Join(ids, "+")
+		}
+	}
+	return device
 }
 
 // cutsPower reports whether a device switches a power supply of a node.
@@ -69,7 +75,7 @@ func cutsPower(d fencing.Device, node string) bool {
 
 // reportsPower reports whether a device's "off" means that the node has no power.
 func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
-	return cutsPower(d, node) && !sharesLevel(c, d.ID, node)
+	return cutsPower(d, node) && switchedWith(c, d.ID, node) == d.ID
 }
 
 // aimed tells the devices that send poison pills which boot of the target they are for, and all devices its identity. It changes its argument.

@@ -55,7 +55,7 @@ func isCut(o fencing.Order) bool {
 // mayUndo reports whether an "on" could undo a fencing. A reboot by a single device is safe from it: the device confirms that the power
 // was off, and the node is to be switched on anyway.
 func mayUndo(c *cib.CIB, o facts.PowerOrder, s Status) bool {
-	return o.Target == s.Target && (s.Action == fencing.Off || s.Action == fencing.Reboot && sharesLevel(c, o.Device, s.Target))
+	return o.Target == s.Target && (s.Action == fencing.Off || s.Action == fencing.Reboot && switchedWith(c, o.Device, s.Target) != o.Device)
 }
 
 // sendRecorded commits an order, and sends it if it is still wanted then.
@@ -117,13 +117,17 @@ func (f *Fencer) Report(now time.Time, r fencing.Result) {
 	f.Handle(now, r)
 }
 
-// Rebooted returns the changes for a node that has rebooted under an order. No attempt concludes that order, so they include its power-on.
+// Rebooted returns the changes for a node that has rebooted under an order. No attempt concludes that order, so they include its power-on,
+// or record that it stays off.
 func (f *Fencer) Rebooted(now time.Time, st *cib.NodeState) []cib.Change {
 	c := f.state()
+	if settings.FencingAction(c) == fencing.Off || offRequested(now, c, st, cib.FenceEvent{}) {
+		return outcome.Fenced(c, st, fencing.Off, now)
+	}
 	changes := outcome.Fenced(c, st, fencing.Reboot, now)
 	for _, o := range f.orders {
-		if o.Value.Target == st.Uname && settings.FencingAction(c) == fencing.Reboot && !offRequested(now, c, st, cib.FenceEvent{}) {
-			changes = append(changes, powerOnAfter(now, st, named(c, o.Value.Device))...)
+		if o.Value.Target == st.Uname {
+			changes = append(changes, powerOnAfter(now, st, named(c, switchedWith(c, o.Value.Device, st.Uname)))...)
 		}
 	}
 	return changes

@@ -72,12 +72,12 @@ func Judge(in Input) Verdict {
 		v.Reason = "this node does not know the voters: it has no copy of the cluster state and cannot reach a coordinator"
 	case reachable >= v.Needed && in.Leader != "": // a store that has halted still acknowledges entries
 		v.Quorate = true
-		v.Reason = fmt.Sprintf("%s of %d", plural(v.Votes, "voter"), v.Total)
+		v.Reason = fmt.Sprintf("%s of %d", countVoters(v.Votes), v.Total)
 		if without := append(missing, faulty...); len(without) > 0 {
 			v.Reason += ", without " + list(without)
 		}
 	case reachable >= v.Needed:
-		v.Reason = fmt.Sprintf("%s of %d reachable, but no coordinator is elected", plural(reachable, "voter"), v.Total)
+		v.Reason = fmt.Sprintf("%s of %d reachable, but no coordinator is elected", countVoters(reachable), v.Total)
 		if len(faulty) > 0 {
 			v.Reason += ": " + list(faulty) + " cannot participate"
 		} else if in.Stuck {
@@ -95,16 +95,16 @@ func Judge(in Input) Verdict {
 	case v.Total == 2 && self:
 		v.Reason = fmt.Sprintf("this node has been alone since it started: waiting for %s, or for an operator (paceline cluster force-quorum)", list(missing))
 	default:
-		v.Reason = fmt.Sprintf("%s of %d reachable, %d needed; unreachable: %s", plural(reachable, "voter"), v.Total, v.Needed, list(missing))
+		v.Reason = fmt.Sprintf("%s of %d reachable, %d needed; unreachable: %s", countVoters(reachable), v.Total, v.Needed, list(missing))
 	}
 	return v
 }
 
-func plural(n int, what string) string {
+func countVoters(n int) string {
 	if n == 1 {
-		return "1 " + what
+		return "1 voter"
 	}
-	return fmt.Sprintf("%d %ss", n, what)
+	return fmt.Sprintf("%d voters", n)
 }
 
 func list(names []string) string {
