@@ -58,7 +58,7 @@ lint: ## run gofmt, go vet, and the default linters on changes since RELEASED, i
 	@git cat-file -e $(RELEASED)^{commit} || { echo "lint: commit $(RELEASED) is missing: fetch the whole history (git fetch --unshallow)" >&2; exit 1; }
 	@# Beyond its rename limit, git reports moved files as new.
 	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0 \
-	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --new-from-rev=$(RELEASED) ./...
+	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run --new-from-rev=$(RELEASED) ./...
 
 .PHONY: cross
 cross: ## check that the binaries compile for arm64

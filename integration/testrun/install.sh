@@ -46,7 +46,7 @@ debian() { DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-re
 unpack() { apt-get download -qq "${@:2}" && for deb in ./*.deb; do dpkg-deb -x "$deb" "$1" && rm "$deb" || return; done; }
 paf() { unpack paf resource-agents-paf && cp -a paf/usr/lib/ocf/. /usr/lib/ocf/; }
 guest() { unpack $tools/guest "$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: //p' | head -n 1)" qemu-guest-agent; }
-axe() { npm pack --silent axe-core@4.14.1 >/dev/null && tar -xzf axe-core-4.14.1.tgz -C $tools --strip-components=1 package/axe.min.js; }
+axe() { npm pack --silent axe-core@4.14.2 >/dev/null && tar -xzf axe-core-4.14.2.tgz -C $tools --strip-components=1 package/axe.min.js; }
 postgresql() { micromamba create -q -y --always-copy -p $tools/postgresql-18 -c conda-forge postgresql=18 >/dev/null; }
 
 work=$(mktemp -d)

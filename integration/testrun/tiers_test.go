@@ -13,7 +13,7 @@ import (
 // The real go test runs the named tests and subtests, and none whose name only resembles theirs.
 func TestOnlyTheSkippedTestsRunAgain(t *testing.T) {
 	dir := t.TempDir()
-	files := map[string]string{"go.mod": "module paceline\ngo 1.26\n", "x/x_test.go": `package x
+	files := map[string]string{"go.mod": "module paceline\ngo 1.27\n", "x/x_test.go": `package x
 import "testing"
 func TestA(t *testing.T) {}
 func TestAB(t *testing.T) {}

@@ -13,8 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"paceline/resources"
 	"paceline/resources/agents/process"

@@ -42,8 +42,8 @@ func TestUpdateOfReleasedAgent(t *testing.T) {
 	create(t, dir, "sdk-update")
 	put(t, dir, map[string]string{
 		"shop/main.go":            string(source),
-		"shop/go.mod":             "module shop\n\ngo 1.26\n\nrequire paceline v0.0.0\n",
-		"shop/vendor/modules.txt": "# paceline v0.0.0\n## explicit; go 1.26\npaceline/resources/plugin\n",
+		"shop/go.mod":             "module shop\n\ngo 1.27\n\nrequire paceline v0.0.0\n",
+		"shop/vendor/modules.txt": "# paceline v0.0.0\n## explicit; go 1.27\npaceline/resources/plugin\n",
 		"shop/vendor/paceline/resources/plugin/agent.go": "package plugin\n",
 	})
 	const raNew = `paceline() { [ "$1 $2" = "ra new" ] && mv "../$3" .; }` + "\n"

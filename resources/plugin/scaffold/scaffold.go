@@ -28,7 +28,7 @@ var templates embed.FS
 var Languages = []string{"go", "sh"}
 
 // goVersion is the language version of the kit, for go.mod.
-const goVersion = "1.26"
+const goVersion = "1.27"
 
 // The SDK is the module sdkModule. Its path cannot be downloaded, so the agent's go.mod replaces it with the directory sdkDir.
 const (
