@@ -71,10 +71,11 @@ func (w *world) cutLoops(list []*action) {
 				w.order(e.first, weakest.then, yields)
 			}
 		}
-		if n := weakest.first.node; n != nil && n.remote() && endsRole(weakest.first) && !w.isNeededToReach(n, weakest.first.rsc) && w.awaitsUnreachable(weakest, loop) { // what is outside the loop still waits
+		// What is outside the loop still waits for a start or stop on the remote node.
+		if f, n := weakest.first, weakest.first.node; n != nil && n.remote() && (f.task == taskStart || endsRole(f) && !w.isNeededToReach(n, f.rsc)) && w.awaitsUnreachable(weakest, loop) {
 			for _, e := range weakest.then.out {
 				if counts(e) && !n.hangsOn(e.then.rsc) {
-					w.order(weakest.first, e.then, flagIf(e.then.node != n, yields))
+					w.order(f, e.then, flagIf(e.then.node != n || !endsRole(f), yields))
 				}
 			}
 		}
