@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/membership"
 	"paceline/agent/scheduler/outcome"
@@ -154,7 +153,7 @@ func (t *Takeover) handleFenceRequest(now time.Time, e FenceAsked) {
 		t.fence.manual, t.fence.asked = true, e.Action
 	default:
 		turn := cmp.Or(t.fence, &pairFence{}).firstTurn
-		t.fence = &pairFence{Status: fencer.Status{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now}, manual: true, firstTurn: turn}
+		t.fence = &pairFence{Target: e.Target, Action: e.Action, Origin: e.Origin, Since: now, manual: true, firstTurn: turn}
 		if t.peer.CanFence && !t.contest.open && t.peer.State == lifecycle.Online { // gossip may not have noticed a partition yet
 			t.fence.notBefore = t.contest.since.Add(t.detect)
 		} else {

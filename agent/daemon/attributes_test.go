@@ -9,7 +9,8 @@ import (
 	"paceline/agent/api"
 )
 
-func text(s string) *string { return &s }
+//go:fix inline
+func text(s string) *string { return new(s) }
 
 // Attributes that are set through any node are read through any other, and outlive the coordinator.
 func TestAttributes(t *testing.T) {
@@ -33,10 +34,10 @@ func TestAttributes(t *testing.T) {
 		}
 		return out
 	}
-	set("beta", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: text("10")})
-	set("gamma", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: text("5")},
-		api.AttributeChange{Scope: api.ScopePermanent, Node: "beta", Name: "db-data-status", Value: text("LATEST")},
-		api.AttributeChange{Scope: api.ScopeOption, Set: "replication", Name: "db_INFO", Value: text("beta")})
+	set("beta", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: new("10")})
+	set("gamma", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: new("5")},
+		api.AttributeChange{Scope: api.ScopePermanent, Node: "beta", Name: "db-data-status", Value: new("LATEST")},
+		api.AttributeChange{Scope: api.ScopeOption, Set: "replication", Name: "db_INFO", Value: new("beta")})
 	for _, node := range []string{"alpha", "beta", "gamma"} {
 		if got := read(node, api.Attribute{Scope: api.ScopeTransient, Node: "*", Name: "master-db"}); got != "beta master-db=10; gamma master-db=5; " {
 			t.Errorf("%s reads %q", node, got)
@@ -48,7 +49,7 @@ func TestAttributes(t *testing.T) {
 			t.Errorf("%s reads %q", node, got)
 		}
 	}
-	err := s.nodes["beta"].client.SetAttributes(t.Context(), api.AttributesRequest{Changes: []api.AttributeChange{{Scope: api.ScopeTransient, Node: "nobody", Name: "x", Value: text("1")}}})
+	err := s.nodes["beta"].client.SetAttributes(t.Context(), api.AttributesRequest{Changes: []api.AttributeChange{{Scope: api.ScopeTransient, Node: "nobody", Name: "x", Value: new("1")}}})
 	var e *api.Error
 	if !errors.As(err, &e) || e.Code != api.CodeNotFound {
 		t.Errorf("an attribute of a node that is not there: %v", err)
@@ -56,7 +57,7 @@ func TestAttributes(t *testing.T) {
 	// The coordinator goes while an agent asks: the change is made by the next one. Of two voters the other could make none.
 	s.await("beta", "three voters", func(st *api.Status) bool { return st.Quorum.Total == 3 })
 	s.crash("alpha")
-	set("beta", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: text("20")})
+	set("beta", api.AttributeChange{Scope: api.ScopeTransient, Name: "master-db", Value: new("20")})
 	if got := read("gamma", api.Attribute{Scope: api.ScopeTransient, Node: "*", Name: "master-db"}); got != "beta master-db=20; gamma master-db=5; " {
 		t.Errorf("after the coordinator's change gamma reads %q", got)
 	}
@@ -85,9 +86,9 @@ func TestPrivateAttributesOfOtherNodes(t *testing.T) {
 		}
 		a, b, c := w.nodes[0], w.nodes[1], w.nodes[2]
 		before := a.daemon().current().store.Snapshot().Revision
-		set(a, api.ScopePrivate, "", text("7"))
-		set(a, api.ScopePrivate, b.name, text("8"))
-		set(b, api.ScopeTransient, "", text("9")) // it is private, and stays so
+		set(a, api.ScopePrivate, "", new("7"))
+		set(a, api.ScopePrivate, b.name, new("8"))
+		set(b, api.ScopeTransient, "", new("9")) // it is private, and stays so
 		if got, want := ask(c, "*"), a.name+"=7 "+b.name+"=9 "; got != want || ask(c, a.name) != a.name+"=7 " || ask(c, c.name) != "" {
 			w.violate("%s tells %q and of one %q, want %q", c.name, got, ask(c, a.name), want)
 		}

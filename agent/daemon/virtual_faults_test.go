@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -276,9 +277,7 @@ func (w *whole) judgeStops(parts []invariants.Part) {
 			w.violate("%v (%+v)", found.Error(), found.Fact)
 		}
 	}
-	for name, count := range rules.Judged() {
-		w.judged[name] = count
-	}
+	maps.Copy(w.judged, rules.Judged())
 }
 
 // sayFactsNear logs the facts around a finding, because a seed does not fix the order of concurrent events.

@@ -100,7 +100,7 @@ func (e *Executor) handleRunOrder(s *nodeSession, o *RunOrder) {
 	r := e.runs[o.Resource]
 	if r == nil || r.Key != o.Key {
 		action, why := e.prepareRun(r, o)
-		r = &jobRun{JobRun: JobRun{Resource: o.Resource, Key: o.Key, Due: o.Due, Action: action}}
+		r = &jobRun{Resource: o.Resource, Key: o.Key, Due: o.Due, Action: action}
 		if why != "" {
 			s.refused = append(s.refused, &RunResult{Resource: o.Resource, Key: o.Key, Reason: why})
 			e.wakeSession()

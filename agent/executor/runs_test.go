@@ -32,7 +32,7 @@ func (w *workers) Work(ctx context.Context, _ resources.Request, run resources.W
 	case <-t.C:
 		return resources.Worked{Result: resources.Errorf(resources.GenericError, "no space"), Began: at, Ended: at.Add(runTakes)}
 	case <-ctx.Done():
-		return resources.Worked{Result: resources.Result{Code: resources.Unknown}, Began: at}
+		return resources.Worked{Code: resources.Unknown, Began: at}
 	}
 }
 

@@ -97,8 +97,8 @@ func (s *Server) bearer(r *http.Request, guesses *guesses, now time.Time) (ident
 	if err := alive(t, now); err != nil {
 		return identity{}, err
 	}
-	id := identity{user: t.User + "@" + host + " (token " + t.ID + ")", allowed: true}
-	id.caller = caller{User: access.User{Name: t.User, Scope: scopeOf(t)}, UID: -1, Remote: r.RemoteAddr, Token: t.ID}
+	id := identity{user: t.User + "@" + host + " (token " + t.ID + ")", allowed: true,
+		caller: caller{Name: t.User, Scope: scopeOf(t), UID: -1, Remote: r.RemoteAddr, Token: t.ID}}
 	return id, nil
 }
 

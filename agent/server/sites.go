@@ -125,7 +125,7 @@ func (s *handler) leaveSites(ctx context.Context, q *request, r api.SiteLeaveReq
 	if err := part.LeaveSites(ctx, r); err != nil {
 		return nil, refusedBySites(q, err)
 	}
-	reply := &api.SitesReply{Sites: api.Sites{Members: []api.SiteMember{}, Tickets: []api.SiteTicket{}}}
+	reply := &api.SitesReply{Members: []api.SiteMember{}, Tickets: []api.SiteTicket{}}
 	if x := part.Sites(ctx); x != nil {
 		reply.Sites = *x
 	}

@@ -43,8 +43,7 @@ func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, 
 	}
 	search, cancel := context.WithTimeout(ctx, api.RouteWait)
 	defer cancel()
-	root := identity{user: "pacelined"}
-	root.Super = true
+	root := identity{user: "pacelined", Super: true}
 	if route, err := s.route(search, root); err == nil && !route.Local {
 		got, have := &fetchedState{from: route.Coordinator}, s.fetched.Load()
 		if have == nil || have.from != got.from {

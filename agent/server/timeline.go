@@ -104,9 +104,9 @@ func eventMentions(e api.TimelineEvent, node, resource string) bool {
 func commitEvents(commits []api.Commit) []api.TimelineEvent {
 	var out []api.TimelineEvent
 	for _, c := range commits {
-		e := api.TimelineEvent{User: c.User, Event: timeline.Event{
-			Time: c.Time, Kind: api.TimelineConfiguration, Revision: c.Revision, Text: cmp.Or(c.Message, "the configuration was changed"),
-		}}
+		e := api.TimelineEvent{
+			User: c.User, Time: c.Time, Kind: api.TimelineConfiguration, Revision: c.Revision, Text: cmp.Or(c.Message, "the configuration was changed"),
+		}
 		for _, ch := range c.Changes {
 			e.Results = append(e.Results, ch.Text)
 		}
@@ -135,7 +135,7 @@ func fenceTimeline(f *cib.FenceEvent) api.TimelineEvent {
 	if f.Detail != "" {
 		text += ": " + f.Detail
 	}
-	return api.TimelineEvent{User: f.Origin, Event: timeline.Event{Time: at, Kind: api.TimelineFencing, Node: f.Target, Text: text}}
+	return api.TimelineEvent{User: f.Origin, Time: at, Kind: api.TimelineFencing, Node: f.Target, Text: text}
 }
 
 // gather queries all other nodes concurrently. A node that is unreachable or times out yields a note that names it.

@@ -50,7 +50,7 @@ func TestDriftCountsUntilPacelineHasTheNewerConfiguration(t *testing.T) {
 }
 
 func TestProbesAreRenewedBeforePacelineManages(t *testing.T) {
-	a := Next(View{State: State{Phase: StoppingCorosync, Step: 4}, Goal: TakeOver, First: true, Done: 4})
+	a := Next(View{Phase: StoppingCorosync, Step: 4, Goal: TakeOver, First: true, Done: 4})
 	if a.Task != Reprobe || a.Enter != Adopted || a.Back != "" {
 		t.Errorf("got %+v", a)
 	}

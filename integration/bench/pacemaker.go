@@ -81,7 +81,7 @@ func (b *bench) pacemaker(ctx context.Context, totem string) (*pacemakerNodes, e
 	if err != nil {
 		return nil, err
 	}
-	c := &pacemakerNodes{Cluster: booted, testbed: testbed{fenceLag: 5 * time.Second}}
+	c := &pacemakerNodes{Cluster: booted, fenceLag: 5 * time.Second}
 	if c.bmcs, err = c.SimulateBMCs(ctx, "ha", fencedNames...); err == nil {
 		err = c.configure(ctx)
 	}

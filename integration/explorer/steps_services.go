@@ -93,7 +93,7 @@ func (w *world) changeByHand(s Step) error {
 	case (action == "start" || patched) && x == nil:
 		params := layout.Params(l.Resource)
 		x = &instance{
-			identity: identity{service: service, place: params["place"]}, resource: l.ID, mode: params["mode"],
+			service: service, place: params["place"], resource: l.ID, mode: params["mode"],
 			configured: true, started: true, foreign: true, unseen: left || patched,
 		}
 		if l.previous != nil {

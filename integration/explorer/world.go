@@ -59,7 +59,7 @@ type world struct {
 
 func newWorld(s Scenario, dir string, options Options) *world {
 	w := &world{
-		loop: loop{wake: make(chan struct{}, 1)}, seed: s.Seed, dir: dir, began: time.Now(), options: options, configRevision: 1,
+		wake: make(chan struct{}, 1), seed: s.Seed, dir: dir, began: time.Now(), options: options, configRevision: 1,
 		revisions: map[uint64]*cib.Configuration{}, layouts: map[int64]*layout{}, services: map[string]*service{}, devices: map[string]*device{},
 	}
 	w.ctx, w.end = context.WithCancel(context.Background())

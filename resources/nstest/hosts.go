@@ -29,7 +29,7 @@ func Hosts(t testing.TB, n int) []*Host {
 	_ = netlink.ConntrackTableFlush(netlink.ConntrackTable) // fails if the kernel has no conntrack
 
 	snooping := false // without a multicast querier, snooping drops neighbour discovery
-	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "switch"}, MulticastSnooping: &snooping}
+	bridge := &netlink.Bridge{Name: "switch", MulticastSnooping: &snooping}
 	must(t, netlink.LinkAdd(bridge))
 	t.Cleanup(func() { _ = netlink.LinkDel(bridge) })
 	must(t, os.WriteFile("/proc/sys/net/ipv6/conf/switch/accept_dad", []byte("0"), 0o644))
@@ -51,7 +51,7 @@ func Hosts(t testing.TB, n int) []*Host {
 		must(t, netns.Set(home))
 		runtime.UnlockOSThread()
 		home.Close()
-		cable := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: h.Name, MasterIndex: bridge.Index, Index: 1000 + i}, PeerName: "eth0", PeerNamespace: netlink.NsFd(int(h.ns)),
+		cable := &netlink.Veth{Name: h.Name, MasterIndex: bridge.Index, Index: 1000 + i, PeerName: "eth0", PeerNamespace: netlink.NsFd(int(h.ns)),
 			PeerHardwareAddr: net.HardwareAddr{2, 0x66, 0, 0, 0, byte(i)}}
 		must(t, netlink.LinkAdd(cable))
 		h.port, err = netlink.LinkByName(h.Name)

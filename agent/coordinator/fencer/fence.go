@@ -105,7 +105,7 @@ func (f *Fencer) join(now time.Time, target, action, origin string) (x *fence, i
 		}
 		x.attempt.cancel()
 	}
-	f.fences[target] = &fence{Status: Status{Target: target, Action: action, Origin: origin, Since: now}, manual: true}
+	f.fences[target] = &fence{Target: target, Action: action, Origin: origin, Since: now, manual: true}
 	return f.fences[target], true
 }
 

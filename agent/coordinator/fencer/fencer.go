@@ -88,7 +88,7 @@ type Fencer struct {
 // New returns an idle Fencer.
 func New(h Host, send func(time.Time, fencing.Ask)) *Fencer {
 	return &Fencer{
-		Host: h, Tasks: Tasks{Send: send}, fences: map[string]*fence{}, confirmed: map[string]confirmation{}, tests: map[string]*task{},
+		Host: h, Send: send, fences: map[string]*fence{}, confirmed: map[string]confirmation{}, tests: map[string]*task{},
 		power:  powerOns{jobs: map[string]*powerOn{}, frozen: map[string]int{}},
 		checks: checks{running: map[string]bool{}, times: map[string]*checkTimes{}},
 		survey: survey{retries: map[subject]retry{}},

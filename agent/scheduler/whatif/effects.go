@@ -108,7 +108,7 @@ type traces map[string]*trace
 func (all traces) of(instance string) *trace {
 	name := cib.BaseID(instance)
 	if all[name] == nil {
-		all[name] = &trace{Effect: Effect{Resource: name, From: []Spot{}, To: []Spot{}}}
+		all[name] = &trace{Resource: name, From: []Spot{}, To: []Spot{}}
 	}
 	return all[name]
 }

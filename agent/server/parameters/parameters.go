@@ -63,7 +63,7 @@ func (r *Review) primitives(c *cib.Configuration) []primitive {
 	s := settings.Of(c)
 	ruledDefaults := s.ParamVariants(&cib.Resource{Params: c.RscDefaults})[1:]
 	s.Primitives(func(x *cib.Resource, ancestors []*cib.Resource) {
-		p := primitive{id: x.ID, place: place{unit: x.ID}, agent: resources.Agent(s.Agent(x))}
+		p := primitive{id: x.ID, unit: x.ID, agent: resources.Agent(s.Agent(x))}
 		if p.checker = r.checker(p.agent); p.checker == nil {
 			return
 		}

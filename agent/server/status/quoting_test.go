@@ -11,7 +11,7 @@ import (
 
 func TestSuggestedCommandsQuoteNames(t *testing.T) {
 	for _, kind := range []string{scheduler.WhyTicket, scheduler.WhyUtilization, scheduler.WhyHealth, scheduler.WhyFencing, scheduler.WhyFailure, scheduler.WhyAsymmetric} {
-		commands := remedies(api.Cause{Why: scheduler.Why{Kind: kind, Resource: "web", Node: "t$(id)", Object: "t$(id)"}}, &cib.CIB{})
+		commands := remedies(api.Cause{Kind: kind, Resource: "web", Node: "t$(id)", Object: "t$(id)"}, &cib.CIB{})
 		if len(commands) == 0 {
 			t.Errorf("%s: nothing is suggested", kind)
 		}

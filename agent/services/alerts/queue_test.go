@@ -162,7 +162,7 @@ func TestQueueIsBounded(t *testing.T) {
 
 // A cluster that was set back to an older state has new events at old places.
 func TestSetBack(t *testing.T) {
-	q := queue{state: state{Last: Position{900, 0}, Marks: map[string]mark{"script/": {At: Position{900, 0}}}}}
+	q := queue{Last: Position{900, 0}, Marks: map[string]mark{"script/": {At: Position{900, 0}}}}
 	c := &cib.CIB{Configuration: watched()}
 	q.applyCommit(50, time.Time{}, c)
 	q.rewind(50)

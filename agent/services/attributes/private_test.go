@@ -29,7 +29,7 @@ func TestPrivateAttributes(t *testing.T) {
 		return out
 	}
 	p := open("n1", "b1")
-	for _, c := range [][]api.AttributeChange{set("lsn", text("7")), set("lsn", text("lsn+=3")), set("b", text("x")), set("b", nil), set("a", nil)} {
+	for _, c := range [][]api.AttributeChange{set("lsn", new("7")), set("lsn", new("lsn+=3")), set("b", new("x")), set("b", nil), set("a", nil)} {
 		if err := p.set(c); err != nil {
 			t.Fatal(err)
 		}

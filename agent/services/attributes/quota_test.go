@@ -56,10 +56,10 @@ func TestARemoteNodeChangesOnlyWhatAgentsMay(t *testing.T) {
 			value       *string
 			allowed     bool
 		}{
-			{"permanent", "rack", text("8"), false}, {"permanent", "rack", nil, false}, {"transient", "rack", text("8"), false},
-			{"permanent", "zone", text("office"), false}, {"transient", "zone", text("office"), false}, {"permanent", "tier", text("1"), false},
-			{"transient", "pingd", text("100"), true},
-			{"permanent", "data-status", text("LATEST"), true}, {"permanent", "data-status", text("OLD"), true}, {"permanent", "data-status", nil, true},
+			{"permanent", "rack", new("8"), false}, {"permanent", "rack", nil, false}, {"transient", "rack", new("8"), false},
+			{"permanent", "zone", new("office"), false}, {"transient", "zone", new("office"), false}, {"permanent", "tier", new("1"), false},
+			{"transient", "pingd", new("100"), true},
+			{"permanent", "data-status", new("LATEST"), true}, {"permanent", "data-status", new("OLD"), true}, {"permanent", "data-status", nil, true},
 		} {
 			if err := set(c.scope, c.name, c.value); c.allowed && err != nil || !c.allowed && !errors.Is(err, errForbidden) {
 				t.Errorf("%s %s: %v", c.scope, c.name, err)
@@ -73,7 +73,7 @@ func TestARemoteNodeChangesOnlyWhatAgentsMay(t *testing.T) {
 
 func TestQuotasOfAttributes(t *testing.T) {
 	withRemoteNode(t, func(t *testing.T, _ *commits, set func(scope, name string, value *string) error) {
-		large := text(strings.Repeat("x", 16000))
+		large := new(strings.Repeat("x", 16000))
 		for scope, room := range map[string]int{"permanent": 4, "transient": 65} {
 			for i := range room + 1 {
 				if err := set(scope, fmt.Sprint(scope, i), large); (err == nil) != (i < room) {
@@ -86,12 +86,12 @@ func TestQuotasOfAttributes(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		for i := range RemoteCommitsMax + 1 {
-			if err := set("permanent", "count", text(fmt.Sprint(i))); (err == nil) != (i < RemoteCommitsMax) {
+			if err := set("permanent", "count", new(fmt.Sprint(i))); (err == nil) != (i < RemoteCommitsMax) {
 				t.Errorf("change %d within an hour: %v", i, err)
 			}
 		}
 		time.Sleep(time.Hour)
-		if err := set("permanent", "count", text("later")); err != nil {
+		if err := set("permanent", "count", new("later")); err != nil {
 			t.Error(err)
 		}
 	})

@@ -87,7 +87,7 @@ func TestPostgresMinorUpgrade(t *testing.T) {
 	}
 	was, err := versions(d.ctx, d.c)
 	must(t, err)
-	w := &patientWriter{pgWriter: pgWriter{dial: d.c.Client().Dial}}
+	w := &patientWriter{dial: d.c.Client().Dial}
 	ctx, stop := context.WithCancel(d.ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -231,7 +231,7 @@ func realServer(t *testing.T, h *nstest.Host) *atomic.Int32 {
 				return err
 			}
 		}
-		if err := netlink.AddrAdd(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}, onLoopback); err != nil {
+		if err := netlink.AddrAdd(&netlink.Device{Index: 1, Name: "lo"}, onLoopback); err != nil {
 			return err
 		}
 		web, err := net.Listen("tcp", ":81")
@@ -259,7 +259,7 @@ func TestServers(t *testing.T) {
 	hosts := nstest.Hosts(t, 4)
 	one, two, client := realServer(t, hosts[0]), realServer(t, hosts[1]), hosts[3]
 	realServer(t, hosts[2])
-	lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}
+	lo := &netlink.Device{Index: 1, Name: "lo"}
 	if err := netlink.AddrAdd(lo, onLoopback); err != nil { // the holder could be a real server too
 		t.Fatal(err)
 	}
@@ -409,7 +409,7 @@ func TestServerWithoutTheAddress(t *testing.T) {
 	realServer(t, hosts[0])
 	realServer(t, hosts[1])
 	hosts[1].In(t, func() error {
-		return netlink.AddrDel(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}, onLoopback)
+		return netlink.AddrDel(&netlink.Device{Index: 1, Name: "lo"}, onLoopback)
 	})
 	params := quick("servers", "10.66.0.1 10.66.0.2")
 	c := pooltest.New("test", params)

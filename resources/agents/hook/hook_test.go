@@ -122,7 +122,7 @@ func (ht *hookTest) release() { ht.must(os.WriteFile(filepath.Join(ht.dir, "go")
 // link makes an interface, and returns a function that adds or removes the address.
 func (ht *hookTest) link() func(present bool) {
 	nstest.Need(ht)
-	veth := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "hook0"}, PeerName: "hook1"}
+	veth := &netlink.Veth{Name: "hook0", PeerName: "hook1"}
 	ht.must(netlink.LinkAdd(veth))
 	ht.Cleanup(func() { _ = netlink.LinkDel(veth) })
 	a, err := netlink.ParseAddr(address + "/32")

@@ -40,7 +40,7 @@ func (r *Runner) Work(ctx context.Context, req resources.Request, w resources.Wo
 		n = r.await(ctx, req, n)
 	}
 	if n.Ended == nil {
-		return resources.Worked{Result: resources.Result{Code: resources.Unknown, Reason: "still running"}, Began: n.Began}
+		return resources.Worked{Code: resources.Unknown, Reason: "still running", Began: n.Began}
 	}
 	return resources.Worked{Result: req.HideIn(*n.Ended).Trim(), Began: n.Began, Ended: n.EndedAt}
 }

@@ -86,7 +86,7 @@ func (c *controller) pollOtherSites(ctx context.Context, state cluster.State, se
 
 // findPrimary looks at the other sites for the primary of a database; system "" is any.
 func (r *Runner) findPrimary(ctx context.Context, s settings, system string, serves bool) surveyResult {
-	own := serverInfo{Found: Found{System: system}}
+	own := serverInfo{System: system}
 	if serves {
 		var err error
 		if own, err = r.queryServer(ctx, s, ""); err != nil {

@@ -31,7 +31,7 @@ func on(t testing.TB, ip string) string {
 // stop lets it be.
 func TestForeignOnThisNode(t *testing.T) {
 	w := lay(t)
-	must(t, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "other0"}, PeerName: "other1"}))
+	must(t, netlink.LinkAdd(&netlink.Veth{Name: "other0", PeerName: "other1"}))
 	other, err := netlink.LinkByName("other0")
 	must(t, err)
 	t.Cleanup(func() { _ = netlink.LinkDel(other) })

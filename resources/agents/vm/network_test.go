@@ -43,12 +43,12 @@ func addLink(t testing.TB, link netlink.Link) netlink.Link {
 
 func addBridge(t testing.TB, name string) netlink.Link {
 	t.Helper()
-	return addLink(t, &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: name}})
+	return addLink(t, &netlink.Bridge{Name: name})
 }
 
 func addTap(t testing.TB, name string) netlink.Link {
 	t.Helper()
-	return addLink(t, &netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: name}, Mode: netlink.TUNTAP_MODE_TAP})
+	return addLink(t, &netlink.Tuntap{Name: name, Mode: netlink.TUNTAP_MODE_TAP})
 }
 
 func TestBridgeKeepsItsAddress(t *testing.T) {
@@ -96,7 +96,7 @@ func TestVLANNeedsAFilteringBridge(t *testing.T) {
 
 func TestVLAN(t *testing.T) {
 	nstest.NeedRoot(t)
-	filtering := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}, VlanFiltering: new(true)}
+	filtering := &netlink.Bridge{Name: "br0", VlanFiltering: new(true)}
 	if err := netlink.LinkAdd(filtering); errors.Is(err, unix.EOPNOTSUPP) {
 		t.Skip("needs a kernel with CONFIG_BRIDGE_VLAN_FILTERING: ", err)
 	}

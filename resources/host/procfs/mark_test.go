@@ -17,7 +17,7 @@ func TestAMarkIsFoundDuringExec(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
 	m := mark{entry: entry}
 	for i := range 10000 {
-		if m.waits = 0; !m.on(Process{ID: ID{PID: cmd.Process.Pid}}) {
+		if m.waits = 0; !m.on(Process{PID: cmd.Process.Pid}) {
 			t.Fatalf("read %d missed the mark", i)
 		}
 	}

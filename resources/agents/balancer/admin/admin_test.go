@@ -62,7 +62,7 @@ func TestFaultsInStatus(t *testing.T) {
 	})
 	st := &api.Status{Resources: []api.Resource{{ID: "front", Nodes: []string{"n2"}}}}
 	st.Transition.Idle = true
-	in := extension.Input{Config: extension.Config{CIB: &cib.CIB{}}, Status: st, Committed: cluster.Committed{
+	in := extension.Input{CIB: &cib.CIB{}, Status: st, Committed: cluster.Committed{
 		Params: map[string]map[string]map[string]string{pool.BalancerType: {"front": params("way=nat ports=80:8080,81 servers=10.0.0.5 sorry_server=10.0.0.6")}},
 		Attributes: map[string]map[string]string{
 			pool.Attribute("front"):       {"n1": "weight=100 address=10.0.0.1", "n2": "weight=0 address=10.0.0.2 unmet=web-ok exposed"},

@@ -17,7 +17,7 @@ import (
 func cable(t *testing.T, a, b *nstest.Host, name string, number byte, mtu int) {
 	t.Helper()
 	a.In(t, func() error {
-		return netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name, MTU: mtu}, PeerName: name, PeerMTU: uint32(mtu), PeerNamespace: netlink.NsFd(b.Namespace())})
+		return netlink.LinkAdd(&netlink.Veth{Name: name, MTU: mtu, PeerName: name, PeerMTU: uint32(mtu), PeerNamespace: netlink.NsFd(b.Namespace())})
 	})
 	for i, h := range []*nstest.Host{a, b} {
 		h.In(t, func() error {

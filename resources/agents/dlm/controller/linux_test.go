@@ -57,7 +57,7 @@ func TestAnswerRepeatsTheCall(t *testing.T) {
 		t.Fatal(n, err)
 	}
 	call := parseCall(b)
-	if want := (plock.Lock{File: plock.File{Inode: 7}, Owner: 10, PID: 5, Start: 8, End: 9, Mode: plock.Exclusive}); call.Kind != plock.WaitLock || call.Lock != want {
+	if want := (plock.Lock{Inode: 7, Owner: 10, PID: 5, Start: 8, End: 9, Mode: plock.Exclusive}); call.Kind != plock.WaitLock || call.Lock != want {
 		t.Errorf("got %+v", call)
 	}
 	r.Result = -int32(unix.EINTR)

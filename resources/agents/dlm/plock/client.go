@@ -91,7 +91,7 @@ func (c *Client) Disconnect() {
 // Submit takes a call.
 func (c *Client) Submit(call Call) {
 	c.last++
-	p := &pending{Answer: Answer{Call: call}, id: c.last}
+	p := &pending{Call: call, id: c.last}
 	switch {
 	case call.Kind == Close:
 		c.held.Set(call.Lock)

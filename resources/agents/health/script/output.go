@@ -25,7 +25,7 @@ type output struct {
 }
 
 func collect(pipe *os.File, durable bool) *output {
-	o := &output{Head: bounded.Head{Max: outputMax}, pipe: pipe, done: make(chan struct{})}
+	o := &output{Max: outputMax, pipe: pipe, done: make(chan struct{})}
 	if durable {
 		o.standBy = standBy(pipe)
 	}

@@ -90,7 +90,7 @@ func (c Command) Start() (*Running, error) {
 	if identity.Cred != nil {
 		env = identity.Environment()
 	}
-	r := &Running{Handle: Handle{Mark: "PACELINE_SCRIPT=" + rand.Text()}, exited: make(chan struct{})}
+	r := &Running{Mark: "PACELINE_SCRIPT=" + rand.Text(), exited: make(chan struct{})}
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
