@@ -13,7 +13,7 @@ import (
 )
 
 // link is the socket of one IPMI session. It filters out packets that would make the library panic in its own goroutine, which would crash
-// the daemon, and unencrypted replies to encrypted requests, which the library would accept.
+// the daemon. It also filters out unencrypted or damaged replies to encrypted requests, which must not count as answers.
 type link struct {
 	net.Conn
 	client *client.Client
@@ -52,9 +52,11 @@ func (l *link) Read(buffer []byte) (int, error) {
 
 func (l *link) accepts(packet []byte) bool {
 	return encrypted(packet) == l.encrypted.Load() && catchPanic(func() error {
-		// Only a panic matters here. The library judges the content when it parses the packet again.
-		_ = l.client.ParseRmcpResponse(context.Background(), packet, types.Command{}, &chassis.ChassisControlResponse{})
-		return nil
+		err := l.client.ParseRmcpResponse(context.Background(), packet, types.Command{}, &chassis.ChassisControlResponse{})
+		if _, hasCode := types.IsResponseError(err); hasCode || !encrypted(packet) {
+			return nil // the library judges the content when it parses the packet again
+		}
+		return err
 	}) == nil
 }
 
