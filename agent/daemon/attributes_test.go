@@ -9,9 +9,6 @@ import (
 	"paceline/agent/api"
 )
 
-//go:fix inline
-func text(s string) *string { return new(s) }
-
 // Attributes that are set through any node are read through any other, and outlive the coordinator.
 func TestAttributes(t *testing.T) {
 	s := newSite(t, "alpha", "beta", "gamma")

@@ -208,7 +208,7 @@ func TestNetworksFailInTurn(t *testing.T) {
 				w.wires.late.Store([2]string{a + "1", a + "2"}, 30*time.Millisecond)
 			}
 			for i := range 10 {
-				w.apply("a change", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: "n1", Name: "count", Value: text(fmt.Sprint(i))}})
+				w.apply("a change", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: "n1", Name: "count", Value: new(fmt.Sprint(i))}})
 			}
 			w.wires.late.Clear()
 			time.Sleep(3 * time.Second) // idle mode leaves the least time

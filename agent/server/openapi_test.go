@@ -135,7 +135,9 @@ func validateExchange(t *testing.T, described *routers.Route, s *server.Server, 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r := httptest.NewRequestWithContext(ctx, described.Method, uriOf(route), strings.NewReader(routes[route].body))
-	if body := described.Operation.RequestBody; body != nil {
+	if body := described.Operation.RequestBody; routes[route].body == "" {
+		r.Body = http.NoBody
+	} else if body != nil {
 		for mediaType := range body.Value.Content {
 			r.Header.Set("Content-Type", mediaType)
 		}

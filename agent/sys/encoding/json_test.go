@@ -23,7 +23,7 @@ func TestJSONErrorsHaveAPosition(t *testing.T) {
 		"// mine\n{}":                          "line 1, column 1: invalid character '/' looking for beginning of value; JSON has no comments",
 		"{\n\"name\": \"a\"\n":                 "line 2, column 12: unexpected end",
 		"":                                     "line 1, column 1: unexpected end",
-		"{\"parts\": [\n{\"port\": \"80\"}]}":  `line 2, column 13: "parts.port" has the wrong type (string); it must be a whole number`,
+		"{\"parts\": [\n{\"port\": \"80\"}]}":  `line 2, column 13: "parts.0.port" has the wrong type (string); it must be a whole number`,
 		"{\"name\": \"port\",\n \"port\" : 1}": `line 2, column 2: unknown field "port"`,
 		"{\"parts\": [{\"port\": 1}],\n\"port\": 2,\n\"parts\": [{\"port\": 3}]}": `line 2, column 1: unknown field "port"`,
 	} {
