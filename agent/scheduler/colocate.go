@@ -486,7 +486,8 @@ func (w *world) bestMatching(src *rsc, n *node, c *colocation) int {
 	}
 	best := banned
 	for _, m := range w.nodes {
-		if (m.usable() && !unhealthy(m) || src.isLeftOn(m)) && m.attrs[c.attr] == n.attrs[c.attr] {
+		open := m.usable() || m.inService() && !c.mandatory() // a preference outlasts a maintenance
+		if (open && !unhealthy(m) || src.isLeftOn(m)) && m.attrs[c.attr] == n.attrs[c.attr] {
 			best = max(best, src.scores[m.idx])
 		}
 	}

@@ -438,8 +438,10 @@ func (w *world) isReaddressed(name string) bool {
 	return configured.Previous != ""
 }
 
-// isLeftOn reports whether r runs unmanaged on n, and not because a failure has blocked it.
-func (r *rsc) isLeftOn(n *node) bool { return !r.managed && !r.blocked && r.isRunningOn(n) }
+// isLeftOn reports whether r, or one of its instances, runs unmanaged on n, and not because a failure has blocked it.
+func (r *rsc) isLeftOn(n *node) bool {
+	return r.anyLeaf(func(l *rsc) bool { return !l.managed && !l.blocked && l.isRunningOn(n) })
+}
 
 func (w *world) orderBehindConnection(a *action) {
 	conn := a.node.conn
