@@ -10,7 +10,7 @@ out=$(cd "$1" && pwd) version=$2 arches=$3 formats=$4
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../.."
 go=${GO:-go}
-nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 : "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct 2>/dev/null || echo 1)}"
 export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC CGO_ENABLED=0 GOAMD64=v1 GOARM64=v8.0
 work=$(mktemp -d)

@@ -13,7 +13,7 @@ import (
 	"paceline/integration/testrun/suite"
 )
 
-const nfpmVersion = "v2.49.2"
+const nfpmVersion = "v2.49.1"
 
 // checkHost reports what this machine lacks.
 func checkHost() error {
