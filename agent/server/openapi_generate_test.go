@@ -33,7 +33,7 @@ type object = map[string]any
 func TestOpenAPIIsCurrent(t *testing.T) {
 	jsonReference := readText(t, "../../docs/reference/json.md")
 	inJSONReference := func(name string) bool { return strings.Contains(jsonReference, "\n### "+name+"\n") }
-	g := &generator{paths: map[string]object{},
+	g := &generator{paths: map[string]object{}, schemas: schemas{
 		t: t, descriptions: readDescriptions(t, "../../ctl/command/testdata/json_reference.txt", descriptionsFile),
 		named: map[string]*schema{}, types: map[string]reflect.Type{},
 		link: func(name string) string {
@@ -41,7 +41,8 @@ func TestOpenAPIIsCurrent(t *testing.T) {
 				return "[" + name + "](json.md#" + strings.ToLower(name) + ")"
 			}
 			return "[" + name + "](#" + strings.ToLower(name) + ")"
-		}}
+		},
+	}}
 	for _, op := range operations { // first, because a type that is also in responses must have no required fields
 		g.content(op.request, true)
 	}

@@ -97,9 +97,10 @@ func (s *Server) bearer(r *http.Request, guesses *guesses, now time.Time) (ident
 	if err := alive(t, now); err != nil {
 		return identity{}, err
 	}
-	id := identity{user: t.User + "@" + host + " (token " + t.ID + ")", allowed: true,
-		caller: caller{Name: t.User, Scope: scopeOf(t), UID: -1, Remote: r.RemoteAddr, Token: t.ID}}
-	return id, nil
+	return identity{
+		user: t.User + "@" + host + " (token " + t.ID + ")", allowed: true,
+		caller: caller{Name: t.User, Scope: scopeOf(t), UID: -1, Remote: r.RemoteAddr, Token: t.ID},
+	}, nil
 }
 
 // tokenOf finds a token by its hash; nil if there is none. A node that does not coordinate waits a moment before it says so:

@@ -41,8 +41,10 @@ func (s *Server) RemoteNodeHandler(node string) http.Handler {
 			writeError(w, api.Errorf(api.CodeForbidden, "access the cluster", "the request does not identify its user"))
 			return
 		}
-		id := identity{user: who.Name + "@" + node, allowed: true, remoteNode: node,
-			caller: caller{Name: who.Name, Scope: &access.Scope{Kind: access.ScopeRemote}, UID: who.UID, PID: who.PID}}
+		id := identity{
+			user: who.Name + "@" + node, allowed: true, remoteNode: node,
+			caller: caller{Name: who.Name, Scope: &access.Scope{Kind: access.ScopeRemote}, UID: who.UID, PID: who.PID},
+		}
 		r = r.WithContext(withIdentity(r.Context(), id))
 		if r.URL.Path == "/v1/attributes" {
 			s.attributesFor(node).ServeHTTP(w, r)
