@@ -48,14 +48,14 @@ func (c *Core) beginColdStart(e Elected) {
 		if !seen && st.Incarnation != "" {
 			doubt = provisional
 		}
-		if e.Forked && m.Status != membership.Alive { // see fencer.LostAtFork
+		if e.Forked && !m.Alive() { // see fencer.LostAtFork
 			defer c.fencer.CancelPowerOn(st.Uname)
 		}
 		switch {
 		case st.Incarnation == "": // it has never joined
 		case slices.ContainsFunc(e.Fenced, func(f cib.FenceEvent) bool { return f.Target == st.Uname && f.State == fencing.StateOK }):
 		case st.Expected == "down" && (!distrustsStopped || seen && m.Status == membership.Left && m.Incarnation == st.Incarnation):
-		case StoppedGracefully(st) && m.Status == membership.Alive && m.Incarnation == st.Incarnation: // a released daemon never joins again
+		case StoppedGracefully(st) && m.Alive() && m.Incarnation == st.Incarnation: // a released daemon never joins again
 		case facts.Awaited.Of(st) == st.Incarnation: // by an earlier coordinator
 		default:
 			c.cold.marked = append(c.cold.marked, st.ID)
@@ -113,7 +113,7 @@ func (c *Core) settleRemoteMarks(holds, mistaken bool) {
 func allRebooted(c *cib.CIB, v membership.View) bool {
 	return !slices.ContainsFunc(v.Members, func(m membership.Member) bool {
 		st := c.NodeState(m.ID)
-		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot
+		return m.Alive() && st != nil && st.Boot == m.Boot
 	})
 }
 
@@ -141,7 +141,7 @@ func (c *Core) awaitMarked(now time.Time) (holds bool) {
 			c.commitOnce("unmark:"+st.ID, facts.Awaited.Update(st, "")...)
 			continue
 		}
-		if !n.holds && n.Gossip.Status != membership.Alive && !c.cluster.Forked {
+		if !n.holds && !n.Gossip.Alive() && !c.cluster.Forked {
 			c.say("warn", "nothing is started until this node has joined or is fenced: it may have continued alone", "node", st.Uname)
 		}
 		n.holds, holds = true, true
@@ -175,7 +175,7 @@ func (c *Core) releaseIdle(now time.Time) {
 func (c *Core) awaitMember(now time.Time, n *tracked, st *cib.NodeState) {
 	switch until := lifecycle.ColdStart.End(&n.Node); {
 	case c.before(now, until):
-		if n.Gossip.Status != membership.Alive && c.cluster.CanFence && !n.asked && until.Sub(c.cluster.Elected) < c.cfg.Timing.UnseenOn &&
+		if !n.Gossip.Alive() && c.cluster.CanFence && !n.asked && until.Sub(c.cluster.Elected) < c.cfg.Timing.UnseenOn &&
 			!c.before(now, until.Add(-fencer.PowerTime)) { // so that the devices respond just before the wait ends
 			c.extendIfPowered(now, until, n)
 		}
@@ -211,7 +211,7 @@ func (c *Core) unseen() []Unseen {
 	var out []Unseen
 	for _, st := range c.otherMembers() {
 		switch n := c.member(st.ID); {
-		case n.holds && n.Gossip.Status != membership.Alive:
+		case n.holds && !n.Gossip.Alive():
 			least := c.cluster.Elected
 			if n.Extended > 0 {
 				least = least.Add(c.cfg.Timing.UnseenOn)

@@ -34,7 +34,7 @@ func (c *Core) link(node string) fencer.Link {
 		if s := c.sessions[node]; l.Up {
 			l.Relayed, l.Boot = s.Via != "", s.Boot
 		}
-		l.Heartbeats, l.Restarting = m.Status == membership.Alive && cmp.Or(m.Boot, l.Boot) == l.Boot, m.Refused || lifecycle.Restarting(st)
+		l.Heartbeats, l.Restarting = m.Alive() && cmp.Or(m.Boot, l.Boot) == l.Boot, m.Refused || lifecycle.Restarting(st)
 	}
 	return l
 }
@@ -67,5 +67,5 @@ func heard(v membership.View, c *cib.CIB, name string) bool {
 			m, ok = v.ByID(known.ID)
 		}
 	}
-	return ok && m.Status == membership.Alive
+	return ok && m.Alive()
 }

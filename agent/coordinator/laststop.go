@@ -33,7 +33,7 @@ func StoppedGracefully(st *cib.NodeState) bool {
 func IsVoteNeeded(c *cib.CIB, v membership.View, voters []string, id string) bool {
 	silent, staying := 0, 0
 	for _, other := range voters {
-		if m, _ := v.ByID(other); m.Status != membership.Alive || quorum.ParseStanding(m.Standing).Fault != "" && other != id {
+		if m, _ := v.ByID(other); !m.Alive() || quorum.ParseStanding(m.Standing).Fault != "" && other != id {
 			silent++
 		} else if other != id && !StoppedGracefully(c.NodeState(other)) {
 			staying++

@@ -34,7 +34,7 @@ func namesake(c *cib.CIB, v membership.View, m membership.Member) *cib.NodeState
 		if st.Uname != m.Name || st.ID == m.ID || st.RemoteNode != "" {
 			continue
 		}
-		if o, ok := v.ByID(st.ID); ok && o.Status == membership.Alive {
+		if o, _ := v.ByID(st.ID); o.Alive() {
 			continue // it has been renamed too, and keeps its state
 		}
 		if isPresent(st) || facts.Awaited.Has(st) || mayHaveLeftRunning(c, st) {
@@ -89,7 +89,7 @@ func KeptOut(c *cib.CIB, v membership.View, id string) string {
 
 // releaseName drops the fencing and session under a member's former name, unless another node now has that name.
 func (c *Core) releaseName(now time.Time, m membership.Member, old string) {
-	if o, ok := c.view.Member(old); ok && o.Status == membership.Alive && o.ID != m.ID {
+	if o, _ := c.view.Member(old); o.Alive() && o.ID != m.ID {
 		return
 	}
 	c.fencer.Admit(old, "it rejoined as "+m.Name)

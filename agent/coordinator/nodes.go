@@ -48,9 +48,9 @@ func (c *Core) reconcileNodes(now time.Time) {
 		// Sessions and fencings go by name, so a former or would-be member must not act on another node that has its name.
 		if m.Role != membership.RoleWitness && !c.isRemote(m.Name) && (c.configured(m) || NameTaken(c.snap.CIB, m.ID, m.Name) == "") {
 			// A removed node that a rollback configures again has no state, and gossip may still remember it as failed.
-			seen[m.ID] = m.Status == membership.Alive || c.nodes().state(m.ID) != nil
+			seen[m.ID] = m.Alive() || c.nodes().state(m.ID) != nil
 			settled = c.reconcileMember(now, m) && settled
-		} else if st := c.nodes().state(m.ID); m.Status == membership.Alive && m.Role == membership.RoleWitness && st != nil && !c.fencer.Claims(st.Uname) &&
+		} else if st := c.nodes().state(m.ID); m.Alive() && m.Role == membership.RoleWitness && st != nil && !c.fencer.Claims(st.Uname) &&
 			(st.Boot != m.Boot || st.Expected == "down" && len(outcome.StillActive(st)) == 0) {
 			seen[m.ID], settled = true, false
 			c.nodeCommit(m.ID, m.Name+" has become a witness", settings.Removal(c.snap.CIB, st.Uname, c.cfg.SelfID))
@@ -77,7 +77,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 		e.Heard = c.heard[m.Name]
 	}
 	switch {
-	case m.Status != membership.Alive:
+	case !m.Alive():
 		e.Connected = c.isUpAs(m.Name, m.Incarnation)
 		e.Duplicable = !c.cluster.CanFence && settings.InMembership(st) && isDuplicable(c.snap.CIB, st)
 	case other != nil:
@@ -95,7 +95,7 @@ func (c *Core) evidence(now time.Time, m membership.Member, st, other *cib.NodeS
 
 // reconcileMember reports whether the first plan need not wait for the member.
 func (c *Core) reconcileMember(now time.Time, m membership.Member) (settled bool) {
-	n, st, alive := c.member(m.ID), c.nodes().state(m.ID), m.Status == membership.Alive
+	n, st, alive := c.member(m.ID), c.nodes().state(m.ID), m.Alive()
 	var other *cib.NodeState
 	if alive && !c.nodes().isSoleOwner(c.nodes().states[m.ID], m.Name) {
 		other = namesake(c.snap.CIB, c.view, m)
@@ -164,7 +164,7 @@ func (c *Core) approach(now time.Time, n *tracked, other *cib.NodeState) {
 func (c *Core) await(now time.Time, n *tracked, other *cib.NodeState) (settled bool) {
 	st, failed := n.Record, n.Gossip.Status == membership.Failed
 	c.polling = c.polling || n.Wait.Polls
-	if n.Gossip.Status == membership.Alive {
+	if n.Gossip.Alive() {
 		c.approach(now, n, other)
 	} else if failed {
 		c.dropSession(now, n.Gossip.Name, n.Reason)

@@ -171,7 +171,7 @@ func (t *Takeover) heard() []quorum.Voter {
 			v.Name = "the witness with ID " + id
 		}
 		if m, ok := t.view.ByID(id); ok {
-			v.Name, v.Heard, v.Fault = m.Name, m.Status == membership.Alive, quorum.ParseStanding(m.Standing).Fault
+			v.Name, v.Heard, v.Fault = m.Name, m.Alive(), quorum.ParseStanding(m.Standing).Fault
 		}
 		v.Name = cmp.Or(t.nodeByID(id), v.Name)
 		out = append(out, v)

@@ -94,8 +94,8 @@ func (t *Takeover) MayFence() string {
 
 // reachablePeer returns the other one of two voters, if gossip has it alive.
 func (t *Takeover) reachablePeer() (membership.Member, bool) {
-	m, known := t.view.ByID(t.partner)
-	return m, t.partner != "" && known && m.Status == membership.Alive
+	m, _ := t.view.ByID(t.partner)
+	return m, t.partner != "" && m.Alive()
 }
 
 // peerStanding returns the standing of the other of two voters; the zero value if it is unreachable.

@@ -19,7 +19,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 	for _, m := range c.view.Members {
 		st := c.nodes().state(m.ID)
 		cand := quorum.Candidate{ID: m.ID, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
-		cand.Heard = m.Status == membership.Alive
+		cand.Heard = m.Alive()
 		cand.Unusable = c.isUnusable(m)
 		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
 		// One that was fenced and is heard again votes already, and may be the very one whose vote this node leads by.
@@ -69,7 +69,7 @@ func (c *Core) votersAre(e VotersAre) {
 
 // outvoices reports whether a node has responded to this coordinator, although gossip had reported it failed before the election.
 func (c *Core) outvoices(now time.Time, m membership.Member) bool {
-	return c.answered[m.ID] && m.Status != membership.Alive && !m.Since.After(c.cluster.Elected) && c.before(now, c.cluster.Elected.Add(c.cfg.Timing.NodeLease))
+	return c.answered[m.ID] && !m.Alive() && !m.Since.After(c.cluster.Elected) && c.before(now, c.cluster.Elected.Add(c.cfg.Timing.NodeLease))
 }
 
 // quorateWithout reports whether a commit does not need a node's vote. Nodes that are being fenced, or just were, have none.
@@ -88,7 +88,7 @@ func (c *Core) quorateWithout(st *cib.NodeState) bool {
 func (c *Core) isReunited() bool {
 	known := 0
 	for _, m := range c.view.Members {
-		if c.voters[m.ID] && (m.ID == c.cfg.SelfID || m.Status == membership.Alive && c.cluster.Elected.Sub(m.Since) >= c.cluster.JoinWait &&
+		if c.voters[m.ID] && (m.ID == c.cfg.SelfID || m.Alive() && c.cluster.Elected.Sub(m.Since) >= c.cluster.JoinWait &&
 			(m.Role == membership.RoleWitness || c.isUpAs(m.Name, m.Incarnation))) {
 			known++
 		}

@@ -13,7 +13,7 @@ import (
 func comesUp(c *cib.CIB, v membership.View) bool {
 	return c != nil && !slices.ContainsFunc(v.Members, func(m membership.Member) bool {
 		st := c.NodeState(m.ID)
-		return m.Status == membership.Alive && st != nil && st.Boot == m.Boot && (settings.InMembership(st) && st.Expected == "member" || st.Incarnation == m.Incarnation)
+		return m.Alive() && st != nil && st.Boot == m.Boot && (settings.InMembership(st) && st.Expected == "member" || st.Incarnation == m.Incarnation)
 	})
 }
 

@@ -190,7 +190,7 @@ func (n *node) memberOf(m membership.Member, voters []string, sessions map[strin
 		Address: net.JoinHostPort(m.Addr, strconv.Itoa(m.Port)), Since: m.Since, Session: sessions[m.Name],
 		StoreFailed: quorum.ParseStanding(m.Standing).Fault != "",
 		// A release that announces no format reads the first one.
-		CannotReadLog: m.Status == membership.Alive && max(m.LogFormat, 1) < n.store.LogFormat(),
+		CannotReadLog: m.Alive() && max(m.LogFormat, 1) < n.store.LogFormat(),
 	}
 	switch {
 	case m.Role == membership.RoleWitness:

@@ -13,7 +13,6 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/fencer"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/server"
@@ -101,9 +100,9 @@ func (n *node) testLogin(ctx context.Context, req api.FenceRequest) api.FenceRep
 // whyConfirmationFails says why an operator's confirmation has no effect without a coordinator; "" if it has.
 func (n *node) whyConfirmationFails(target string) string {
 	v := n.leadership.Verdict()
-	m, known := n.View().Member(target)
+	m, _ := n.View().Member(target)
 	switch {
-	case known && m.Status == membership.Alive:
+	case m.Alive():
 		return target + " is reachable right now"
 	case v.Total != 2:
 		return fmt.Sprintf("there is no coordinator, and confirming one node does not restore quorum: there are %d voters (%s)", v.Total, n.verdictText())

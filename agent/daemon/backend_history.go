@@ -53,7 +53,7 @@ func (n member) Others(context.Context) []server.Route {
 			continue
 		}
 		r := server.Route{Coordinator: m.Name}
-		if m.Status == membership.Alive {
+		if m.Alive() {
 			r.Transport = n.Transport(m.Name)
 		}
 		out = append(out, r)

@@ -11,7 +11,6 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
 	"paceline/agent/invariants"
-	"paceline/agent/network/membership"
 	"paceline/agent/services/config"
 	"paceline/agent/services/diagnostics"
 	"paceline/agent/services/resolver"
@@ -50,7 +49,7 @@ func (n member) AskName(ctx context.Context, server, name string, types []string
 
 // Reach returns a transport to the API of another live member, or of a remote node.
 func (n member) Reach(_ context.Context, name string) (http.RoundTripper, error) {
-	if m, _ := n.View().Member(name); m.Status == membership.Alive {
+	if n.View().IsAlive(name) {
 		return n.Transport(name), nil
 	}
 	if r, ok := settings.RemoteNodeByName(n.currentState(), name); ok {

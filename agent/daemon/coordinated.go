@@ -90,7 +90,7 @@ func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cl
 		members = append(members, cluster.Member{
 			ID: st.ID, Number: number.Number, Address: address, Boot: st.Boot, Attribute: extension.Transient(st, attribute),
 			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "", Doomed: doomed, LastAttempt: attempts[st.Uname],
-			Lost:        !known || seen.Status != membership.Alive || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
+			Lost:        !known || !seen.Alive() || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
 			Coordinator: st.ID == c.Header.DCUUID, Maintenance: s.Maintenance() || s.NodeTrue(c.NodeByID(st.ID), st, "maintenance"),
 		})
 	}

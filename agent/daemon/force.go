@@ -25,7 +25,7 @@ var askForce = nodeapi.Call[manual.Confirmation, done]{Method: "POST", Path: "/n
 
 // alive lists the nodes that the gossip reaches.
 func (n *node) alive() []membership.Member {
-	return lists.Filter(n.View().Members, func(m membership.Member) bool { return m.Status == membership.Alive })
+	return lists.Filter(n.View().Members, membership.Member.Alive)
 }
 
 // othersAlive is alive without this node.
@@ -81,7 +81,7 @@ func (n *node) continueWithout(ctx context.Context, req api.FenceRequest) (api.F
 		return api.FenceReply{}, api.Errorf(api.CodeRefused, "confirm that "+req.Node+" is off", format, args...).
 			WithHint("`paceline status` shows what this node is waiting for; `paceline cluster force-quorum` is the last resort")
 	}
-	if m, _ := n.View().Member(req.Node); m.Status == membership.Alive {
+	if n.View().IsAlive(req.Node) {
 		return refuse("it is reachable right now")
 	}
 	copies, err := n.reachableCopies(ctx)
@@ -141,8 +141,7 @@ func nodeNames(c *cib.CIB, ids []string) []string {
 
 // handleForce serves askForce. The election continues if the caller stops waiting.
 func (n *node) handleForce(_ context.Context, _ peer.Identity, confirmation manual.Confirmation) (done, error) {
-	m, _ := n.View().Member(confirmation.Node)
-	fenced, err := fencer.Manual(confirmation.At, confirmation.Node, "user "+confirmation.User, m.Status == membership.Alive)
+	fenced, err := fencer.Manual(confirmation.At, confirmation.Node, "user "+confirmation.User, n.View().IsAlive(confirmation.Node))
 	if err != nil {
 		return done{}, err
 	}

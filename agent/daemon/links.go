@@ -144,7 +144,7 @@ func (n *node) linkStates() []api.Link {
 // raftAddresses returns where a voter's peer port is, the best link first; nothing where gossip does not know.
 func (n *node) raftAddresses(id string) []string {
 	for _, m := range n.gossipView().Members {
-		if m.ID == id && m.Status == membership.Alive {
+		if m.ID == id && m.Alive() {
 			return n.links.Ways(m.PeerAddress())
 		}
 	}

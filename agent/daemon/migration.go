@@ -7,7 +7,6 @@ import (
 	"net"
 
 	"paceline/agent/cib/settings"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/resources/builtin"
@@ -22,7 +21,7 @@ func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted fu
 	if _, remote := settings.RemoteNodeByName(n.State(), name); remote && !known {
 		return nil, errors.New("it is a remote node, and live migration works only between cluster nodes: set meta allow-migrate=false to move the VM with a reboot")
 	}
-	if m.Status != membership.Alive {
+	if !m.Alive() {
 		return nil, fmt.Errorf("%s is unreachable", name)
 	}
 	c, err := n.peer.Dial(ctx, m.PeerAddress(), protocol)
@@ -34,7 +33,7 @@ func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted fu
 	n.wg.Go(func() {
 		defer c.Close()
 		for {
-			if now, _ := n.View().Member(name); now.Status != membership.Alive || now.Incarnation != m.Incarnation || !wanted() {
+			if now, _ := n.View().Member(name); !now.Alive() || now.Incarnation != m.Incarnation || !wanted() {
 				return
 			}
 			if !clock.Wait(follow, changed) {

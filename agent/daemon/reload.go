@@ -8,7 +8,6 @@ import (
 
 	"paceline/agent/coordinator"
 	"paceline/agent/executor"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/peer"
 	"paceline/agent/services/config"
 	"paceline/agent/services/selffencing"
@@ -178,7 +177,7 @@ func (n *node) checkCompatibleFiles(f config.File, ring peer.Ring) error {
 	if f.Cluster != n.file.Cluster {
 		return fmt.Errorf("%q in %s has changed, so the other nodes would reject this one; set it to %q again", "cluster", path, n.file.Cluster)
 	}
-	if m, _ := n.View().Member(f.Node); m.ID != n.id.ID && m.Status == membership.Alive {
+	if m, _ := n.View().Member(f.Node); m.ID != n.id.ID && m.Alive() {
 		return fmt.Errorf("%q in %s is %q, the name of another node", "node", path, f.Node)
 	}
 	if !slices.ContainsFunc(ring.Keys(), func(k peer.Key) bool { return slices.Contains(n.keys.Current().Keys(), k) }) {

@@ -51,7 +51,7 @@ func (n *node) notifyRemoved() {
 			members = append(slices.Clip(members), *m)
 		}
 		for _, m := range members {
-			if m.Status != membership.Alive || !n.isRemoved(m.ID) {
+			if !m.Alive() || !n.isRemoved(m.ID) {
 				continue
 			}
 			again = time.After(removedPause)

@@ -17,13 +17,13 @@ import (
 // in the configuration, and the gossip forgets its name when all nodes restart.
 func (n *node) lostWitness(name string) string {
 	view := n.View()
-	if m, _ := view.Member(name); m.Role == membership.RoleWitness && m.Status != membership.Alive {
+	if m, _ := view.Member(name); m.Role == membership.RoleWitness && !m.Alive() {
 		return m.ID
 	}
 	for _, v := range n.store.Members() {
 		host, _, _ := net.SplitHostPort(v.Addr)
 		m, _ := view.ByID(v.ID)
-		if (name == v.ID || name == host) && n.State().NodeByID(v.ID) == nil && m.Status != membership.Alive {
+		if (name == v.ID || name == host) && n.State().NodeByID(v.ID) == nil && !m.Alive() {
 			return v.ID
 		}
 	}

@@ -46,7 +46,7 @@ func allUpgraded(c *cib.CIB, view membership.View, format int) bool {
 // readsFormat reports whether all holders of the log are alive, and no member is known to lack a log format.
 func readsFormat(view membership.View, holders []string, format int) bool {
 	for _, id := range holders {
-		if member, known := view.ByID(id); !known || member.Status != membership.Alive {
+		if member, _ := view.ByID(id); !member.Alive() {
 			return false
 		}
 	}

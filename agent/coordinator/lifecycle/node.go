@@ -165,7 +165,7 @@ func (n *Node) PoweredOff(now time.Time, incarnation string) {
 // IsOff reports whether the node is known to have no power. It still has to be fenced.
 func (n *Node) IsOff() bool { return !n.offAt.IsZero() && n.offIncarnation == n.Gossip.Incarnation }
 
-func (n *Node) alive() bool      { return n.Gossip.Status == membership.Alive }
+func (n *Node) alive() bool      { return n.Gossip.Alive() }
 func (n *Node) failed() bool     { return n.Gossip.Status == membership.Failed }
 func (n *Node) sameDaemon() bool { return n.Gossip.Incarnation == n.Record.Incarnation }
 

@@ -90,7 +90,7 @@ func (t Timing) LeaderPatience(c *cib.CIB, voters int) time.Duration {
 func (t Timing) LeaderLives(view membership.View, id string, silent time.Duration) bool {
 	leader, _ := view.ByID(id)
 	premature := silent.Seconds() < t.Noticed.Seconds()*math.Log10(float64(len(view.Members)))
-	return leader.Status == membership.Alive || leader.Status == membership.Failed && premature
+	return leader.Alive() || leader.Status == membership.Failed && premature
 }
 
 // Pace returns that only one in sparse lease renewals is sent, and by how much a session's timeout is extended. Up to 100 nodes, the

@@ -43,6 +43,9 @@ type Member struct {
 	Since       time.Time `json:"since"` // of Status in this incarnation, as seen from here
 }
 
+// Alive reports whether gossip reaches the member. It is false for the zero Member, which a View returns for an unknown node.
+func (m Member) Alive() bool { return m.Status == Alive }
+
 // Addresses returns the member's IP addresses, one for each link.
 func (m Member) Addresses() []string {
 	list := []string{m.Addr}
@@ -67,6 +70,12 @@ func (v View) Member(name string) (Member, bool) {
 	return v.Members[i], true
 }
 
+// IsAlive reports whether gossip reaches the member of a name.
+func (v View) IsAlive(name string) bool {
+	m, _ := v.Member(name)
+	return m.Alive()
+}
+
 // ByID returns the member with a node ID.
 func (v View) ByID(id string) (Member, bool) {
 	for _, m := range v.Members {
@@ -81,7 +90,7 @@ func (v View) ByID(id string) (Member, bool) {
 func (v View) Alive() []string {
 	var names []string
 	for _, m := range v.Members {
-		if m.Status == Alive {
+		if m.Alive() {
 			names = append(names, m.Name)
 		}
 	}

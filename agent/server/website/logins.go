@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 )
@@ -177,7 +176,7 @@ func (x *Logins) prune() {
 // others lists the other live members.
 func (x *Logins) others() (names []string) {
 	for _, m := range x.node.View().Members {
-		if m.Status == membership.Alive && m.Name != x.name {
+		if m.Alive() && m.Name != x.name {
 			names = append(names, m.Name)
 		}
 	}

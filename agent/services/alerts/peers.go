@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 )
@@ -38,7 +37,7 @@ func (a *Alerts) serve(s *nodeapi.Server) {
 func (a *Alerts) others() map[string]string {
 	out := map[string]string{}
 	for _, m := range a.c.Node.View().Members {
-		if m.Status == membership.Alive && m.Name != a.c.Name {
+		if m.Alive() && m.Name != a.c.Name {
 			out[m.Name] = m.Incarnation
 		}
 	}

@@ -161,8 +161,7 @@ func (k *Manager) setPrivate(ctx context.Context, changes []api.AttributeChange)
 }
 
 func (k *Manager) isOnline(name string) bool {
-	m, _ := k.node.View().Member(name)
-	return name == k.name || m.Status == membership.Alive
+	return name == k.name || k.node.View().IsAlive(name)
 }
 
 // getPrivate queries the nodes that store the attributes; want.Node "*" is all. An offline node has none.
@@ -172,7 +171,7 @@ func (k *Manager) getPrivate(ctx context.Context, want api.Attribute) ([]api.Att
 	}
 	var nodes []string
 	for _, m := range k.node.View().Members {
-		if m.Status == membership.Alive && m.Role != membership.RoleWitness && (want.Node == "*" || m.Name == want.Node) {
+		if m.Alive() && m.Role != membership.RoleWitness && (want.Node == "*" || m.Name == want.Node) {
 			nodes = append(nodes, m.Name)
 		}
 	}

@@ -286,7 +286,7 @@ func (k *Keyring) hasLivePeer() bool {
 func (k *Keyring) members() (there []membership.Member, absent []string) {
 	alive := map[string]bool{k.File.Node: true}
 	for _, m := range k.Node.View().Members {
-		if m.Status == membership.Alive && m.Name != k.File.Node {
+		if m.Alive() && m.Name != k.File.Node {
 			alive[m.Name] = true
 			there = append(there, m)
 		}

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/scheduler"
@@ -188,8 +187,8 @@ func (o *Overview) publish() {
 	view := o.c.Node.View()
 	withGossip := func(nodes []cluster.Node) (out []cluster.Node) {
 		for _, n := range nodes {
-			m, known := view.Member(n.Name)
-			n.Heard, n.Address = n.Name == o.c.Name || known && m.Status == membership.Alive, m.Addr
+			m, _ := view.Member(n.Name)
+			n.Heard, n.Address = n.Name == o.c.Name || m.Alive(), m.Addr
 			out = append(out, n)
 		}
 		return out

@@ -268,7 +268,7 @@ func (p *Pair) contact(status executor.Status) (c Contact, rank int) {
 	alive, view := 0, p.c.Node.View()
 	for id := range ids {
 		switch m, known := view.ByID(id); {
-		case id == p.c.ID || known && m.Status == membership.Alive:
+		case id == p.c.ID || known && m.Alive():
 			alive++
 		case known && m.Since.Add(-p.c.Detect/2).After(c.PeerSilent):
 			c.PeerSilent = m.Since.Add(-p.c.Detect / 2)
@@ -474,7 +474,7 @@ func (p *Pair) probe(ctx context.Context, addresses []Resource, notGateways []ne
 func (p *Pair) expected(c *cib.CIB, id string) bool {
 	m, known := p.c.Node.View().ByID(id)
 	restarts := m.Refused || m.Status == membership.Left || facts.Restart.Has(c.NodeState(id))
-	return known && (m.Status == membership.Alive || restarts && time.Since(m.Since) < 2*p.c.Lease)
+	return known && (m.Alive() || restarts && time.Since(m.Since) < 2*p.c.Lease)
 }
 
 func (p *Pair) announce(addresses []Resource) {
