@@ -15,6 +15,7 @@ import (
 	"paceline/agent/services/keyring"
 	"paceline/agent/store"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/clock"
 )
 
 // node implements nodeapi.Cluster and the Node interfaces of the services.
@@ -80,13 +81,33 @@ func (n *node) Transport(name string) http.RoundTripper {
 			return n.kept.RoundTrip(r)
 		}
 		t := n.peer.Transport()
-		if coordinator, _ := n.leadership.Coordinator(); name == coordinator { // a node with a relayed session must be able to leave
-			t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-				return n.peer.DialBy(ctx, n.dialOrRelay, address, peer.ALPNHTTP)
-			}
+		if n.coordinates(name) {
+			t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return n.dialCoordinator(ctx, name, address) }
 		}
 		return t.RoundTrip(r)
 	})
+}
+
+func (n *node) coordinates(name string) bool {
+	coordinator, _ := n.leadership.Coordinator()
+	return name == coordinator
+}
+
+// dialCoordinator connects to the coordinator, through a relay if necessary: a node with a relayed session must be able to leave. A machine
+// without power does not refuse the connection, so a slow attempt goes on only while its target is still the coordinator, and alive in gossip.
+func (n *node) dialCoordinator(ctx context.Context, name, address string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for clock.Sleep(ctx, n.profile.lease/10) && n.coordinates(name) && n.View().IsAlive(name) {
+		}
+		cancel()
+	}()
+	conn, err := n.peer.DialBy(ctx, n.dialOrRelay, address, peer.ALPNHTTP)
+	if errors.Is(err, context.Canceled) {
+		err = errors.New("it does not respond")
+	}
+	return conn, err
 }
 
 // PeerPort reaches the peer port of any host:port.

@@ -146,11 +146,13 @@ func (w *whole) singleFailure(rng *rand.Rand) {
 	for _, n := range nodes[1:] {
 		w.known = append(w.known, invariants.Fact{At: time.Duration(time.Now().UnixNano()), Kind: invariants.Survives, Node: n.name})
 	}
-	if rng.IntN(3) == 0 {
-		w.partition(nodes[:1], nodes, true)
-	} else {
-		nodes[0].off(true, "a power cut")
-	}
+	w.withCommands(nodes[1:], func() {
+		if rng.IntN(3) == 0 {
+			w.partition(nodes[:1], nodes, true)
+		} else {
+			nodes[0].off(true, "a power cut")
+		}
+	})
 	time.Sleep(w.takes.device + 7*time.Second)
 	w.known = append(w.known, invariants.Fact{At: time.Duration(time.Now().UnixNano()), Kind: invariants.Troubled})
 	w.mu.Lock()
@@ -208,9 +210,11 @@ func (w *whole) forcedQuorum(rng *rand.Rand) {
 	w.mu.Lock()
 	w.device = "refuses" // the BMCs have no power either
 	w.mu.Unlock()
-	for _, n := range lost {
-		n.off(true, "a power cut of the room")
-	}
+	w.withCommands(nodes[:1], func() {
+		for _, n := range lost {
+			n.off(true, "a power cut of the room")
+		}
+	})
 	survivor.on()
 	time.Sleep(3 * time.Second)
 	w.mu.Lock()

@@ -8,7 +8,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"paceline/agent/api"
@@ -99,14 +101,17 @@ func noCoordinator(last error) error {
 func (s *handler) forward(ctx, search context.Context, route Route, q *request) (again bool, err error) {
 	ctx, stop := s.whileLeads(ctx, route)
 	defer stop()
+	var dialing atomic.Bool // without a connection, nothing has been sent
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { dialing.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { dialing.Store(false) },
+	})
 	resp, err := s.send(api.WithOccasion(ctx, q.occasion()), route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
 		if cause := context.Cause(ctx); errors.Is(cause, errReplaced) {
 			err = cause
 		}
-		var op *net.OpError
-		dialled := !errors.As(err, &op) || op.Op != "dial"
-		if dialled && q.Method != http.MethodGet {
+		if !dialing.Load() && q.Method != http.MethodGet {
 			return false, api.Errorf(api.CodeUnreachable, "", "lost the connection to the coordinator %s: %v", route.Coordinator, err).
 				WithHint("the change may or may not have been applied: check `paceline status` and `paceline configure commit-history`")
 		}

@@ -780,19 +780,19 @@ func TestBodiesAreBounded(t *testing.T) {
 	}
 }
 
-// The search for a coordinator goes on over a change of coordinator.
+// The search for a coordinator goes on over a change of coordinator, also for a write that found no connection.
 func TestRouteIsLookedForAgain(t *testing.T) {
 	c := apitest.New("node1", "node2")
 	tries := 0
 	c.Routing = func(context.Context) (server.Route, error) {
 		if tries++; tries < 4 {
-			return server.Route{Coordinator: "node2", Transport: roundTrip(func(*http.Request) (*http.Response, error) {
-				return nil, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
-			})}, nil
+			return server.Route{Coordinator: "node2", Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+				return nil, errors.New("the TLS handshake timed out")
+			}}}, nil
 		}
 		return server.Route{Coordinator: "node1", Local: true}, nil
 	}
-	if _, err := serve(t, c).History(t.Context(), 1); err != nil || tries != 4 {
+	if _, err := serve(t, c).Node(t.Context(), "node2", "standby", api.NodeRequest{}); err != nil || tries != 4 {
 		t.Errorf("got %v after %d tries, want an answer after 4", err, tries)
 	}
 }
