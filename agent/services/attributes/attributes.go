@@ -4,14 +4,13 @@
 // is none. Private attributes are stored on their node and never committed.
 //
 // Guarantee: when Set succeeds, a change without a delay is committed. The exception is an isolated node, which queues transient changes so
-// that its stop operations do not wait for them.
+// that its stop operations do not wait for them. A node's changes are applied in their order, and an increment at most once; a coordinator
+// of release 852a561 guarantees neither.
 package attributes
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -19,14 +18,11 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/network/nodeapi"
-	"paceline/agent/network/peer"
 	"paceline/agent/store"
 	"paceline/resources/host/clock"
 )
 
 const (
-	// tryMax bounds one attempt to have attributes committed: two network trips and a commit.
-	tryMax = 3 * time.Second
 	// tryPause is the retry interval; an election takes a few of them.
 	tryPause = 100 * time.Millisecond
 	// bodyMax bounds a request or response between nodes.
@@ -62,17 +58,19 @@ type Manager struct {
 	queue    *queue
 	privates *privates
 	own      uncommitted
+	nonce    string // for the next request to the coordinator; only Run uses it
 
 	running chan struct{} // closed when Run begins, when the node is fully initialized
 
-	committing chan struct{} // capacity 1: held while this node commits as coordinator
-	limiter    commitLimiter // guarded by committing
+	committing chan struct{}  // capacity 1: held while this node commits as coordinator
+	limiter    commitLimiter  // guarded by committing
+	served     map[string]int // requests, by the ID of their sender; guarded by committing
 	ctx        context.Context
 }
 
 // New returns a manager that lives until ctx ends, and registers its handlers at s. Nothing is committed before Run.
 func New(ctx context.Context, c Config, s *nodeapi.Server) *Manager {
-	k := &Manager{name: c.Name, node: c.Node, log: c.Logger, queue: newQueue(), limiter: commitLimiter{}, running: make(chan struct{}), committing: make(chan struct{}, 1), ctx: ctx}
+	k := &Manager{name: c.Name, node: c.Node, log: c.Logger, queue: newQueue(), limiter: commitLimiter{}, served: map[string]int{}, running: make(chan struct{}), committing: make(chan struct{}, 1), ctx: ctx}
 	var err error
 	if k.privates, err = openPrivates(c.File, c.ID, c.Boot); err != nil {
 		k.log.Error("this node's private attributes were lost; agents will set them again", "err", err)
@@ -198,113 +196,6 @@ func (k *Manager) Run() {
 		case <-timer:
 		}
 	}
-}
-
-// commit sends one batch to the coordinator and notifies the waiters. It reports whether the coordinator processed the batch.
-func (k *Manager) commit(list []*pendingChange) bool {
-	q := request{}
-	for _, a := range list {
-		q.Changes = append(q.Changes, a.change)
-		q.Origins = append(q.Origins, a.origin)
-		q.Remotes = append(q.Remotes, a.remote)
-	}
-	ctx, cancel := context.WithTimeout(k.ctx, tryMax)
-	defer cancel()
-	reply, err := attributesCall.Ask(ctx, k.node, q)
-	if err == nil && len(reply.Errors) != len(list) {
-		err = errors.New("the coordinator did not report their result")
-	}
-	if err != nil {
-		for _, a := range k.queue.putBack(list, time.Now(), api.Errorf(api.CodeNoCoordinator, "", "%v", err)) {
-			k.log.Warn("attribute change not committed", "attribute", a.change.Name, "node", a.change.Node, "err", err)
-		}
-		return false
-	}
-	for i, a := range list {
-		if k.isOwn(a.change) {
-			k.own.settle(a.change.Name, valueOf(a.change))
-		}
-		if why := reply.Errors[i]; why != "" {
-			code := api.CodeNotFound
-			if slices.Contains(reply.Refused, i) {
-				code = api.CodeForbidden
-				k.log.Warn("attribute change refused", "attribute", a.change.Name, "node", a.change.Node, "remote", a.remote, "cause", why)
-			}
-			a.done <- api.Errorf(code, "set attribute "+a.change.Name, "%s", why)
-			continue
-		}
-		a.done <- nil
-	}
-	return true
-}
-
-// attributesCall asks the coordinator to set or read attributes.
-var attributesCall = nodeapi.Call[request, reply]{Method: "POST", Path: "/node/v1/attributes", Max: bodyMax}
-
-// request has either Changes or Want.
-type request struct {
-	Changes []api.AttributeChange `json:"changes,omitempty"`
-	Origins []string              `json:"origins,omitempty"` // the program that requested each change
-	Remotes []string              `json:"remotes,omitempty"` // the remote node that requested it; empty for the sender
-	Want    *api.Attribute        `json:"want,omitempty"`
-}
-
-type reply struct {
-	Errors     []string        `json:"errors,omitempty"`  // of each change; empty: committed
-	Refused    []int           `json:"refused,omitempty"` // see plan
-	Attributes []api.Attribute `json:"attributes,omitempty"`
-}
-
-// handleRequest runs on the coordinator.
-func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q request) (reply, error) {
-	if !k.node.Leads() {
-		return reply{}, errors.New("this node is not the coordinator")
-	}
-	if q.Want != nil {
-		return reply{Attributes: inCIB(k.node.State(), *q.Want)}, nil
-	}
-	// Serialize commits: an increment must see the last committed value.
-	k.committing <- struct{}{}
-	defer func() { <-k.committing }()
-	// An older release sends no Remotes.
-	q.Origins, q.Remotes = append(q.Origins, make([]string, len(q.Changes))...), append(q.Remotes, make([]string, len(q.Changes))...)
-	out := reply{Errors: make([]string, len(q.Changes))}
-	for first := 0; first < len(q.Changes); {
-		end := q.sameAuthor(first)
-		p := planChanges(k.node.State(), q.Changes[first:end], q.Remotes[first:end]...)
-		remote := q.Remotes[first]
-		if len(p.configuration) > 0 && remote != "" && !k.limiter.allows(remote, time.Now()) {
-			p.refuseConfiguration(q.Changes[first:end],
-				fmt.Sprintf("remote node %s has reached its limit of %d permanent attribute changes per hour", remote, RemoteCommitsMax))
-		}
-		who := api.ProgramOn(cmp.Or(q.Origins[first], "agents"), cmp.Or(remote, from.Node))
-		for _, batch := range [][]cib.Change{p.status, p.configuration} {
-			if len(batch) == 0 {
-				continue
-			}
-			_, err := k.node.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, User: who, Message: "attributes set by " + who})
-			if err != nil {
-				return reply{}, err
-			}
-		}
-		copy(out.Errors[first:], p.errors)
-		for _, i := range p.refused {
-			out.Refused = append(out.Refused, first+i)
-		}
-		first = end
-	}
-	return out, nil
-}
-
-// sameAuthor returns the end of the changes, from first on, that can be committed under the first one's name: those of the same node, and
-// transient ones, which have no history.
-func (q *request) sameAuthor(first int) (end int) {
-	for end = first + 1; end < len(q.Changes); end++ {
-		if q.Remotes[end] != q.Remotes[first] && q.Changes[end].Scope != api.ScopeTransient {
-			break
-		}
-	}
-	return end
 }
 
 // End deletes the private attributes when the node has left the cluster.

@@ -126,13 +126,13 @@ func TestQueue(t *testing.T) {
 		t.Errorf("due is %q", got)
 	}
 	set(second(3), "a", "2")
-	if lost := k.putBack(list, second(3), errors.New("nobody")); len(lost) > 0 {
+	if lost := k.putBack(list, second(3), false, errors.New("nobody")); len(lost) > 0 {
 		t.Errorf("given up: %v", lost)
 	}
 	if _, got := due(second(6)); got != "a=1 b=1 ping=2 a=2 " {
 		t.Errorf("due is %q", got)
 	}
-	if lost := k.putBack(list, second(60), errors.New("nobody")); len(lost) != 2 {
+	if lost := k.putBack(list, second(60), false, errors.New("nobody")); len(lost) != 2 {
 		t.Errorf("given up: %v", lost)
 	}
 	if err := <-a[0].done; err == nil || err.Error() != "nobody" {

@@ -23,6 +23,7 @@ type commits struct {
 	mu      sync.Mutex
 	c       *cib.CIB
 	number  uint64 // of c
+	term    uint64
 	authors []string
 }
 
@@ -39,7 +40,7 @@ func (m *member) Voter() bool     { return true }
 func (m *member) Snapshot() store.Snapshot {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return store.Snapshot{CIB: m.c, ConfigRevision: m.number}
+	return store.Snapshot{CIB: m.c, ConfigRevision: m.number, Term: m.term}
 }
 
 func (m *member) CutOff() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.cutOff }

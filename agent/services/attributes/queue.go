@@ -97,13 +97,14 @@ func (q *queue) popDue(now time.Time) (list []*pendingChange, next time.Time) {
 	return list, next
 }
 
-// putBack requeues uncommitted changes at the head. It fails and returns those past their deadline.
-func (q *queue) putBack(list []*pendingChange, now time.Time, why error) (lost []*pendingChange) {
+// putBack requeues uncommitted changes at the head. It fails and returns those past their deadline and, if it is uncertain whether they
+// were applied, the increments.
+func (q *queue) putBack(list []*pendingChange, now time.Time, uncertain bool, why error) (lost []*pendingChange) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var again []*pendingChange
 	for _, a := range list {
-		if now.After(a.until) {
+		if now.After(a.until) || uncertain && adds(a.change) {
 			a.done <- why
 			lost = append(lost, a)
 			continue

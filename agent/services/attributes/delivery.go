@@ -1,0 +1,144 @@
+package attributes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"paceline/agent/api"
+	"paceline/agent/cib"
+	"paceline/agent/network/nodeapi"
+	"paceline/agent/network/peer"
+	"paceline/agent/store"
+)
+
+// A request that its sender has given up on may still arrive, after later ones. So the coordinator applies a request only with the sender's
+// current nonce, which it returns in every reply. The nonce changes with each request that it accepts, and with the term.
+
+// noNonce is never valid: a request with it only fetches the nonce.
+const noNonce = "none"
+
+// commit sends one batch to the coordinator and notifies the waiters. It reports whether the coordinator processed the batch.
+func (k *Manager) commit(list []*pendingChange) bool {
+	q := request{}
+	for _, a := range list {
+		q.Changes = append(q.Changes, a.change)
+		q.Origins = append(q.Origins, a.origin)
+		q.Remotes = append(q.Remotes, a.remote)
+	}
+	if slices.ContainsFunc(q.Changes, adds) { // it cannot be repeated, so first see whether the coordinator responds
+		k.nonce = ""
+	}
+	var reply reply
+	var err error
+	for err == nil && len(reply.Errors) != len(list) {
+		q.Nonce = cmp.Or(k.nonce, noNonce)
+		reply, err = attributesCall.Ask(k.ctx, k.node, q)
+		k.nonce = reply.Nonce
+	}
+	if err != nil {
+		uncertain := q.Nonce != noNonce
+		if uncertain {
+			err = fmt.Errorf("%w; the change may or may not have been applied", err)
+		}
+		for _, a := range k.queue.putBack(list, time.Now(), uncertain, api.Errorf(api.CodeNoCoordinator, "", "%v", err)) {
+			k.log.Warn("attribute change not committed", "attribute", a.change.Name, "node", a.change.Node, "err", err)
+		}
+		return false
+	}
+	for i, a := range list {
+		if k.isOwn(a.change) {
+			k.own.settle(a.change.Name, valueOf(a.change))
+		}
+		if why := reply.Errors[i]; why != "" {
+			code := api.CodeNotFound
+			if slices.Contains(reply.Refused, i) {
+				code = api.CodeForbidden
+				k.log.Warn("attribute change refused", "attribute", a.change.Name, "node", a.change.Node, "remote", a.remote, "cause", why)
+			}
+			a.done <- api.Errorf(code, "set attribute "+a.change.Name, "%s", why)
+			continue
+		}
+		a.done <- nil
+	}
+	return true
+}
+
+// attributesCall asks the coordinator to set or read attributes.
+var attributesCall = nodeapi.Call[request, reply]{Method: "POST", Path: "/node/v1/attributes", Max: bodyMax}
+
+// request has either Changes or Want.
+type request struct {
+	Changes []api.AttributeChange `json:"changes,omitempty"`
+	Origins []string              `json:"origins,omitempty"` // the program that requested each change
+	Remotes []string              `json:"remotes,omitempty"` // the remote node that requested it; empty for the sender
+	Want    *api.Attribute        `json:"want,omitempty"`
+	Nonce   string                `json:"nonce,omitempty"` // release 852a561 neither sends nor checks it
+}
+
+type reply struct {
+	Errors     []string        `json:"errors,omitempty"`  // of each change; empty: committed
+	Refused    []int           `json:"refused,omitempty"` // see plan
+	Attributes []api.Attribute `json:"attributes,omitempty"`
+	Nonce      string          `json:"nonce,omitempty"` // for the next request; without Errors, nothing was applied
+}
+
+// handleRequest runs on the coordinator.
+func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q request) (reply, error) {
+	if !k.node.Leads() {
+		return reply{}, errors.New("this node is not the coordinator")
+	}
+	if q.Want != nil {
+		return reply{Attributes: inCIB(k.node.State(), *q.Want)}, nil
+	}
+	// Serialize commits: an increment must see the last committed value.
+	k.committing <- struct{}{}
+	defer func() { <-k.committing }()
+	nonce := func() string { return fmt.Sprint(k.node.Snapshot().Term, k.served[from.ID]) }
+	if q.Nonce != "" && q.Nonce != nonce() {
+		return reply{Nonce: nonce()}, nil
+	}
+	k.served[from.ID]++
+	// An older release sends no Remotes.
+	q.Origins, q.Remotes = append(q.Origins, make([]string, len(q.Changes))...), append(q.Remotes, make([]string, len(q.Changes))...)
+	out := reply{Errors: make([]string, len(q.Changes)), Nonce: nonce()}
+	for first := 0; first < len(q.Changes); {
+		end := q.sameAuthor(first)
+		p := planChanges(k.node.State(), q.Changes[first:end], q.Remotes[first:end]...)
+		remote := q.Remotes[first]
+		if len(p.configuration) > 0 && remote != "" && !k.limiter.allows(remote, time.Now()) {
+			p.refuseConfiguration(q.Changes[first:end],
+				fmt.Sprintf("remote node %s has reached its limit of %d permanent attribute changes per hour", remote, RemoteCommitsMax))
+		}
+		who := api.ProgramOn(cmp.Or(q.Origins[first], "agents"), cmp.Or(remote, from.Node))
+		for _, batch := range [][]cib.Change{p.status, p.configuration} {
+			if len(batch) == 0 {
+				continue
+			}
+			_, err := k.node.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, User: who, Message: "attributes set by " + who})
+			if err != nil {
+				return reply{}, err
+			}
+		}
+		copy(out.Errors[first:], p.errors)
+		for _, i := range p.refused {
+			out.Refused = append(out.Refused, first+i)
+		}
+		first = end
+	}
+	return out, nil
+}
+
+// sameAuthor returns the end of the changes, from first on, that can be committed under the first one's name: those of the same node, and
+// transient ones, which have no history.
+func (q *request) sameAuthor(first int) (end int) {
+	for end = first + 1; end < len(q.Changes); end++ {
+		if q.Remotes[end] != q.Remotes[first] && q.Changes[end].Scope != api.ScopeTransient {
+			break
+		}
+	}
+	return end
+}
