@@ -82,7 +82,9 @@ func (n *node) Transport(name string) http.RoundTripper {
 		}
 		t := n.peer.Transport()
 		if n.coordinates(name) {
-			t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return n.dialCoordinator(ctx, name, address) }
+			t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+				return n.dialCoordinator(ctx, name, address)
+			}
 		}
 		return t.RoundTrip(r)
 	})

@@ -73,6 +73,9 @@ func (w *whole) opening(rng *rand.Rand) {
 		w.coldStart(rng)
 	case kind == 6, kind == 7:
 		w.forcedQuorum(rng)
+	case kind > 7 && len(w.nodes) > 2:
+		others, _ := w.followers()
+		w.brokenPath(others[rng.IntN(len(others))])
 	}
 }
 

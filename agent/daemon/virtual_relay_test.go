@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"paceline/agent/api"
 )
 
 // A node without a vote that reaches everyone but the coordinator keeps its resources, and is not fenced.
@@ -106,5 +108,29 @@ func TestAVoterThatMissesItsRemovalFindsTheCoordinator(t *testing.T) {
 			}
 			return w.misjudgesVote(far)
 		})
+	})
+}
+
+// brokenPath cuts the link between the coordinator and one other node, voter or not. That node's agents must still set attributes, or their
+// stop operations would fail, and the node must know what was committed since.
+func (w *whole) brokenPath(far *wholeNode) {
+	w.count("broken path")
+	token := w.accessToken("early")
+	time.Sleep(time.Second)
+	_, coordinator := w.followers()
+	w.partition([]*wholeNode{coordinator}, []*wholeNode{far}, true)
+	defer w.partition([]*wholeNode{coordinator}, []*wholeNode{far}, false)
+	change := api.AttributeChange{Scope: api.ScopeTransient, Name: "score", Value: new("1")}
+	d := far.daemon()
+	if err := d.current().attributes.Set(d.ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}}); err != nil {
+		w.violate("%s cannot set an attribute over a relay: %v", far.name, err)
+	}
+	w.expectCurrentAnswers(token)
+}
+
+func TestAgentsOnARelayedVoterSetAttributes(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		others, _ := w.followers()
+		w.brokenPath(others[0])
 	})
 }

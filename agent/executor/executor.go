@@ -382,7 +382,7 @@ type Status struct {
 	Term        uint64 // the highest seen
 	Coordinator string // of the newest session
 	Connected   bool
-	Voteless    bool   // the coordinator of that session does not count this node among the voters
+	Voteless    bool   // the coordinator of that session has no log stream to this node
 	Epoch       int64  // of the configuration, by that session; 0: it does not say
 	CutOff      string // why the node acts for itself; empty if it does not
 }

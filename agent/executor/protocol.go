@@ -27,7 +27,7 @@ type Hello struct {
 	Cluster     string        `json:"cluster"`
 	NodeLease   time.Duration `json:"node_lease"`
 	Policy      Policy        `json:"policy"`
-	// Voteless says that the node is not among the voters: it may not know, if it was replaced while it was away.
+	// Voteless says that the node gets no log: it is not among the voters, or Raft does not reach it. It may know neither.
 	Voteless bool `json:"voteless,omitempty"`
 	// Serial dates the session among fence orders; Dial fills it in. Release 852a561 sends none.
 	Serial uint64 `json:"serial,omitempty"`

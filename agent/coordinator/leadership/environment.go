@@ -118,7 +118,10 @@ func (e *environment) Dial(ctx context.Context, name, addr string, term uint64) 
 	if known := c.NodeByID(id); known != nil { // it may have been renamed
 		configured = known.Uname
 	}
-	voteless := func() bool { return !slices.Contains(m.Voters(), id) }
+	opened := time.Now()
+	voteless := func() bool { // Raft is not relayed, so a session may reach a voter that the log does not
+		return !slices.Contains(m.Voters(), id) || min(time.Since(opened), time.Since(heard())) > m.c.Timing.NodeLease/5
+	}
 	return e.open(ctx, conn, name, executor.Hello{
 		Term: term, Heard: heard, Relayable: relayable, Voteless: voteless(), VotelessNow: voteless, Policy: m.policyOf(c, configured),
 	})
