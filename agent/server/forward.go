@@ -108,9 +108,6 @@ func (s *handler) forward(ctx, search context.Context, route Route, q *request) 
 	})
 	resp, err := s.send(api.WithOccasion(ctx, q.occasion()), route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
-		if cause := context.Cause(ctx); errors.Is(cause, errReplaced) {
-			err = cause
-		}
 		if !dialing.Load() && q.Method != http.MethodGet {
 			return false, api.Errorf(api.CodeUnreachable, "", "lost the connection to the coordinator %s: %v", route.Coordinator, err).
 				WithHint("the change may or may not have been applied: check `paceline status` and `paceline configure commit-history`")

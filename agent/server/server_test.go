@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -823,11 +824,12 @@ func TestARequestDoesNotOutliveItsCoordinator(t *testing.T) {
 		if sent.Load() {
 			return server.Route{Coordinator: "node3", Transport: roundTrip(func(*http.Request) (*http.Response, error) { return nil, errors.New("not asked") })}, nil
 		}
-		return server.Route{Coordinator: "node2", Transport: roundTrip(func(r *http.Request) (*http.Response, error) {
+		return server.Route{Coordinator: "node2", Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() { _, _ = io.Copy(io.Discard, far) }()
 			sent.Store(true)
-			<-r.Context().Done()
-			return nil, r.Context().Err()
-		})}, nil
+			return near, nil
+		}}}, nil
 	}
 	_, err := serve(t, c).Fence(t.Context(), api.FenceRequest{Node: "node2"})
 	refused(t, err, api.CodeUnreachable, "no longer the coordinator", "may or may not have been applied")
