@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"os/user"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"paceline/resources/host/account"
+	"paceline/resources/host/bounded"
 )
 
 // Options configure a restore. Exactly one of Stanza, BaseBackup and Command is set.
@@ -160,10 +160,9 @@ func (r *Restore) requestRecovery(ctx context.Context) error {
 
 // sh runs a script as the database's user.
 func (r *Restore) sh(ctx context.Context, what, script string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-ec", script, "sh"}, args...)...)
+	cmd := bounded.Command(ctx, "/bin/sh", append([]string{"-ec", script, "sh"}, args...)...)
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), "DIR="+r.DataDir, "HOME="+r.home, "USER="+r.User)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: r.cred, Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.SysProcAttr.Credential = r.cred
 	cmd.Stdout, cmd.Stderr = r.Output, r.Output
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", what, err)

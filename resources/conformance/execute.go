@@ -76,13 +76,12 @@ type call struct {
 func (t *tester) run(ctx context.Context, c call) answer {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.killAt, c.budget))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, t.cfg.Path, c.args...)
+	cmd := bounded.Command(ctx, t.cfg.Path, c.args...)
 	cmd.Dir, cmd.Env = "/", t.environment(c)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if c.nobody {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: 65534, Gid: 65534}
 	}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = closeGrace
 	out, err := bounded.Head{Max: outputMax}, bounded.Head{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = &out, &err

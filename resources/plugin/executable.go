@@ -115,9 +115,7 @@ func milliseconds(s string) time.Duration {
 // command said last; a command that is not there is NotInstalled.
 func Run(ctx context.Context, name string, args ...string) (string, error) {
 	Doing(ctx, "running %s", name)
-	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd := bounded.Command(ctx, name, args...)
 	cmd.WaitDelay = closeGrace
 	out := bounded.Head{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = &out, &out

@@ -81,7 +81,7 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 	if !filepath.IsAbs(to.Path) {
 		return fmt.Errorf("invalid alert path %q: expected an absolute program path, %s or %s", to.Path, cib.AlertMail, cib.AlertWebhook)
 	}
-	cmd := exec.CommandContext(ctx, to.Path)
+	cmd := bounded.Command(ctx, to.Path)
 	cmd.Dir = "/"
 	if w.c.Variables != nil {
 		for name, value := range w.c.Variables() { // later entries override these
@@ -95,11 +95,9 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 		cmd.Env = append(cmd.Env, "PATH="+strings.TrimPrefix(w.c.Tools+":"+searchPath, ":"))
 	}
 	cmd.Env = append(cmd.Env, "PACELINE_SOCKET="+w.c.Socket)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if cmd.SysProcAttr.Credential, err = credential(); err != nil {
 		return err
 	}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second
 	tail := &bounded.Tail{Max: outputMax}
 	cmd.Stdout, cmd.Stderr = tail, tail

@@ -1,4 +1,4 @@
-// Package bounded has writers that keep a limited part of a program's output.
+// Package bounded limits how long a program runs, and how much of its output is kept.
 package bounded
 
 // Head keeps the first Max bytes that are written to it.
