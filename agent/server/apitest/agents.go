@@ -42,7 +42,7 @@ var dummyActions = []api.AgentAction{
 	{Name: "start", Timeout: api.Duration(20 * time.Second)},
 	{Name: "stop", Timeout: api.Duration(20 * time.Second)},
 	{Name: "monitor", Timeout: api.Duration(20 * time.Second), Interval: api.Duration(10 * time.Second)},
-	{Name: "meta-data", Timeout: api.Duration(5 * time.Second)},
+	{Name: "meta-data", Timeout: api.Duration(time.Minute)},
 }
 
 // Agents names the agents of every node.
