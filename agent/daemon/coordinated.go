@@ -83,14 +83,14 @@ func membersOf(c *cib.CIB, view membership.View, attribute string) (members []cl
 		if !ok {
 			continue
 		}
-		seen, known := view.ByID(st.ID)
+		seen, _ := view.ByID(st.ID)
 		address, _ := netip.ParseAddr(seen.Addr) // invalid if it has none
 		down, terminate := st.Expected == "down", extension.Transient(st, "terminate")
 		doomed := terminate == blockedPath
 		members = append(members, cluster.Member{
 			ID: st.ID, Number: number.Number, Address: address, Boot: st.Boot, Attribute: extension.Transient(st, attribute),
 			Fenced: down && st.Fenced != "", Left: down && st.Fenced == "", Doomed: doomed, LastAttempt: attempts[st.Uname],
-			Lost:        !known || !seen.Alive() || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
+			Lost:        !seen.Alive() || !down && (doomed || settings.True(terminate, false) || !settings.InMembership(st)),
 			Coordinator: st.ID == c.Header.DCUUID, Maintenance: s.Maintenance() || s.NodeTrue(c.NodeByID(st.ID), st, "maintenance"),
 		})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
+	"paceline/agent/sys/lists"
 )
 
 const (
@@ -174,11 +175,4 @@ func (x *Logins) prune() {
 }
 
 // others lists the other live members.
-func (x *Logins) others() (names []string) {
-	for _, m := range x.node.View().Members {
-		if m.Alive() && m.Name != x.name {
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
+func (x *Logins) others() []string { return lists.Without(x.node.View().Alive(), x.name) }

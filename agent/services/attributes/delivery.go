@@ -70,7 +70,7 @@ func (k *Manager) commit(list []*pendingChange) bool {
 // attributesCall asks the coordinator to set or read attributes.
 var attributesCall = nodeapi.Call[request, reply]{Method: "POST", Path: "/node/v1/attributes", Max: bodyMax}
 
-// request has either Changes or Want.
+// request has either Want, or Changes with one origin and one remote for each.
 type request struct {
 	Changes []api.AttributeChange `json:"changes,omitempty"`
 	Origins []string              `json:"origins,omitempty"` // the program that requested each change
@@ -102,8 +102,6 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 		return reply{Nonce: nonce()}, nil
 	}
 	k.served[from.ID]++
-	// An older release sends no Remotes.
-	q.Origins, q.Remotes = append(q.Origins, make([]string, len(q.Changes))...), append(q.Remotes, make([]string, len(q.Changes))...)
 	out := reply{Errors: make([]string, len(q.Changes)), Nonce: nonce()}
 	for first := 0; first < len(q.Changes); {
 		end := q.sameAuthor(first)

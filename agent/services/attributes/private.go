@@ -175,7 +175,6 @@ func (k *Manager) getPrivate(ctx context.Context, want api.Attribute) ([]api.Att
 			nodes = append(nodes, m.Name)
 		}
 	}
-	slices.Sort(nodes)
 	lists, errs := make([][]api.Attribute, len(nodes)), make([]error, len(nodes))
 	parallel.Each(nodes, func(i int, name string) {
 		if name == k.name {

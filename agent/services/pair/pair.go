@@ -268,7 +268,7 @@ func (p *Pair) contact(status executor.Status) (c Contact, rank int) {
 	alive, view := 0, p.c.Node.View()
 	for id := range ids {
 		switch m, known := view.ByID(id); {
-		case id == p.c.ID || known && m.Alive():
+		case id == p.c.ID || m.Alive():
 			alive++
 		case known && m.Since.Add(-p.c.Detect/2).After(c.PeerSilent):
 			c.PeerSilent = m.Since.Add(-p.c.Detect / 2)
