@@ -50,7 +50,8 @@ type Session interface {
 const (
 	// queueMax bounds the events that wait for the loop: producers then wait for it, and it never waits for them.
 	queueMax = 1024
-	// dialTimeout bounds the opening of a session: a TLS handshake and one exchange, with room for a slow node.
+	// dialTimeout bounds the opening of a session: a TLS handshake and one exchange, with room for a slow node. With a long lease, the
+	// limit is a fifth of it, because a relay needs several round trips.
 	dialTimeout = 2 * time.Second
 	// dialsAtOnce sessions are opened at a time, each of which has dialTurn before another one begins beside it.
 	dialsAtOnce = 12
@@ -281,7 +282,7 @@ func (r *Runner) dial(ctx context.Context, e OpenSession) (Session, SessionUp, e
 	next := sync.OnceFunc(func() { <-r.dials })
 	defer next()
 	defer time.AfterFunc(dialTurn, next).Stop()
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, max(dialTimeout, r.lease/5))
 	defer cancel()
 	return r.out.Dial(ctx, e.Node, e.Addr, r.core.term)
 }

@@ -94,7 +94,7 @@ func (n *node) role() string {
 // Snapshot returns the newest state known here.
 func (n member) Snapshot(context.Context) (status.Snapshot, error) {
 	s := n.store.Snapshot()
-	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: s.CIB, Behind: n.behind()}, nil
+	return status.Snapshot{Revision: s.Revision, ConfigRevision: s.ConfigRevision, CIB: s.CIB, Behind: n.behind(), Pending: s.Pending}, nil
 }
 
 // behind reports whether this node's copy of the state is known not to be current. A node that was replaced while it was down still has a

@@ -156,11 +156,11 @@ func (n *node) dialThrough(ctx context.Context, m membership.Member, name, addre
 	return remote.Through(ctx, c, name, address)
 }
 
-// relayRoutes lists the routes to an address through other members.
+// relayRoutes lists the routes to a node through other members. Two members choose the same relays to each other.
 func (n *node) relayRoutes(name, address string) []remote.Route {
 	var routes []remote.Route
 	for _, m := range n.othersAlive() {
-		if len(routes) < remoteWays {
+		if len(routes) < remoteWays && m.Name != name {
 			routes = append(routes, remote.Route{Via: m.Name, Dial: func(ctx context.Context) (net.Conn, error) { return n.dialThrough(ctx, m, name, address) }})
 		}
 	}
@@ -239,10 +239,9 @@ func (n *node) dialOrRelay(ctx context.Context, address string) (net.Conn, error
 	if at < 0 {
 		return n.peer.NetDial(ctx, address)
 	}
-	target := members[at].Name
 	routes := []remote.Route{{Dial: func(ctx context.Context) (net.Conn, error) { return n.peer.NetDial(ctx, address) }}}
-	routes = append(routes, slices.DeleteFunc(n.relayRoutes(target, address), func(w remote.Route) bool { return w.Via == target })...)
-	c, route, err := remote.DialFirst(ctx, n.profile.lease/10, routes)
+	routes = append(routes, n.relayRoutes(members[at].Name, address)...)
+	c, route, err := remote.DialFirst(ctx, min(n.profile.lease/10, 2*remote.Stagger), routes)
 	if route.Via != "" {
 		n.relayed.Notify()
 	}

@@ -1,12 +1,15 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
-	"paceline/agent/api"
+	"paceline/agent/services/config"
+	"paceline/agent/sys/durable"
+	"paceline/integration/lab/virtualtime"
 )
 
 // A node without a vote that reaches everyone but the coordinator keeps its resources, and is not fenced.
@@ -120,9 +123,7 @@ func (w *whole) brokenPath(far *wholeNode) {
 	_, coordinator := w.followers()
 	w.partition([]*wholeNode{coordinator}, []*wholeNode{far}, true)
 	defer w.partition([]*wholeNode{coordinator}, []*wholeNode{far}, false)
-	change := api.AttributeChange{Scope: api.ScopeTransient, Name: "score", Value: new("1")}
-	d := far.daemon()
-	if err := d.current().attributes.Set(d.ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}}); err != nil {
+	if err := far.setScore("1"); err != nil {
 		w.violate("%s cannot set an attribute over a relay: %v", far.name, err)
 	}
 	w.expectCurrentAnswers(token)
@@ -133,4 +134,51 @@ func TestAgentsOnARelayedVoterSetAttributes(t *testing.T) {
 		others, _ := w.followers()
 		w.brokenPath(others[0])
 	})
+}
+
+// Each of the possible relays may be the only one that works, in any profile. The session and the node's requests must both find it.
+func TestEveryRelayCarriesTheSessionAndRequests(t *testing.T) {
+	skipIfShort(t)
+	for _, c := range []struct {
+		profile      string
+		nodes, relay int
+	}{{"lan", 6, 1}, {"lan", 6, 4}, {"wan", 3, 1}, {"wan", 4, 2}, {"fast", 3, 1}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				w := newStory(t, c.nodes, 1)
+				defer w.end()
+				w.startWithProfile(c.profile)
+				if w.load() && w.settle(2*time.Minute, false, "start what is configured") {
+					far := w.nodes[c.nodes-1]
+					stops := w.stopsOn(far.name)
+					w.partition([]*wholeNode{far}, slices.Delete(slices.Clone(w.nodes), c.relay, c.relay+1), true)
+					time.Sleep(time.Minute)
+					if far.daemon() == nil || w.stopsOn(far.name) != stops {
+						w.violate("%s has stopped its resources", far.name)
+					} else if err := far.setScore("1"); err != nil {
+						w.violate("%s cannot set an attribute: %v", far.name, err)
+					}
+				}
+				if w.bad != "" {
+					t.Errorf("%s\n%s", w.bad, w.said())
+				}
+			})
+		})
+	}
+}
+
+// startWithProfile forms the cluster with a time profile.
+func (w *whole) startWithProfile(profile string) {
+	for _, n := range w.nodes {
+		opt := n.options()
+		file, err := config.Load(opt.filePath())
+		file.Profile = profile
+		if err := errors.Join(err, durable.WriteJSON(opt.filePath(), 0o644, file)); err != nil {
+			w.t.Fatal(err)
+		}
+		n.on()
+	}
+	if !w.settle(2*time.Minute, true, "form a cluster") {
+		w.t.Fatal(w.bad)
+	}
 }

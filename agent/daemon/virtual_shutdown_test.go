@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,8 +8,6 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/services/config"
-	"paceline/agent/sys/durable"
 	"paceline/integration/lab/virtualtime"
 )
 
@@ -161,18 +158,7 @@ func TestShutdownOfACoordinatorOverAWAN(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := newStory(t, 2, 1)
 		defer w.end()
-		for _, n := range w.nodes {
-			opt := n.options()
-			file, err := config.Load(opt.filePath())
-			file.Profile = "wan"
-			if err := errors.Join(err, durable.WriteJSON(opt.filePath(), 0o644, file)); err != nil {
-				t.Fatal(err)
-			}
-			n.on()
-		}
-		if !w.settle(2*time.Minute, true, "form a cluster") {
-			t.Fatal(w.bad)
-		}
+		w.startWithProfile("wan")
 		a, b := w.nodes[0].ip, w.nodes[1].ip
 		w.wires.late.Store([2]string{a, b}, 200*time.Millisecond)
 		w.wires.late.Store([2]string{b, a}, 200*time.Millisecond)

@@ -102,6 +102,7 @@ type Executor struct {
 	lease      *leaseCore
 	term       uint64 // the highest seen
 	session    *nodeSession
+	voteless   bool        // by the newest session, also after its end
 	opened     time.Time   // of the latest session
 	revoked    atomic.Bool // see checkAccess
 	resources  map[string]*resource
@@ -382,7 +383,7 @@ type Status struct {
 	Term        uint64 // the highest seen
 	Coordinator string // of the newest session
 	Connected   bool
-	Voteless    bool   // the coordinator of that session has no log stream to this node
+	Voteless    bool   // by the last word of that session, this node gets no log
 	Epoch       int64  // of the configuration, by that session; 0: it does not say
 	CutOff      string // why the node acts for itself; empty if it does not
 }
@@ -393,9 +394,9 @@ func (e *Executor) Status() Status {
 	e.j.view(func(x *State) { s.Coordinator = x.Coordinator })
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s.Term, s.Connected, s.CutOff = e.term, e.session != nil, e.lease.acted
+	s.Term, s.Connected, s.CutOff, s.Voteless = e.term, e.session != nil, e.lease.acted, e.voteless
 	if e.session != nil {
-		s.Voteless, s.Epoch = e.session.hello.Voteless, e.session.epoch
+		s.Epoch = e.session.epoch
 	}
 	return s
 }

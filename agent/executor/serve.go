@@ -121,6 +121,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		return nil, &Refused{Highest: before.HighestTerm, Reason: "the daemon is exiting"}
 	}
 	e.dropSession("a newer session replaced it")
+	e.voteless = h.Voteless
 	if h.Term < e.term {
 		e.voidAll("refused: this node has joined another cluster")
 	}
@@ -309,7 +310,7 @@ func (e *Executor) take(s *nodeSession, m any) error {
 		e.stepLease(leaseRenew{})
 		s.renewAck, s.epoch, s.stock = x.Seq, x.Epoch, s.stock || x.Stock
 		if x.Voteless != nil {
-			s.hello.Voteless = *x.Voteless
+			e.voteless = *x.Voteless
 		}
 		e.cfg.Disks.Expect(x.Stamps)
 		e.wakeSession()

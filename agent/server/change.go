@@ -217,6 +217,9 @@ func nothing(c cib.Change) bool {
 
 // unchanged answers a request for what is so already.
 func (s *handler) unchanged(ctx context.Context, q *request, snap status.Snapshot, e edit) (*api.ChangeReply, error) {
+	if snap.Pending {
+		return nil, api.Errorf(api.CodeTimeout, q.what, "an earlier change has timed out and may still be applied: repeat the command when `paceline status` reports no disk problem")
+	}
 	reply := emptyReply(snap, "nothing to change: the configuration is already up to date")
 	reply.DryRun = e.dryRun
 	return s.awaitUnchanged(ctx, q, snap, reply, e)

@@ -29,7 +29,8 @@ type Store struct {
 	leaders   watch.Topic[Leadership]
 	groups    watch.Topic[uint64]
 	lineages  watch.Topic[quorum.Lineage]
-	outdated  atomic.Bool // the log is to be set aside although its lineage is right: see Challenge
+	abandoned atomic.Int32 // operations that go on although their callers have given up
+	outdated  atomic.Bool  // the log is to be set aside although its lineage is right: see Challenge
 
 	closing chan struct{}
 	wg      sync.WaitGroup
@@ -51,6 +52,9 @@ type Snapshot struct {
 	Index, Term    uint64   // of the last command
 	CIB            *cib.CIB // not to be changed
 	Secrets        []Secret // sorted by name; not to be changed
+	// Pending says that a command has timed out and may still take effect. Whether a change is needed cannot be judged meanwhile. Only
+	// Store.Snapshot sets it.
+	Pending bool
 	// Time is when that command was proposed, by the clock of who did. It is zero for a state that came as a snapshot.
 	Time time.Time
 }
@@ -270,6 +274,11 @@ func (s *Store) operate(ctx context.Context, what string, do func(*run, time.Dur
 	case err = <-ended:
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
+		s.abandoned.Add(1)
+		go func() {
+			<-ended
+			s.abandoned.Add(-1)
+		}()
 	}
 	return r.explain(err)
 }
@@ -405,7 +414,12 @@ func (s *Store) preview(r *run) error {
 
 // Snapshot returns the newest state that this node knows. On a follower it may be behind the leader's; before a leader is
 // known, it is the last that this node knew to be committed.
-func (s *Store) Snapshot() Snapshot { return s.state.Load().Snapshot }
+func (s *Store) Snapshot() Snapshot {
+	pending := s.abandoned.Load() > 0 // first: what has ended by now is in the state
+	snap := s.state.Load().Snapshot
+	snap.Pending = pending
+	return snap
+}
 
 // Watch returns a channel that holds the newest state, beginning with the present one; states in between are passed over
 // when the reader is slow. It is closed when ctx or the store ends.

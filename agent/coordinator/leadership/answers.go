@@ -59,7 +59,7 @@ func (m *Monitor) Heard() bool {
 }
 
 // Voter reports whether this node has a vote, and so receives the log. Its own log cannot tell that it has missed its removal, or that only a
-// relay reaches it. So while it knows no leader, it trusts the coordinator that has a session with it. An earlier leader proves nothing: the
+// relay reaches it. So while it knows no leader, it trusts the coordinator of its latest session. An earlier leader proves nothing: the
 // vote may have been reassigned just after the node started.
 func (m *Monitor) Voter() bool {
 	if m.lastElection().LeaderID == "" && m.c.Exec.Status().Voteless {

@@ -19,6 +19,8 @@ type Snapshot struct {
 	CIB            *cib.CIB
 	// Behind marks the copy of a node that has no vote, or knows that it has missed commits. It may be empty, or of any age.
 	Behind bool
+	// Pending says that a commit has timed out, and may still change this state.
+	Pending bool
 }
 
 // Live is a daemon's in-memory state, which is not in the CIB.

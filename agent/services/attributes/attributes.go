@@ -160,15 +160,17 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 		want.Value = *v
 		return []api.Attribute{want}, nil
 	}
-	reply, err := attributesCall.Ask(ctx, k.node, request{Want: &want})
-	if err == nil {
-		return reply.Attributes, nil
+	for {
+		reply, err := attributesCall.Ask(ctx, k.node, request{Want: &want})
+		switch {
+		case err == nil:
+			return reply.Attributes, nil
+		case k.node.Voter(): // it has a copy; any other node waits for a coordinator, as a change does
+			return inCIB(k.node.State(), want), nil
+		case k.node.CutOff() || !clock.Sleep(ctx, tryPause):
+			return nil, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
+		}
 	}
-	// Without a coordinator, fall back to the local copy.
-	if c := k.node.State(); c != nil && k.node.Voter() {
-		return inCIB(c, want), nil
-	}
-	return nil, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
 }
 
 // Run sends due changes to the coordinator until the manager's context ends.

@@ -97,6 +97,9 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 	// Serialize commits: an increment must see the last committed value.
 	k.committing <- struct{}{}
 	defer func() { <-k.committing }()
+	if k.node.Snapshot().Pending {
+		return reply{}, errors.New("an earlier change has timed out and may still be applied")
+	}
 	nonce := func() string { return fmt.Sprint(k.node.Snapshot().Term, k.served[from.ID]) }
 	if q.Nonce != "" && q.Nonce != nonce() {
 		return reply{Nonce: nonce()}, nil
