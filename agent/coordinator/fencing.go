@@ -61,11 +61,11 @@ func (c *Core) fenced(ev cib.FenceEvent) {
 
 // heard reports whether gossip has the node alive that is known by that name, whatever it is called now.
 func heard(v membership.View, c *cib.CIB, name string) bool {
-	m, ok := v.Member(name)
+	m, _ := v.Member(name)
 	if c != nil {
 		if known := c.NodeByName(name); known != nil {
-			m, ok = v.ByID(known.ID)
+			m, _ = v.ByID(known.ID)
 		}
 	}
-	return ok && m.Alive()
+	return m.Alive()
 }

@@ -46,11 +46,11 @@ func (c *Core) reconcileNodes(now time.Time) {
 	seen, settled := map[string]bool{}, true
 	for _, m := range c.view.Members {
 		// Sessions and fencings go by name, so a former or would-be member must not act on another node that has its name.
-		if m.Role != membership.RoleWitness && !c.isRemote(m.Name) && (c.configured(m) || NameTaken(c.snap.CIB, m.ID, m.Name) == "") {
+		if !m.IsWitness() && !c.isRemote(m.Name) && (c.configured(m) || NameTaken(c.snap.CIB, m.ID, m.Name) == "") {
 			// A removed node that a rollback configures again has no state, and gossip may still remember it as failed.
 			seen[m.ID] = m.Alive() || c.nodes().state(m.ID) != nil
 			settled = c.reconcileMember(now, m) && settled
-		} else if st := c.nodes().state(m.ID); m.Alive() && m.Role == membership.RoleWitness && st != nil && !c.fencer.Claims(st.Uname) &&
+		} else if st := c.nodes().state(m.ID); m.Alive() && m.IsWitness() && st != nil && !c.fencer.Claims(st.Uname) &&
 			(st.Boot != m.Boot || st.Expected == "down" && len(outcome.StillActive(st)) == 0) {
 			seen[m.ID], settled = true, false
 			c.nodeCommit(m.ID, m.Name+" has become a witness", settings.Removal(c.snap.CIB, st.Uname, c.cfg.SelfID))

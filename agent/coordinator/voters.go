@@ -18,7 +18,7 @@ func (c *Core) reconcileVoters(now time.Time) {
 	nodes := make([]quorum.Candidate, 0, len(c.view.Members))
 	for _, m := range c.view.Members {
 		st := c.nodes().state(m.ID)
-		cand := quorum.Candidate{ID: m.ID, Voter: c.voters[m.ID], Witness: m.Role == membership.RoleWitness}
+		cand := quorum.Candidate{ID: m.ID, Voter: c.voters[m.ID], Witness: m.IsWitness()}
 		cand.Heard = m.Alive()
 		cand.Unusable = c.isUnusable(m)
 		cand.Alive = cand.Heard && (cand.Witness || c.isUp(m.Name) && settings.Online(st) || m.ID == c.cfg.SelfID)
@@ -89,7 +89,7 @@ func (c *Core) isReunited() bool {
 	known := 0
 	for _, m := range c.view.Members {
 		if c.voters[m.ID] && (m.ID == c.cfg.SelfID || m.Alive() && c.cluster.Elected.Sub(m.Since) >= c.cluster.JoinWait &&
-			(m.Role == membership.RoleWitness || c.isUpAs(m.Name, m.Incarnation))) {
+			(m.IsWitness() || c.isUpAs(m.Name, m.Incarnation))) {
 			known++
 		}
 	}

@@ -157,7 +157,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	voters := n.leadership.Voters()
 	for _, m := range view.Members {
 		l.Members = append(l.Members, n.memberOf(m, voters, p.Sessions))
-		if m.Role == membership.RoleWitness && slices.Contains(voters, m.ID) {
+		if m.IsWitness() && slices.Contains(voters, m.ID) {
 			l.Quorum.Witness = m.Name
 		}
 	}
@@ -193,7 +193,7 @@ func (n *node) memberOf(m membership.Member, voters []string, sessions map[strin
 		CannotReadLog: m.Alive() && max(m.LogFormat, 1) < n.store.LogFormat(),
 	}
 	switch {
-	case m.Role == membership.RoleWitness:
+	case m.IsWitness():
 		out.Role = api.RoleWitness
 	case slices.Contains(voters, m.ID):
 		out.Role = api.RoleVoter

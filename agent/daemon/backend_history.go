@@ -6,7 +6,6 @@ import (
 	"io/fs"
 
 	"paceline/agent/api"
-	"paceline/agent/network/membership"
 	"paceline/agent/server"
 	"paceline/agent/timeline"
 )
@@ -49,7 +48,7 @@ func (n member) Input(_ context.Context, id timeline.ID) (*timeline.Input, error
 func (n member) Others(context.Context) []server.Route {
 	var out []server.Route
 	for _, m := range n.View().Members {
-		if m.ID == n.id.ID || m.Role == membership.RoleWitness {
+		if m.ID == n.id.ID || m.IsWitness() {
 			continue
 		}
 		r := server.Route{Coordinator: m.Name}

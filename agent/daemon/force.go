@@ -47,7 +47,7 @@ func (n *node) reachableCopies(ctx context.Context) (copies []quorum.Copy, err e
 			return nil, fmt.Errorf("%s reports %s as the coordinator: run the command there", m.Name, l.Coordinator)
 		}
 		copies = append(copies, quorum.Copy{
-			ID: m.ID, Name: m.Name, Witness: m.Role == membership.RoleWitness, Term: l.End.Term, Index: l.End.Index, Voters: l.Voters, Members: l.Members, Revision: l.Revision,
+			ID: m.ID, Name: m.Name, Witness: m.IsWitness(), Term: l.End.Term, Index: l.End.Index, Voters: l.Voters, Members: l.Members, Revision: l.Revision,
 		})
 	}
 	return copies, nil

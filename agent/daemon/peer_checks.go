@@ -46,7 +46,7 @@ func (n *node) checkPeers() {
 		failing = map[string]time.Time{}
 		var found []api.Problem
 		for _, m := range n.othersAlive() {
-			witness := m.Role == membership.RoleWitness
+			witness := m.IsWitness()
 			if !witness && len(n.leadership.Voters()) >= quorum.VotersMax || !n.Voter() || n.reaches(m) {
 				continue
 			}

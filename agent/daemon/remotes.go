@@ -157,8 +157,7 @@ func (n *node) dialThrough(ctx context.Context, m membership.Member, name, addre
 }
 
 // relayRoutes lists the routes to a node through other members. Two members choose the same relays to each other.
-func (n *node) relayRoutes(name, address string) []remote.Route {
-	var routes []remote.Route
+func (n *node) relayRoutes(name, address string) (routes []remote.Route) {
 	for _, m := range n.othersAlive() {
 		if len(routes) < remoteWays && m.Name != name {
 			routes = append(routes, remote.Route{Via: m.Name, Dial: func(ctx context.Context) (net.Conn, error) { return n.dialThrough(ctx, m, name, address) }})

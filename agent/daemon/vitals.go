@@ -36,7 +36,7 @@ func (o *Options) vitals(node string, addresses []string) settings.Vitals {
 func (n *node) allVitals() []settings.Vitals {
 	out, c := []settings.Vitals{n.vitals}, n.State()
 	for _, m := range n.View().Members {
-		configured := c.NodeByID(m.ID) != nil || m.Role == membership.RoleWitness && m.Status != membership.Left
+		configured := c.NodeByID(m.ID) != nil || m.IsWitness() && m.Status != membership.Left
 		if m.ID != n.id.ID && (m.Alive() || configured) {
 			out = append(out, settings.Vitals{Node: m.Name, Addresses: m.Addresses()})
 		}

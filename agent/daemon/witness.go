@@ -17,7 +17,7 @@ import (
 // in the configuration, and the gossip forgets its name when all nodes restart.
 func (n *node) lostWitness(name string) string {
 	view := n.View()
-	if m, _ := view.Member(name); m.Role == membership.RoleWitness && !m.Alive() {
+	if m, _ := view.Member(name); m.IsWitness() && !m.Alive() {
 		return m.ID
 	}
 	for _, v := range n.store.Members() {

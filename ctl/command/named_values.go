@@ -178,7 +178,7 @@ func runNodeValues(section string, transient bool) func(*invocation) error {
 }
 
 func (in *invocation) showNodeValues(v valueAct, section string, transient bool) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

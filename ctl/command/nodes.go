@@ -125,7 +125,7 @@ func runNodeShow(in *invocation) error {
 	if err != nil {
 		return err
 	}
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func runPlan(in *invocation) error {
 			return err
 		}
 	}
-	live, err := in.api.CIB(in.ctx)
+	live, err := in.state()
 	if err != nil {
 		return err
 	}

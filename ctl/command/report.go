@@ -123,7 +123,7 @@ func (in *invocation) collect(st *api.Status, nodes []string, span api.ReportSpa
 	var text bytes.Buffer
 	render.View{}.Write(&text, st)
 	files = append(files, reportFile{"cluster/status.txt", text.Bytes()})
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err == nil {
 		var xml bytes.Buffer
 		if err = cibxml.Export(&xml, state.CIB.Masked()); err == nil {

@@ -80,7 +80,7 @@ var resourceOperationsCommand = command{
 }
 
 func runOperations(in *invocation) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func runFailcount(in *invocation) error {
 }
 
 func (in *invocation) showFailcount(id, node string) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

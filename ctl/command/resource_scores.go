@@ -21,7 +21,7 @@ var resourceScoresCommand = command{
 
 // runScores shows what every node is worth to every instance now, as the scheduler sees it.
 func runScores(in *invocation) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

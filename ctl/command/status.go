@@ -64,7 +64,7 @@ func runStatus(in *invocation) error {
 	if extra == (more{}) {
 		return nil
 	}
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}
@@ -100,3 +100,5 @@ func (in *invocation) folding(write func(w io.Writer)) {
 
 // status asks the daemon for the status of the cluster.
 func (in *invocation) status() (*api.Status, error) { return in.api.Status(in.ctx) }
+
+func (in *invocation) state() (*api.CIBReply, error) { return in.api.CIB(in.ctx) }

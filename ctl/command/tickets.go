@@ -60,7 +60,7 @@ var ticketShowCommand = command{
 func runTicketShow(in *invocation) error { return in.showTickets(in.args) }
 
 func (in *invocation) showTickets(ids []string) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (in *invocation) ticketTime(id string) error {
 	if id == "" {
 		return usagef("paceline site ticket time: missing TICKET")
 	}
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,7 @@ func runResourceTest(in *invocation) error {
 
 // checkTicketsHeld refuses a primitive that needs a ticket which this site does not hold, by the committed or the edited configuration.
 func (in *invocation) checkTicketsHeld(what string, edited *cib.Configuration, id string) error {
-	state, err := in.api.CIB(in.ctx)
+	state, err := in.state()
 	if err != nil {
 		return err
 	}

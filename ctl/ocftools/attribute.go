@@ -243,7 +243,7 @@ func (a *attributeCall) matches(c *call) ([]string, error) {
 
 // byID finds out which attribute has a pair of that ID, unless the call names it.
 func (a *attributeCall) byID(c *call) error {
-	r, err := c.daemon.CIB(c.ctx)
+	r, err := c.state()
 	if err != nil {
 		return err
 	}
@@ -300,7 +300,7 @@ func (a *attributeCall) print(c *call, o *options, scope string) error {
 	if len(list) == 0 && scope == api.ScopeOption {
 		switch a.name {
 		case "cluster-name": // Pacemaker sets it by itself, and scripts ask for it
-			h, err := c.daemon.Health(c.ctx)
+			h, err := c.health()
 			if err != nil {
 				return err
 			}
@@ -339,7 +339,7 @@ func (a *attributeCall) show(c *call, o *options, section string, list []api.Att
 func (a *attributeCall) configured(c *call, o *options) error {
 	node := a.node
 	if a.utilization && node == "" {
-		h, err := c.daemon.Health(c.ctx)
+		h, err := c.health()
 		if err != nil {
 			return err
 		}

@@ -217,7 +217,7 @@ func (c *call) document(local bool) (*etree.Element, error) {
 		r, err = c.daemon.LastCIB(c.ctx)
 	}
 	if !local || err == nil && r.Revision == 0 { // a node that holds no log asks the coordinator
-		r, err = c.daemon.CIB(c.ctx)
+		r, err = c.state()
 	}
 	if err != nil {
 		return nil, err

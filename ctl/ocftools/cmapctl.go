@@ -22,7 +22,7 @@ func cmapTool(c *call) error {
 	if err := o.parse(c); err != nil {
 		return err
 	}
-	h, err := c.daemon.Health(c.ctx)
+	h, err := c.health()
 	if err != nil {
 		return err
 	}

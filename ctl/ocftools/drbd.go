@@ -49,7 +49,7 @@ func (c *call) drbdHandler() (*drbdCall, error) {
 	if d.resource == "" {
 		return nil, fail(exitUsage, "this is a DRBD handler: drbdadm calls it with DRBD_RESOURCE and other variables in the environment")
 	}
-	h, err := c.daemon.Health(c.ctx)
+	h, err := c.health()
 	if err == nil && h.Node != "" {
 		d.node = h.Node
 	}

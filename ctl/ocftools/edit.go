@@ -18,7 +18,7 @@ func (c *call) edit(change func(root *etree.Element) error) error {
 		return f.edit(change)
 	}
 	for try := 1; ; try++ {
-		r, err := c.daemon.CIB(c.ctx)
+		r, err := c.state()
 		if err != nil {
 			return err
 		}

@@ -53,7 +53,7 @@ func crmFailcount(c *call) error {
 		return nil
 	}
 	if node == "" {
-		h, err := c.daemon.Health(c.ctx)
+		h, err := c.health()
 		if err != nil {
 			return err
 		}

@@ -76,14 +76,14 @@ func crmMon(c *call) error {
 
 // print asks for the state and writes it in the form that is wanted.
 func (m *monCall) print(c *call, simple bool) error {
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}
 	if simple {
 		return c.sayHealth(s)
 	}
-	reply, err := c.daemon.CIB(c.ctx)
+	reply, err := c.state()
 	if err != nil { // a cluster without a coordinator is just what people look at
 		if reply, err = c.daemon.LastCIB(c.ctx); err != nil {
 			return err

@@ -29,7 +29,7 @@ func crmNode(c *call) error {
 	if command == "" {
 		return fail(exitUsage, "one of --name, --list, --partition, --quorum, --cluster-id and --name-for-id is required")
 	}
-	h, err := c.daemon.Health(c.ctx)
+	h, err := c.health()
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func crmNode(c *call) error {
 		c.say(fmt.Sprintln(count(h.Quorate)), element("cluster-info", "quorum", h.Quorate))
 		return nil
 	}
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func crmAdmin(c *call) error {
 	if command == "" {
 		return fail(exitUsage, "one of --dc_lookup, --nodes, --status and --pacemakerd is required")
 	}
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}

@@ -57,6 +57,10 @@ type call struct {
 	journal func(text string)
 }
 
+func (c *call) status() (*api.Status, error)  { return c.daemon.Status(c.ctx) }
+func (c *call) state() (*api.CIBReply, error) { return c.daemon.CIB(c.ctx) }
+func (c *call) health() (*api.Health, error)  { return c.daemon.Health(c.ctx) }
+
 // tools is the table of names.
 var tools = map[string]func(*call) error{
 	"attrd_updater":        attrdUpdater,

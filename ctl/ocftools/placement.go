@@ -21,7 +21,7 @@ func (r *resourceCall) placeByConstraint(c *call, lifetime time.Duration) error 
 	if r.command == "clear" {
 		return r.clearConstraints(c)
 	}
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func quorumTool(c *call) error {
 	if err := o.parse(c); err != nil {
 		return err
 	}
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}

@@ -185,7 +185,7 @@ func (r *resourceCall) get(c *call) error {
 	}
 	v, ok := valueIn(r.value, lists...)
 	if lists == nil {
-		here, err := c.daemon.Health(c.ctx)
+		here, err := c.health()
 		if err != nil {
 			return err
 		}
@@ -311,7 +311,7 @@ func (r *resourceCall) remove(c *call) error {
 
 // locate says where a resource runs.
 func (r *resourceCall) locate(c *call) error {
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}
@@ -353,7 +353,7 @@ func (r *resourceCall) locate(c *call) error {
 
 // queryXML prints a resource's configuration, with its template expanded unless the raw form is requested.
 func (r *resourceCall) queryXML(c *call) error {
-	reply, err := c.daemon.CIB(c.ctx)
+	reply, err := c.state()
 	if err != nil {
 		return err
 	}

@@ -12,11 +12,11 @@ import (
 
 // list prints all resources and their state.
 func (r *resourceCall) list(c *call) error {
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}
-	reply, err := c.daemon.CIB(c.ctx)
+	reply, err := c.state()
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (r *resourceCall) list(c *call) error {
 
 // listRaw names the instances of primitives.
 func (r *resourceCall) listRaw(c *call) error {
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (r *resourceCall) listRaw(c *call) error {
 
 // operations lists the operation history of resources.
 func (r *resourceCall) operations(c *call) error {
-	reply, err := c.daemon.CIB(c.ctx)
+	reply, err := c.state()
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (r *resourceCall) constraints(c *call) error {
 
 // why says whether resources run, and why not.
 func (r *resourceCall) why(c *call) error {
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func stonithAdmin(c *call) error {
 	case "":
 		return fail(exitUsage, "one of --history, --list-installed, --validate and --metadata is required")
 	}
-	s, err := c.daemon.Status(c.ctx)
+	s, err := c.status()
 	if err != nil {
 		return err
 	}

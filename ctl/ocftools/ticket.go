@@ -67,7 +67,7 @@ func crmTicket(c *call) error {
 }
 
 func (t *ticketCall) print(c *call, o *options) error {
-	reply, err := c.daemon.CIB(c.ctx)
+	reply, err := c.state()
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func crmVerify(c *call) error {
 		}
 	} else if !live {
 		return fail(exitUsage, "No configuration source specified. Use --live-check, --xml-file, --xml-pipe or --xml-text")
-	} else if reply, err := c.daemon.CIB(c.ctx); err != nil {
+	} else if reply, err := c.state(); err != nil {
 		return err
 	} else {
 		state = reply.CIB

@@ -121,7 +121,7 @@ func (u *updaterCall) print(c *call) error {
 		}
 		if len(others) > 0 {
 			if node == "" {
-				h, err := c.daemon.Health(c.ctx)
+				h, err := c.health()
 				if err != nil {
 					return err
 				}

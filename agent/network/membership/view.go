@@ -46,6 +46,9 @@ type Member struct {
 // Alive reports whether gossip reaches the member. It is false for the zero Member, which a View returns for an unknown node.
 func (m Member) Alive() bool { return m.Status == Alive }
 
+// IsWitness reports whether the member only votes.
+func (m Member) IsWitness() bool { return m.Role == RoleWitness }
+
 // Addresses returns the member's IP addresses, one for each link.
 func (m Member) Addresses() []string {
 	list := []string{m.Addr}

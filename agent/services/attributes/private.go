@@ -14,7 +14,6 @@ import (
 	"sync"
 
 	"paceline/agent/api"
-	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/durable"
@@ -171,7 +170,7 @@ func (k *Manager) getPrivate(ctx context.Context, want api.Attribute) ([]api.Att
 	}
 	var nodes []string
 	for _, m := range k.node.View().Members {
-		if m.Alive() && m.Role != membership.RoleWitness && (want.Node == "*" || m.Name == want.Node) {
+		if m.Alive() && !m.IsWitness() && (want.Node == "*" || m.Name == want.Node) {
 			nodes = append(nodes, m.Name)
 		}
 	}

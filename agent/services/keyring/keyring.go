@@ -290,7 +290,7 @@ func (k *Keyring) members() (there []membership.Member, absent []string) {
 			alive[m.Name] = true
 			there = append(there, m)
 		}
-		if m.Role == membership.RoleWitness && m.Status == membership.Failed {
+		if m.IsWitness() && m.Status == membership.Failed {
 			absent = append(absent, m.Name)
 		}
 	}

@@ -108,11 +108,8 @@ func countVoters(n int) string {
 }
 
 func list(names []string) string {
-	if len(names) == 0 {
-		return "nobody"
-	}
-	if len(names) == 1 {
-		return names[0]
+	if len(names) < 2 {
+		return strings.Join(names, "")
 	}
 	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
