@@ -27,7 +27,7 @@ type Config struct {
 	// Dial and Listen are the network's. Dial reaches exactly the address that it is given.
 	Dial   dialFunc
 	Listen func(ctx context.Context, address string) (net.Listener, error)
-	// Changed is called, without a lock, for each link that goes down or comes back; nil: nobody is told.
+	// Changed is called, without a lock, for each link that goes down or comes back.
 	Changed func(Change)
 	Logger  *slog.Logger
 }
@@ -60,12 +60,6 @@ type place struct {
 func New(c Config) (*Net, error) {
 	if len(c.Own) == 0 || len(c.Own) > Max {
 		return nil, fmt.Errorf("links: expected 1 to %d addresses, got %d", Max, len(c.Own))
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Changed == nil {
-		c.Changed = func(Change) {}
 	}
 	n := &Net{
 		config: c, log: c.Logger, table: NewTable(c.Times, rand.Uint64()),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"strings"
@@ -46,7 +47,7 @@ func newEnd(t *testing.T, wire *memnet.Net, number int, absent string) *end {
 		return dialMem(ctx, wire, from, address)
 	}
 	var err error
-	e.net, err = New(Config{Own: own, Times: LAN, Keys: func() [][]byte { return key }, Dial: dial, Changed: func(c Change) { e.changes <- c }})
+	e.net, err = New(Config{Own: own, Times: LAN, Keys: func() [][]byte { return key }, Dial: dial, Logger: slog.New(slog.DiscardHandler), Changed: func(c Change) { e.changes <- c }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,7 +278,7 @@ func TestAddressComesLater(t *testing.T) {
 func TestListenOnAllAddresses(t *testing.T) {
 	missing := true
 	n, err := New(Config{
-		Own: []string{"127.0.0.1", "127.0.0.2"}, Times: LAN, Keys: func() [][]byte { return key },
+		Own: []string{"127.0.0.1", "127.0.0.2"}, Times: LAN, Keys: func() [][]byte { return key }, Logger: slog.New(slog.DiscardHandler), Changed: func(Change) {},
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		},
@@ -332,7 +333,7 @@ func TestOnlyAddressComesLate(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			came := make(chan struct{})
 			n, err := New(Config{
-				Own: []string{"10.0.0.1"}, Late: late, Times: LAN, Keys: func() [][]byte { return key },
+				Own: []string{"10.0.0.1"}, Late: late, Times: LAN, Keys: func() [][]byte { return key }, Logger: slog.New(slog.DiscardHandler), Changed: func(Change) {},
 				Listen: func(ctx context.Context, address string) (net.Listener, error) {
 					select {
 					case <-came:

@@ -88,9 +88,6 @@ func Start(c Config) (*Membership, error) {
 	if err := c.check(); err != nil {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
 	m := &Membership{
 		config: c, log: c.Logger, table: newTable(),
 		events: make(chan serf.Event, eventQueue), joining: make(chan struct{}, 1), stop: make(chan struct{}), drained: make(chan struct{}),

@@ -41,6 +41,7 @@ func ipOf(i int) string { return fmt.Sprintf("10.0.%d.%d", i/256, i%256) }
 func (w *world) config(i int, p Profile) Config {
 	w.starts++
 	return Config{
+		Logger:  slog.New(slog.DiscardHandler),
 		Cluster: "c1", Name: fmt.Sprintf("n%d", i), ID: fmt.Sprintf("id%d", i), Incarnation: fmt.Sprintf("inc%d.%d", i, w.starts),
 		Boot: fmt.Sprintf("boot%d", i), Version: "0.1", Role: RoleVoter, Address: ipOf(i), Port: 7946, PeerPort: 7947,
 		Keys: [][]byte{bytes.Repeat([]byte{7}, 32)}, Profile: p,
