@@ -388,7 +388,7 @@ func (c *Client) unreachable(err error) *Error {
 			WithHint("check the daemon: systemctl status pacelined, journalctl -u pacelined")
 	}
 	if errors.Is(err, context.Canceled) {
-		return Errorf(CodeTimeout, what, "interrupted")
+		return Errorf(CodeTimeout, what, "interrupted; a change that was already sent may still be applied")
 	}
 	e := &Error{Code: CodeUnreachable, What: what, Why: err.Error()}
 	var no syscall.Errno

@@ -218,7 +218,7 @@ func nothing(c cib.Change) bool {
 // unchanged answers a request for what is so already.
 func (s *handler) unchanged(ctx context.Context, q *request, snap status.Snapshot, e edit) (*api.ChangeReply, error) {
 	if snap.Pending {
-		return nil, api.Errorf(api.CodeTimeout, q.what, "an earlier change has timed out and may still be applied: repeat the command when `paceline status` reports no disk problem")
+		return nil, api.Errorf(api.CodeTimeout, q.what, "an earlier change has timed out and may still be applied: check the state disks of the voters, then repeat the command")
 	}
 	reply := emptyReply(snap, "nothing to change: the configuration is already up to date")
 	reply.DryRun = e.dryRun
