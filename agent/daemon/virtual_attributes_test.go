@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
 )
 
 // toolWait is how long an agent's tool waits for its daemon.
@@ -92,6 +93,26 @@ func TestAVoterThatLosesItsRelayDoesNotReadItsOldLog(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if got, err := far.score(); got != "new" && err == nil {
 			w.violate("the score is %q", got)
+		}
+	})
+}
+
+// A voter that has missed a commit does not know it. It must wait for the next coordinator, or an agent could derive a promotion score from
+// the replaced value.
+func TestAVoterDoesNotReadItsOwnCopyDuringAnElection(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		w.expectFencing()
+		others, coordinator := w.followers()
+		n := others[0]
+		if err := n.setScore("in-sync"); err != nil {
+			w.violate("set the score: %v", err)
+		}
+		time.Sleep(time.Second)
+		w.blockStreams(coordinator.ip, n.ip, true)
+		w.apply("the replica is outdated", cib.TransientChange(w.nodeState(n).ID, "score", new("outdated")))
+		w.kill(coordinator)
+		if got, err := n.score(); got != "outdated" {
+			w.violate("the score is %q: %v", got, err)
 		}
 	})
 }

@@ -13,10 +13,10 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"paceline/agent/api"
-	"paceline/agent/cib"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/store"
 	"paceline/resources/host/clock"
@@ -32,9 +32,8 @@ const (
 // Node is what a Manager needs from its node.
 type Node interface {
 	nodeapi.Cluster
-	State() *cib.CIB          // the latest committed state known here; may be nil
-	Snapshot() store.Snapshot // State with its revision
-	Voter() bool              // State follows every commit
+	Snapshot() store.Snapshot // the latest committed state known here
+	Voter() bool              // Snapshot follows every commit
 	Leads() bool              // this node is the coordinator
 	CutOff() bool             // this node is isolated and its lease has expired
 	Commit(context.Context, store.Command) (store.Applied, error)
@@ -58,7 +57,8 @@ type Manager struct {
 	queue    *queue
 	privates *privates
 	own      uncommitted
-	nonce    string // for the next request to the coordinator; only Run uses it
+	seen     atomic.Uint64 // the revision of the coordinator's last reply; an older local copy would go back in time
+	nonce    string        // for the next request to the coordinator; only Run uses it
 
 	running chan struct{} // closed when Run begins, when the node is fully initialized
 
@@ -160,14 +160,17 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 		want.Value = *v
 		return []api.Attribute{want}, nil
 	}
+	// The local copy may lack commits, so a query waits for a coordinator as long as a change would.
 	for {
 		reply, err := attributesCall.Ask(ctx, k.node, request{Want: &want})
-		switch {
-		case err == nil:
+		if err == nil {
+			k.seen.Store(reply.Revision)
 			return reply.Attributes, nil
-		case k.node.Voter(): // it has a copy; any other node waits for a coordinator, as a change does
-			return inCIB(k.node.State(), want), nil
-		case k.node.CutOff() || !clock.Sleep(ctx, tryPause):
+		}
+		if k.node.CutOff() || !clock.Sleep(ctx, tryPause) {
+			if local := k.node.Snapshot(); k.node.Voter() && local.Revision >= k.seen.Load() {
+				return inCIB(local.CIB, want), nil
+			}
 			return nil, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
 		}
 	}

@@ -49,6 +49,7 @@ func (k *Manager) commit(list []*pendingChange) bool {
 		}
 		return false
 	}
+	k.seen.Store(reply.Revision)
 	for i, a := range list {
 		if k.isOwn(a.change) {
 			k.own.settle(a.change.Name, valueOf(a.change))
@@ -83,7 +84,8 @@ type reply struct {
 	Errors     []string        `json:"errors,omitempty"`  // of each change; empty: committed
 	Refused    []int           `json:"refused,omitempty"` // see plan
 	Attributes []api.Attribute `json:"attributes,omitempty"`
-	Nonce      string          `json:"nonce,omitempty"` // for the next request; without Errors, nothing was applied
+	Revision   uint64          `json:"revision,omitempty"` // of the state that has the result; release 852a561 omits it
+	Nonce      string          `json:"nonce,omitempty"`    // for the next request; without Errors, nothing was applied
 }
 
 // handleRequest runs on the coordinator.
@@ -92,7 +94,8 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 		return reply{}, errors.New("this node is not the coordinator")
 	}
 	if q.Want != nil {
-		return reply{Attributes: inCIB(k.node.State(), *q.Want)}, nil
+		now := k.node.Snapshot()
+		return reply{Attributes: inCIB(now.CIB, *q.Want), Revision: now.Revision}, nil
 	}
 	// Serialize commits: an increment must see the last committed value.
 	k.committing <- struct{}{}
@@ -108,7 +111,7 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 	out := reply{Errors: make([]string, len(q.Changes)), Nonce: nonce()}
 	for first := 0; first < len(q.Changes); {
 		end := q.sameAuthor(first)
-		p := planChanges(k.node.State(), q.Changes[first:end], q.Remotes[first:end]...)
+		p := planChanges(k.node.Snapshot().CIB, q.Changes[first:end], q.Remotes[first:end]...)
 		remote := q.Remotes[first]
 		if len(p.configuration) > 0 && remote != "" && !k.limiter.allows(remote, time.Now()) {
 			p.refuseConfiguration(q.Changes[first:end],
@@ -128,7 +131,7 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 		for _, i := range p.refused {
 			out.Refused = append(out.Refused, first+i)
 		}
-		first = end
+		first, out.Revision = end, k.node.Snapshot().Revision
 	}
 	return out, nil
 }
