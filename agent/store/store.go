@@ -276,7 +276,7 @@ func (s *Store) operate(ctx context.Context, what string, do func(*run, time.Dur
 		err = fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
 		s.abandoned.Add(1)
 		go func() {
-			<-ended
+			<-ended //nolint:errcheck // the caller already has ErrUncertain
 			s.abandoned.Add(-1)
 		}()
 	}
