@@ -37,7 +37,7 @@ const (
 	guestTokenLife = time.Hour
 	// guestStagger is remote.Stagger for a guest node: one that has just booted or migrated is slow, and several calls at once make it slower.
 	guestStagger = 1500 * time.Millisecond
-	// remoteWays bounds the ways that are tried to a remote node.
+	// remoteWays bounds the routes that are tried to a remote node, and the relays to a member.
 	remoteWays = 4
 	// accessAddresses bounds the members that an access token names: all voters, and a text that can still be copied.
 	accessAddresses = 7

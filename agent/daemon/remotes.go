@@ -156,7 +156,7 @@ func (n *node) dialThrough(ctx context.Context, m membership.Member, name, addre
 	return remote.Through(ctx, c, name, address)
 }
 
-// relayRoutes lists the routes to a node through other members. Two members choose the same relays to each other.
+// relayRoutes lists the routes to a node through other members. Two members with the same view choose the same relays to each other.
 func (n *node) relayRoutes(name, address string) (routes []remote.Route) {
 	for _, m := range n.othersAlive() {
 		if len(routes) < remoteWays && m.Name != name {

@@ -383,7 +383,7 @@ type Status struct {
 	Term        uint64 // the highest seen
 	Coordinator string // of the newest session
 	Connected   bool
-	Voteless    bool   // by the last word of that session, this node gets no log
+	Voteless    bool   // the newest session last reported that this node gets no log
 	Epoch       int64  // of the configuration, by that session; 0: it does not say
 	CutOff      string // why the node acts for itself; empty if it does not
 }

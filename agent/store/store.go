@@ -52,8 +52,8 @@ type Snapshot struct {
 	Index, Term    uint64   // of the last command
 	CIB            *cib.CIB // not to be changed
 	Secrets        []Secret // sorted by name; not to be changed
-	// Pending says that a command has timed out and may still take effect. Whether a change is needed cannot be judged meanwhile. Only
-	// Store.Snapshot sets it.
+	// Pending says that the caller of a Raft operation has given up, and the operation may still take effect. Whether a change is needed
+	// cannot be judged meanwhile. Only Store.Snapshot sets it.
 	Pending bool
 	// Time is when that command was proposed, by the clock of who did. It is zero for a state that came as a snapshot.
 	Time time.Time

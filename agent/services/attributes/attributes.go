@@ -4,8 +4,8 @@
 // is none. Private attributes are stored on their node and never committed.
 //
 // Guarantee: when Set succeeds, a change without a delay is committed. The exception is an isolated node, which queues transient changes so
-// that its stop operations do not wait for them. A node's changes are applied in their order, and an increment at most once; a coordinator
-// of release 852a561 guarantees neither.
+// that its stop operations do not wait for them. A change is never applied after one that its node sent later, and an increment at most
+// once; release 852a561 guarantees neither, as sender or as coordinator.
 package attributes
 
 import (

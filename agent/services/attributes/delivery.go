@@ -16,7 +16,7 @@ import (
 )
 
 // A request that its sender has given up on may still arrive, after later ones. So the coordinator applies a request only with the sender's
-// current nonce, which it returns in every reply. The nonce changes with each request that it accepts, and with the term.
+// current nonce, which it returns in each reply to changes. The nonce changes with each request that it accepts, and with the term.
 
 // noNonce is never valid: a request with it only fetches the nonce.
 const noNonce = "none"
