@@ -33,6 +33,7 @@ func (e *Executor) stepLease(ev leaseEvent) {
 		return
 	}
 	due := e.lease.step(e.now(), ev)
+	e.suspendMonitors(e.lease.isOverdue(e.lease.ticked))
 	if why := due.paused; why != "" {
 		e.log.Warn("no operations run until the coordinator opens a new session", "cause", why)
 		e.j.note(Entry{Kind: KindPause, Reason: why})

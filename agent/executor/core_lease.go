@@ -100,7 +100,7 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) (out leaseEffects) {
 	case leaseHold:
 		c.held = now
 	case leaseRenew:
-		if now.Sub(c.renewed) > c.lease/2 {
+		if c.isOverdue(now) {
 			c.backlog = now.Add(c.lease / 2)
 		}
 		if c.open {
@@ -116,8 +116,11 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) (out leaseEffects) {
 
 // isDelayed reports whether a message that arrives now may have waited in the network for more than half of the lease.
 func (c *leaseCore) isDelayed(now time.Time) bool {
-	return now.Sub(c.renewed) > c.lease/2 || now.Before(c.backlog)
+	return c.isOverdue(now) || now.Before(c.backlog)
 }
+
+// isOverdue reports whether the lease has not been renewed for more than half of its length.
+func (c *leaseCore) isOverdue(now time.Time) bool { return now.Sub(c.renewed) > c.lease/2 }
 
 // due is when the node is cut off if nothing comes.
 func (c *leaseCore) due() time.Time {

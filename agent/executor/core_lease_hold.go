@@ -3,7 +3,7 @@ package executor
 // HoldLease keeps this node from acting on no-quorum-policy for one more lease. The caller guarantees that no other node can start
 // what runs here before a device has fenced this node (coordinator.Takeover.HoldsLease), and calls again as long as that is so.
 //
-// A hold is not a renewal. When the lease expires it freezes: resources and their monitors keep running, no operation begins, and the node
+// A hold is not a renewal. When the lease expires it freezes: resources keep running, no operation begins, and the node
 // is not Tied, so poison pills still count for it. Tickets expire independently. A hold has no effect once the node has acted on the loss
 // of its lease.
 func (e *Executor) HoldLease() {

@@ -100,6 +100,7 @@ type Executor struct {
 	quiescing  bool      // no ordered operation begins any more
 	sequelDue  time.Time // until when Quiesce expects a fencing or a self-stop to continue
 	lease      *leaseCore
+	overdue    bool   // see suspendMonitors
 	term       uint64 // the highest seen
 	session    *nodeSession
 	voteless   bool        // by the newest session, also after its end

@@ -47,6 +47,9 @@ func (r *resource) keys() []monitorKey {
 
 // due returns the monitor whose turn it is: of several, the one that waits longest; e.mu is held.
 func (e *Executor) due(r *resource) *monitor {
+	if e.overdue && !e.spares(r.name) {
+		return nil
+	}
 	var best *monitor
 	for _, k := range r.keys() {
 		if m := r.monitors[k]; m.due && (best == nil || m.began.Before(best.began)) && !e.isSuspended(r, m.action) {
@@ -54,6 +57,21 @@ func (e *Executor) due(r *resource) *monitor {
 		}
 	}
 	return best
+}
+
+// suspendMonitors cancels the recurring monitors while the lease is overdue, and repeats them when it is renewed. Nobody could act on their
+// results meanwhile, and an agent that queries the cluster would fail, or derive its promotion score from outdated values. e.mu is held.
+func (e *Executor) suspendMonitors(overdue bool) {
+	if overdue == e.overdue {
+		return
+	}
+	e.overdue = overdue
+	for name, r := range e.resources {
+		if j := r.running; overdue && j != nil && j.kind == jobRecurring && !e.spares(name) {
+			j.preempt()
+		}
+		e.pump(r)
+	}
 }
 
 // watched says whether a recurring monitor looks after the resource being active; e.mu is held.
@@ -219,7 +237,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	m := j.monitor
 	e.mu.Lock()
 	began := m.began
-	skip := m.gone || e.lease.paused && !e.spares(r.name) // rule 10: nothing before the session is opened anew
+	skip := j.preempted
 	e.mu.Unlock()
 	var out resources.Result
 	var back <-chan struct{}
@@ -239,7 +257,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 		res.ExitReason = res.Event // the monitor only knows that it is gone, the event how
 	}
 	e.mu.Lock()
-	told := !skip && !j.preempted && !m.gone && j.ctx.Err() == nil
+	told := !m.gone && j.ctx.Err() == nil
 	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.changedSpeed(res))
 	if report {
 		m.remember(res)
@@ -261,10 +279,6 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 		m.event = j.why
 	}
 	e.rearm(m, j.preempted)
-	if skip && j.why != "" && !m.gone {
-		m.event = j.why
-		m.timer.Reset(watchRetryMin)
-	}
 	if m.first && (told || j.preempted) {
 		m.first = false
 		e.wasProbed()

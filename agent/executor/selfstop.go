@@ -114,6 +114,20 @@ func (e *Executor) selfStopRound(ctx context.Context, why string, goals stopGoal
 	return left, nil
 }
 
+// OnlyStops reports whether a stop or a demotion is in flight, and no other operation.
+func (e *Executor) OnlyStops() (stops bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, r := range e.resources {
+		if j := r.running; j != nil && !j.preempted {
+			if stops = deactivates(j.action.Operation); !stops {
+				break
+			}
+		}
+	}
+	return stops
+}
+
 // active lists what may be active, in the order of the starts. A fencing device is only a record: nothing runs.
 func (e *Executor) active() []Active {
 	var out []Active

@@ -36,6 +36,7 @@ type Node interface {
 	Voter() bool              // Snapshot follows every commit
 	Leads() bool              // this node is the coordinator
 	CutOff() bool             // this node is isolated and its lease has expired
+	CannotWait() bool         // its agents must go on without a coordinator
 	Commit(context.Context, store.Command) (store.Applied, error)
 }
 
@@ -160,17 +161,18 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 		want.Value = *v
 		return []api.Attribute{want}, nil
 	}
-	// The local copy may lack commits, so a query waits for a coordinator as long as a change would.
+	// The local copy may lack commits, so a query waits for a coordinator for as long as its caller can.
 	for {
 		reply, err := attributesCall.Ask(ctx, k.node, request{Want: &want})
 		if err == nil {
 			k.seen.Store(reply.Revision)
 			return reply.Attributes, nil
 		}
-		if k.node.CutOff() || !clock.Sleep(ctx, tryPause) {
-			if local := k.node.Snapshot(); k.node.Voter() && local.Revision >= k.seen.Load() {
-				return inCIB(local.CIB, want), nil
-			}
+		local, urgent := k.node.Snapshot(), k.node.CannotWait()
+		if urgent && k.node.Voter() && local.Revision >= k.seen.Load() {
+			return inCIB(local.CIB, want), nil
+		}
+		if urgent || !clock.Sleep(ctx, tryPause) {
 			return nil, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
 		}
 	}

@@ -43,8 +43,9 @@ func (m *member) Snapshot() store.Snapshot {
 	return store.Snapshot{CIB: m.c, ConfigRevision: m.number, Term: m.term}
 }
 
-func (m *member) CutOff() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.cutOff }
-func (m *member) Leads() bool  { name, _ := m.Coordinator(); return name == m.Name }
+func (m *member) CutOff() bool     { m.mu.Lock(); defer m.mu.Unlock(); return m.cutOff }
+func (m *member) CannotWait() bool { return m.CutOff() }
+func (m *member) Leads() bool      { name, _ := m.Coordinator(); return name == m.Name }
 
 func (m *member) Commit(_ context.Context, cmd store.Command) (store.Applied, error) {
 	m.mu.Lock()

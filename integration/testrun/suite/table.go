@@ -21,7 +21,7 @@ var All = []Suite{
 	{Name: "sim", About: "simulate clusters under faults from N seeds", Nightly: true, Count: 10000,
 		Tests: "./integration/simulation -run '^TestSeeds$' -seeds $N -seed ${SEED:-0}"},
 	{Name: "sim-nodes", About: "run complete daemons under faults from N seeds", Nightly: true, Count: 500,
-		Tests: "./agent/daemon -run '^TestWholeNodesUnderFaults$' -whole $N -whole-seed ${SEED:-1}"},
+		Tests: "./agent/daemon -run '^TestWholeNodes' -whole $N -whole-seed ${SEED:-1}"},
 	{Name: "sim-migrations", About: "plan live migrations under faults from N seeds", Count: 10000,
 		Tests: "./agent/scheduler -run '^TestRandomMigrations$' -migrations $N"},
 	{Name: "sim-dlm", About: "simulate the DLM's lockspaces and fcntl locks from N seeds", Nightly: true, Count: 10000,

@@ -1,0 +1,141 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paceline/agent/cib"
+	"paceline/integration/lab/virtualtime"
+	"paceline/resources"
+	"paceline/resources/host/clock"
+)
+
+// counter is an attribute that the coordinator keeps raising, and that the agent of one resource queries at the end of each operation.
+type counter struct {
+	node         string // that has it
+	acknowledged atomic.Int64
+	monitored    atomic.Int64 // queries of monitors that were answered
+}
+
+const (
+	counterName   = "counter"
+	counterReader = "reader"
+)
+
+func (r *counter) raise(w *whole) {
+	next := r.acknowledged.Load() + 1
+	if w.apply("raise the counter", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: r.node, Name: counterName, Value: new(fmt.Sprint(next))}}) {
+		r.acknowledged.Store(next)
+	}
+}
+
+// query checks what an operation reads. Only a stop may get a value that was replaced before it asked, and it must not have to wait. A
+// recurring monitor must not fail for lack of a coordinator.
+func (r *counter) query(ctx context.Context, n *wholeNode, req resources.Request) {
+	d := n.daemon()
+	if r == nil || d == nil || req.Resource != counterReader {
+		return
+	}
+	call, cancel := context.WithTimeout(ctx, toolWait)
+	defer cancel()
+	least, isolated, began := r.acknowledged.Load(), d.current().CutOff(), time.Now()
+	text, err := d.current().attributes.Ledger().Attribute(call, r.node, counterName)
+	got, _ := strconv.ParseInt(text, 10, 64)
+	switch {
+	case req.Operation == resources.Stop:
+		if took := time.Since(began); isolated && took > 4*time.Second {
+			n.w.violate("the stop on %s waited %v for an attribute", n.name, took)
+		}
+	case err == nil && got < least:
+		n.w.violate("%s on %s read %d after %d was acknowledged", req.Operation, n.name, got, least)
+	case req.Interval == 0, err != nil && ctx.Err() == context.Canceled:
+	case err != nil:
+		n.w.violate("the monitor on %s failed: %v", n.name, err)
+	default:
+		r.monitored.Add(1)
+	}
+}
+
+// isolateReader cuts the node of the reader off, for a time and under a policy that the seed draws, and sometimes during the reader's start.
+func (w *whole) isolateReader(rng *rand.Rand) {
+	n := w.nodes[rng.IntN(len(w.nodes))]
+	count := &counter{node: n.name}
+	outage := time.Duration(rng.Int64N(int64(45 * time.Second)))
+	policy := []string{"", "freeze", "demote", "stop"}[rng.IntN(4)]
+	starting := rng.IntN(4) == 0
+	w.say("%s is isolated for %v; policy %q, starting: %v", n.name, outage, policy, starting)
+	if policy == "" {
+		w.setNodeTimeout(outage + 30*time.Second)
+	} else {
+		w.apply("set the policy", cib.Change{SetOption: &cib.SetOption{Name: "no-quorum-policy", Value: &policy}})
+		w.expectFencing()
+		w.setDevice("refuses")
+	}
+	count.raise(w)
+	w.mu.Lock()
+	w.counter = count
+	w.mu.Unlock()
+	w.setOpTime(counterReader, resources.Start, time.Duration(2+rng.IntN(20))*time.Second)
+	w.addService(counterReader, n)
+	w.edit("monitor the reader", func(c cib.Configuration) (*cib.Configuration, error) {
+		c.Resources = slices.Clone(c.Resources)
+		r := *c.Resources[len(c.Resources)-1]
+		r.Operations.Ops = append(slices.Clip(r.Operations.Ops), &cib.Op{ID: "reader-m", Name: resources.Monitor, Interval: "2s", Timeout: "20s"})
+		c.Resources[len(c.Resources)-1] = &r
+		return &c, nil
+	})
+	isMonitored := func(since int64) func() string {
+		return func() string {
+			if count.monitored.Load() < since+2 {
+				return "its monitor does not run"
+			}
+			return ""
+		}
+	}
+	if !starting && !w.must(time.Minute, "monitor the reader", isMonitored(0)) {
+		return
+	}
+	time.Sleep(time.Second + time.Duration(rng.Int64N(int64(time.Second))))
+	untouched := w.untouched(n)
+	w.partition([]*wholeNode{n}, w.nodes, true)
+	ctx, cancel := context.WithTimeout(w.t.Context(), outage)
+	defer cancel()
+	for clock.Sleep(ctx, 700*time.Millisecond) {
+		if w.coordinator() != n.daemon() {
+			count.raise(w)
+		}
+	}
+	w.partition([]*wholeNode{n}, w.nodes, false)
+	w.setDevice("")
+	if w.must(7*time.Minute, "monitor the reader again", isMonitored(count.monitored.Load())) && policy == "" {
+		untouched()
+	}
+}
+
+func TestWholeNodesQueryDuringOutages(t *testing.T) {
+	skipIfShort(t)
+	for i := range uint64(max(*wholeSeeds/4, 12)) {
+		seed := *wholeFirst + i
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				rng := rand.New(rand.NewPCG(seed, 12))
+				w := newStory(t, []int{2, 3, 4, 4, 6}[rng.IntN(5)], 1)
+				defer w.end()
+				w.startWithProfile([]string{"lan", "lan", "fast", "wan"}[rng.IntN(4)])
+				if w.load() && w.settle(2*time.Minute, false, "start what is configured") {
+					w.isolateReader(rng)
+				}
+				if w.bad != "" {
+					t.Errorf("%d nodes: %s\n%s", len(w.nodes), w.bad, strings.Join(w.log, "\n"))
+				}
+			})
+		})
+	}
+}
