@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 // share one key understand each other, whichever is current on either.
 type accepted struct {
 	trusted []*authority
-	issuers []*issuer // of the same order
+	own     []*tls.Certificate // of the same order
 	pool    *x509.CertPool
 	remotes func() ([]*authority, error) // of remote nodes, of the same order; made when first asked for
 }
@@ -24,7 +25,6 @@ func (p *Peer) SetKeys(keys []Key) error {
 	if len(keys) == 0 {
 		return errors.New("peer: no cluster key")
 	}
-	before := p.keys.Load()
 	own := slices.Clone(keys)
 	next := &accepted{pool: x509.NewCertPool(), remotes: sync.OnceValues(func() ([]*authority, error) { return remoteAuthorities(own) })}
 	for _, k := range keys {
@@ -32,15 +32,11 @@ func (p *Peer) SetKeys(keys []Key) error {
 		if err != nil {
 			return fmt.Errorf("peer: %w", err)
 		}
-		by := &issuer{by: a, id: p.config.Identity}
-		if before != nil { // its certificate may be in use
-			for i, had := range before.trusted {
-				if had.fingerprint == a.fingerprint {
-					a, by = had, before.issuers[i]
-				}
-			}
+		cert, err := a.issue(p.config.Identity)
+		if err != nil {
+			return fmt.Errorf("peer: %w", err)
 		}
-		next.trusted, next.issuers = append(next.trusted, a), append(next.issuers, by)
+		next.trusted, next.own = append(next.trusted, a), append(next.own, cert)
 		next.pool.AddCert(a.cert)
 	}
 	p.keys.Store(next)
@@ -52,24 +48,24 @@ const authoritySuffix = ".cluster.paceline"
 
 func authorityName(f Fingerprint) string { return f.String() + authoritySuffix }
 
-// forName returns the issuer of the authority that a caller names; the current one where it names none, or another.
-func (a *accepted) forName(name string) *issuer {
+// forName returns the certificate of the authority that a caller names; the current one where it names none, or another.
+func (a *accepted) forName(name string) *tls.Certificate {
 	for i, t := range a.trusted {
 		if authorityName(t.fingerprint) == name {
-			return a.issuers[i]
+			return a.own[i]
 		}
 	}
-	return a.issuers[0]
+	return a.own[0]
 }
 
-// forAuthorities returns the issuer of the first authority in a server's list; the current one where there is none.
-func (a *accepted) forAuthorities(subjects [][]byte) *issuer {
+// forAuthorities returns the certificate of the first authority in a server's list; the current one where there is none.
+func (a *accepted) forAuthorities(subjects [][]byte) *tls.Certificate {
 	for i, t := range a.trusted {
 		for _, s := range subjects {
 			if bytes.Equal(s, t.cert.RawSubject) {
-				return a.issuers[i]
+				return a.own[i]
 			}
 		}
 	}
-	return a.issuers[0]
+	return a.own[0]
 }

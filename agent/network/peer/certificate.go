@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"sync"
 	"time"
 )
 
@@ -71,9 +70,8 @@ func newAuthority(k Key) (*authority, error) {
 	return &authority{cert: cert, private: private, fingerprint: fp}, nil
 }
 
-// issue makes a certificate with a key pair of its own. It is good from long before now, so that peers whose clocks
-// are behind accept it.
-func (a *authority) issue(id Identity, now time.Time) (*tls.Certificate, error) {
+// issue makes a certificate with a key pair of its own, which is never stored. It is valid for as long as its authority.
+func (a *authority) issue(id Identity) (*tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate for %s: %w", id.Node, err)
@@ -81,7 +79,7 @@ func (a *authority) issue(id Identity, now time.Time) (*tls.Certificate, error) 
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: id.Node},
 		NotBefore:   authorityFrom,
-		NotAfter:    now.Add(certificateLife),
+		NotAfter:    authorityUntil,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:        []*url.URL{id.uri("node")},
@@ -90,41 +88,8 @@ func (a *authority) issue(id Identity, now time.Time) (*tls.Certificate, error) 
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate for %s: %w", id.Node, err)
 	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("issue a certificate for %s: %w", id.Node, err)
-	}
 	// The authority goes along, so that a joining node can recognise it by the fingerprint in its token.
-	return &tls.Certificate{Certificate: [][]byte{der, a.cert.Raw}, PrivateKey: private, Leaf: leaf}, nil
-}
-
-// issuer keeps a node's current certificate and renews it when it is asked for one that has grown old, so that nothing
-// needs a timer.
-type issuer struct {
-	by *authority
-	id Identity
-
-	mu      sync.Mutex
-	current *tls.Certificate
-}
-
-func (i *issuer) certificate(now time.Time) (*tls.Certificate, error) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if c := i.current; c != nil {
-		left := c.Leaf.NotAfter.Sub(now)
-		// A clock that was set back leaves more life than a certificate ever has: that one is reissued as well, or
-		// it would be too long-lived.
-		if left > certificateRenew && left <= certificateLife {
-			return c, nil
-		}
-	}
-	c, err := i.by.issue(i.id, now)
-	if err != nil {
-		return nil, err
-	}
-	i.current = c
-	return c, nil
+	return &tls.Certificate{Certificate: [][]byte{der, a.cert.Raw}, PrivateKey: private}, nil
 }
 
 // ErrOtherKey is in the error of Dial to a node that has another cluster key.
@@ -134,20 +99,17 @@ var ErrOtherKey = errors.New("its certificate was issued with a different cluste
 // whose it is. Errors are sentence parts for people.
 //
 // Expiry is not checked. Every node issues its own certificate from the cluster key, so expiry would lock out only a node whose clock
-// is wrong. Certificates are still renewed, because older releases check it.
-func verify(chain []*x509.Certificate, accepted []*authority, cluster string, usage x509.ExtKeyUsage, now time.Time) (Identity, error) {
+// is wrong.
+func verify(chain []*x509.Certificate, accepted []*authority, cluster string, usage x509.ExtKeyUsage) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, errors.New("it presented no certificate")
 	}
 	leaf := chain[0]
-	if now.After(leaf.NotAfter) {
-		now = leaf.NotAfter
-	}
 	roots := x509.NewCertPool()
 	for _, a := range accepted {
 		roots.AddCert(a.cert)
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: leaf.NotBefore, KeyUsages: []x509.ExtKeyUsage{usage}})
 	if _, foreign := errors.AsType[x509.UnknownAuthorityError](err); foreign {
 		return Identity{}, fmt.Errorf("%w: its CA is %q, this cluster's is %q", ErrOtherKey, leaf.Issuer.CommonName, accepted[0].cert.Subject.CommonName)
 	}

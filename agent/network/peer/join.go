@@ -173,7 +173,7 @@ func dialStranger(ctx context.Context, alpn string, want Fingerprint, address st
 		InsecureSkipVerify:     true, // VerifyConnection recognises the cluster by the fingerprint
 		SessionTicketsDisabled: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			return verifyFingerprint(s.PeerCertificates, want, time.Now())
+			return verifyFingerprint(s.PeerCertificates, want)
 		},
 	})
 	if err := t.HandshakeContext(ctx); err != nil {
@@ -184,10 +184,10 @@ func dialStranger(ctx context.Context, alpn string, want Fingerprint, address st
 }
 
 // verifyFingerprint checks that a chain leads to the authority with the fingerprint.
-func verifyFingerprint(chain []*x509.Certificate, want Fingerprint, now time.Time) error {
+func verifyFingerprint(chain []*x509.Certificate, want Fingerprint) error {
 	for _, c := range chain {
 		if c.IsCA && fingerprintOf(c) == want {
-			_, err := verify(chain, []*authority{{cert: c, fingerprint: want}}, "", x509.ExtKeyUsageServerAuth, now)
+			_, err := verify(chain, []*authority{{cert: c, fingerprint: want}}, "", x509.ExtKeyUsageServerAuth)
 			return err
 		}
 	}

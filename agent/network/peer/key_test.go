@@ -15,7 +15,10 @@ import (
 	"time"
 )
 
-func chainOf(c *tls.Certificate) []*x509.Certificate { return []*x509.Certificate{c.Leaf} }
+func chainOf(c *tls.Certificate) []*x509.Certificate {
+	chain, _ := x509.ParseCertificates(c.Certificate[0])
+	return chain
+}
 
 func TestKeyFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "key")

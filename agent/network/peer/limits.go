@@ -18,12 +18,6 @@ const (
 	// newest is closed: its dialler tries again.
 	acceptQueue = 32
 
-	// certificateLife is how long a self-issued certificate is good. It bounds what a stolen certificate is worth, and
-	// is long enough that a clock that is days wrong keeps nobody out.
-	certificateLife = 14 * 24 * time.Hour
-	// certificateRenew is the remaining life at which a node issues itself the next one.
-	certificateRenew = certificateLife / 2
-
 	// refusalLogGap is the least time between two log lines about the same host refused for the same reason.
 	refusalLogGap = 30 * time.Second
 	// refusalLinesMax bounds the log lines about refusals in refusalLogGap, whatever the hosts and reasons.

@@ -219,7 +219,7 @@ func (p *Peer) serverConfig(offered []string, id *Identity) (*tls.Config, error)
 	conf := &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return keys.forName(hello.ServerName).certificate(time.Now())
+			return keys.forName(hello.ServerName), nil
 		},
 		// Every connection is made anew from certificates: a resumed one could outlive a change of keys. It also keeps
 		// the server from writing after the handshake, for which a client that writes first is not ready.
@@ -246,7 +246,7 @@ func (p *Peer) serverConfig(offered []string, id *Identity) (*tls.Config, error)
 	conf.ClientCAs = keys.pool                 // tells the caller which authorities are known here
 	conf.ClientAuth = tls.RequireAnyClientCert // VerifyConnection verifies it, with better words
 	conf.VerifyConnection = func(s tls.ConnectionState) (err error) {
-		*id, err = verify(s.PeerCertificates, keys.trusted, p.config.Identity.Cluster, x509.ExtKeyUsageClientAuth, time.Now())
+		*id, err = verify(s.PeerCertificates, keys.trusted, p.config.Identity.Cluster, x509.ExtKeyUsageClientAuth)
 		if err == nil && p.config.Refuse != nil {
 			err = p.config.Refuse(*id)
 		}

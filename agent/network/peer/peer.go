@@ -13,7 +13,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // The protocols of the port.
@@ -165,7 +164,7 @@ func (p *Peer) DialBy(ctx context.Context, dial DialFunc, address, alpn string) 
 	}
 	what := fmt.Sprintf("dial %s (%s)", address, alpn)
 	return p.connect(ctx, dial, address, alpn, what, func(chain []*x509.Certificate) (Identity, error) {
-		return verify(chain, p.keys.Load().trusted, p.config.Identity.Cluster, x509.ExtKeyUsageServerAuth, time.Now())
+		return verify(chain, p.keys.Load().trusted, p.config.Identity.Cluster, x509.ExtKeyUsageServerAuth)
 	})
 }
 
@@ -208,7 +207,7 @@ func clientConfig(alpn string, keys *accepted) *tls.Config {
 		ServerName:         authorityName(keys.trusted[0].fingerprint),
 		InsecureSkipVerify: true, // VerifyConnection does it: nodes are named by ID, not by host name
 		GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return keys.forAuthorities(r.AcceptableCAs).certificate(time.Now())
+			return keys.forAuthorities(r.AcceptableCAs), nil
 		},
 		SessionTicketsDisabled: true,
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -356,52 +357,32 @@ func TestRefusalsAreBounded(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		a, b := w.peer("a", nil, testKey(1)), w.peer("b", nil, testKey(1))
-		echo(t, b.Listener(ALPNRaft))
-		serials := map[string]bool{}
-		for range 20 {
-			c, err := a.Dial(t.Context(), "b:7947", ALPNRaft)
-			if err != nil {
-				t.Fatal(err)
-			}
-			leaf := c.tls.ConnectionState().PeerCertificates[0]
-			serials[leaf.SerialNumber.String()] = true
-			if left := time.Until(leaf.NotAfter); left < certificateRenew || left > certificateLife {
-				t.Errorf("certificate has %s left", left)
-			}
-			c.Close()
-			time.Sleep(48 * time.Hour)
-		}
-		if n := len(serials); n != 5 {
-			t.Errorf("%d certificates in 38 days, want 5", n)
-		}
-	})
-}
-
+// Release 852a561 issues certificates for two weeks by its own clock, which may be wrong.
 func TestACertificateIsAcceptedWhateverTheClocksSay(t *testing.T) {
 	a, err := newAuthority(testKey(1))
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	cert, err := a.issue(Identity{Cluster: "c", Node: "n1", ID: "i"}, now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, skew := range []time.Duration{-30 * 365 * 24 * time.Hour, 0, certificateLife + time.Hour, 30 * 365 * 24 * time.Hour} {
-		if _, err := verify(chainOf(cert), []*authority{a}, "c", 1, now.Add(skew)); err != nil {
-			t.Errorf("a clock that is %s off: %v", skew, err)
-		}
-	}
 	other, err := newAuthority(testKey(2))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = verify(chainOf(cert), []*authority{other}, "c", 1, now.Add(certificateLife+time.Hour)); !errors.Is(err, ErrOtherKey) {
-		t.Error(err)
+	cert, err := a.issue(Identity{Cluster: "c", Node: "n1", ID: "i"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := chainOf(cert)[0]
+	for _, end := range []time.Time{authorityFrom.Add(14 * 24 * time.Hour), time.Now().Add(-time.Hour), authorityUntil} {
+		template.NotAfter = end
+		if cert.Certificate[0], err = x509.CreateCertificate(nil, template, a.cert, template.PublicKey, a.private); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := verify(chainOf(cert), []*authority{a}, "c", x509.ExtKeyUsageServerAuth); err != nil {
+			t.Errorf("a certificate that ends at %s: %v", end, err)
+		}
+		if _, err := verify(chainOf(cert), []*authority{other}, "c", x509.ExtKeyUsageServerAuth); !errors.Is(err, ErrOtherKey) {
+			t.Errorf("a certificate of another key that ends at %s: %v", end, err)
+		}
 	}
 }
 

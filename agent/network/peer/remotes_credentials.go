@@ -130,7 +130,7 @@ func (c *Credentials) ServerConfig(protocols []string, who func(Identity)) (*tls
 		return &tls.Certificate{Certificate: [][]byte{forAuthority(known, hello.ServerName).leaf.Raw}, PrivateKey: c.private()}, nil
 	}
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		id, err := verify(s.PeerCertificates, trusted, c.Cluster, x509.ExtKeyUsageClientAuth, time.Now())
+		id, err := verify(s.PeerCertificates, trusted, c.Cluster, x509.ExtKeyUsageClientAuth)
 		if err == nil {
 			who(id)
 		}
@@ -167,7 +167,7 @@ func (c *Credentials) enrolmentConfig(conf *tls.Config, who func(Identity)) (*tl
 	conf.ClientCAs = nil
 	conf.Certificates = []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: c.private()}}
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		if err := verifyFingerprint(s.PeerCertificates, t.CAFingerprint, time.Now()); err != nil {
+		if err := verifyFingerprint(s.PeerCertificates, t.CAFingerprint); err != nil {
 			return fmt.Errorf("it does not belong to the cluster that issued this node's token: %w", err)
 		}
 		id, err := identityOf(s.PeerCertificates[0])
