@@ -47,6 +47,13 @@ func TestAPendingCommitIsNotOvertaken(t *testing.T) {
 		if w.callAPI(http.MethodPost, "/v1/nodes/"+n.name+"/ready", api.NodeRequest{}, &api.ChangeReply{}) == nil {
 			w.violate("a command found nothing to change while a commit was pending")
 		}
+		w.wg.Go(func() {
+			began := time.Now()
+			err := w.callAPI(http.MethodPost, "/v1/resources/r1/move", api.ResourceRequest{Node: w.on("r1").name}, &api.ChangeReply{})
+			if err == nil && time.Since(began) < time.Second {
+				w.violate("a move found nothing to change while a commit was pending")
+			}
+		})
 		acknowledged := n.setScore("low") == nil
 		time.Sleep(stall)
 		if got, err := n.score(); acknowledged && got != "low" || err != nil {

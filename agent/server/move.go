@@ -42,7 +42,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 			return nil, err
 		}
 		leaves := cmp.Or(m.where(plan.Wanted), m.from) != m.from || slices.ContainsFunc(m.members, func(id string) bool { return migrationTarget(snap.CIB.NodeState(r.Node), id) != "" })
-		if m.from == r.Node && !leaves && r.Until == 0 && !r.Stay {
+		if m.from == r.Node && !leaves && r.Until == 0 && !r.Stay && !snap.Pending {
 			reply := emptyReply(snap, m.resource.ID+" is already running on "+r.Node)
 			reply.Settled = true
 			return reply, nil
