@@ -265,6 +265,16 @@ type FencePending struct {
 	Detail  string    `json:"detail,omitempty"` // why the last attempt failed
 	// Blocked is why no further attempt can succeed without intervention; empty otherwise.
 	Blocked string `json:"blocked,omitempty"`
+	// SelfFenced is when the target's watchdog will have reset it; omitted without watchdog fencing.
+	SelfFenced time.Time `json:"self_fenced,omitzero"`
+}
+
+// WatchdogWait describes the time that is left until SelfFenced, as a clause; it is empty if there is none.
+func (p FencePending) WatchdogWait(now time.Time) string {
+	if !p.SelfFenced.After(now) {
+		return ""
+	}
+	return "; its watchdog will have reset it in " + p.SelfFenced.Sub(now).Round(time.Second).String()
 }
 
 // FenceEvent is one finished fencing operation.

@@ -151,7 +151,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	l.Awaited = awaitedOf(awaited)
 	for _, f := range fences {
 		l.Fencing = append(l.Fencing, api.FencePending{
-			Target: f.Target, Action: f.Action, Since: f.Since, Attempt: f.Attempt, Detail: f.Detail, Blocked: f.Blocked,
+			Target: f.Target, Action: f.Action, Since: f.Since, Attempt: f.Attempt, Detail: f.Detail, Blocked: f.Blocked, SelfFenced: f.SelfFenced,
 		})
 	}
 	voters := n.leadership.Voters()

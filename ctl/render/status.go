@@ -290,7 +290,7 @@ func (v View) fencing(w io.Writer, st *api.Status) {
 		if p.Attempt > 1 {
 			text += fmt.Sprintf(", attempt %d", p.Attempt)
 		}
-		text += Prefixed(", last error: ", p.Detail)
+		text += Prefixed(", last error: ", p.Detail) + p.WatchdogWait(st.Time)
 		fmt.Fprintf(w, "  * %s\n", v.Paint.Warn(text))
 	}
 	for _, b := range f.Blocked {

@@ -118,12 +118,13 @@ func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.D
 	if x.began = f.Link(x.Target); wait == 0 || x.unfences() {
 		return list
 	}
+	x.SelfFenced = x.began.Tied.Add(wait)
 	return append(list, fencing.Device{
 		ID: settings.WatchdogDevice, Agent: settings.WatchdogDevice, Passive: true,
 		Actions: []string{fencing.Off, fencing.Reboot, fencing.Status, fencing.List, fencing.Monitor},
 		Params: map[string]string{
 			"pcmk_host_check": fencing.StatusCheck, // so that it follows every device that is known to reach the target
-			"pcmk_delay_base": fmt.Sprintf("%dms", max(wait-now.Sub(x.began.Tied), 0).Milliseconds()+1),
+			"pcmk_delay_base": fmt.Sprintf("%dms", max(x.SelfFenced.Sub(now), 0).Milliseconds()+1),
 			// After the delay, the device only has to respond.
 			"pcmk_off_timeout": "10000ms", "pcmk_reboot_timeout": "10000ms",
 		},

@@ -72,7 +72,7 @@ func stateSentence(n *api.Node, p Plan) string {
 func (x explainer) nodeFencing(n api.Node, st *api.Status) {
 	for _, f := range st.Fencing.Pending {
 		if f.Target == n.Name {
-			x.say(fmt.Sprintf("Fencing (%s) has been in progress since %s.", f.Action, stamp(f.Since)))
+			x.say(fmt.Sprintf("Fencing (%s) has been in progress since %s%s.", f.Action, stamp(f.Since), f.WatchdogWait(st.Time)))
 		}
 	}
 	if x.wouldActivate(n); n.State == api.NodeUnclean {

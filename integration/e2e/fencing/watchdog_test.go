@@ -68,6 +68,9 @@ func watchdogDeath(t *testing.T, c *cluster.Cluster, happens func(string) error,
 		t.Errorf("the power of %s was cut by %s", victim, dead.By)
 	}
 	must(t, mend())
+	await(t, c, "the time left to be shown", func(s *api.Status) bool {
+		return len(s.Fencing.Pending) == 1 && strings.Contains(s.Fencing.Pending[0].WatchdogWait(s.Time), "reset it in")
+	})
 	if _, err := c.Await(ctx, "web to run elsewhere", func(s *api.Status) bool {
 		w := cluster.Where(s, "web")
 		return w != "" && w != victim && cluster.Quiet(s)
