@@ -2,12 +2,12 @@ package daemon
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/parallel"
 )
 
 // serveAccess answers people and programs outside the cluster, while there is a token with which they may ask: without one
@@ -16,9 +16,7 @@ import (
 func (n *node) serveAccess(web chan<- string) {
 	states := n.store.Watch(n.ctx)
 	var known, listening string
-	var running sync.WaitGroup
-	defer running.Wait()
-	var stop context.CancelFunc
+	var stop func()
 	for {
 		informed := n.exec.NextPolicy() // from which a node without a log learns of tokens
 		p := n.exec.Policy()
@@ -36,13 +34,10 @@ func (n *node) serveAccess(web chan<- string) {
 		wanted := known != ""
 		switch {
 		case wanted && stop == nil:
-			ctx, cancel := context.WithCancel(n.ctx)
-			stop = cancel
 			l := n.peer.Listener(peer.ALPNAccess)
-			running.Go(func() { logEnd(ctx, n.log, "remote API access", n.d.server.ServeRemote(ctx, l)) })
+			stop = parallel.Start(n.ctx, func(ctx context.Context) { logEnd(ctx, n.log, "remote API access", n.d.server.ServeRemote(ctx, l)) })
 		case !wanted && stop != nil:
 			stop()
-			running.Wait()
 			stop = nil
 		}
 		select {

@@ -41,10 +41,7 @@ func (h agentHost) DialCoordinator(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.n.dialWatched(ctx, name, peer.ALPNAgent, func() bool {
-		now, _ := h.n.leadership.Coordinator()
-		return now == name
-	})
+	return h.n.dialWatched(ctx, name, peer.ALPNAgent, func() bool { return h.n.coordinates(name) })
 }
 
 func (h agentHost) Coordinating(attribute string) (cluster.Term, <-chan struct{}) {

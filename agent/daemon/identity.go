@@ -12,6 +12,7 @@ import (
 	"paceline/agent/services/config"
 	"paceline/agent/sys/durable"
 	"paceline/resources/host/procfs"
+	"paceline/resources/host/statefile"
 )
 
 type identity struct {
@@ -49,7 +50,7 @@ func (o *Options) forgetOldBoot(start string) error {
 		return nil
 	}
 	if err == nil {
-		if err := os.Remove(o.bootPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := statefile.Remove(o.bootPath()); err != nil {
 			return fmt.Errorf("remove the record of the previous boot: %w", err)
 		}
 	}
