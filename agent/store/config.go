@@ -119,9 +119,7 @@ func (c *Config) complete() error {
 	if c.Apply == nil {
 		c.Apply = cib.Apply
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Name != "" {
 		c.Logger = c.Logger.With("node", c.Name)
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/agent/sys/durable"
+	"paceline/resources/host/statefile"
 )
 
 // openDatabase opens the file, or makes it. Its structure is checked as far as opening needs it: see inspect for the rest.
@@ -41,7 +42,7 @@ func openDatabase(path string, options *bbolt.Options) (*bbolt.DB, error) {
 // makeDatabase makes the file under another name first, so that a power cut leaves a whole file or none.
 func makeDatabase(path string, o *bbolt.Options) error {
 	made := path + ".new"
-	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := statefile.Remove(made); err != nil {
 		return err
 	}
 	db, err := bbolt.Open(made, 0o600, o)

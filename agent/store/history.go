@@ -60,13 +60,10 @@ func restoreHistory(base *cib.Configuration, commits []commit) (history, error) 
 }
 
 func (h history) at(revision uint64) *cib.Configuration {
-	if len(h.commits) == 0 {
-		if revision == 0 {
-			return h.base
-		}
-		return nil
+	first := uint64(1)
+	if len(h.commits) > 0 {
+		first = h.commits[0].Revision
 	}
-	first := h.commits[0].Revision
 	switch {
 	case revision+1 == first:
 		return h.base

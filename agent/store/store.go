@@ -198,8 +198,7 @@ func (s *Store) reopen(r *run) {
 		cause := r.disk.failure()
 		if errors.Is(cause, errSuperseding) {
 			s.halt(r, errSuperseding)
-			next, err := s.start()
-			s.setRun(next, err) // without a run, supervise tries again
+			s.setRun(s.start()) // without a run, supervise tries again
 			return
 		}
 		s.cfg.Logger.Error("the disk failed; this node leaves the quorum until the disk is writable again", "cause", cause)
