@@ -42,10 +42,7 @@ func (s *Settings) Meta(r *cib.Resource, ancestors []*cib.Resource, name string)
 
 // MetaTrue reads a boolean meta attribute through all levels.
 func (s *Settings) MetaTrue(r *cib.Resource, ancestors []*cib.Resource, name string, def bool) bool {
-	v, ok := s.Meta(r, ancestors, name)
-	if !ok {
-		return def
-	}
+	v, _ := s.Meta(r, ancestors, name)
 	return True(v, def)
 }
 

@@ -9,6 +9,9 @@ import (
 
 // True parses a CIB boolean; invalid text yields the default.
 func True(text string, def bool) bool {
+	if text == "" { // the usual case, and an error is expensive to make
+		return def
+	}
 	yes, err := cib.ParseBool(text)
 	if err != nil {
 		return def
@@ -46,10 +49,7 @@ func (s *Settings) Option(name string) (value string, ok bool) {
 
 // OptionTrue reads a boolean cluster option.
 func (s *Settings) OptionTrue(name string, def bool) bool {
-	v, ok := s.Option(name)
-	if !ok {
-		return def
-	}
+	v, _ := s.Option(name)
 	return True(v, def)
 }
 
