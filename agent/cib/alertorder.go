@@ -1,6 +1,10 @@
 package cib
 
-import "slices"
+import (
+	"slices"
+
+	"paceline/agent/sys/lists"
+)
 
 // The usual orders of the children of an alert and of its selection.
 var (
@@ -11,7 +15,7 @@ var (
 // SetOrder records the order of the child elements if it is not the default.
 func (a *Alert) SetOrder(tags []string) {
 	selected := false
-	a.Order = customOrder(slices.DeleteFunc(slices.Clone(tags), func(tag string) bool {
+	a.Order = customOrder(lists.WithoutFunc(tags, func(tag string) bool {
 		again := selected && tag == "select"
 		selected = selected || tag == "select"
 		return again
@@ -22,9 +26,7 @@ func (a *Alert) SetOrder(tags []string) {
 func (s *AlertSelect) SetOrder(tags []string) {
 	var once []string
 	for _, tag := range tags {
-		if !slices.Contains(once, tag) {
-			once = append(once, tag)
-		}
+		once = lists.AppendNew(once, tag)
 	}
 	s.Order = customOrder(once, selectOrder)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Apply returns the CIB that the change makes of c. It is pure and deterministic: c stays as it was, and the result
@@ -138,13 +140,7 @@ func without[T any](list []T, drop func(T) bool) []T {
 	if !slices.ContainsFunc(list, drop) {
 		return list
 	}
-	var out []T
-	for _, v := range list {
-		if !drop(v) {
-			out = append(out, v)
-		}
-	}
-	return out
+	return lists.Filter(list, func(v T) bool { return !drop(v) })
 }
 
 // setPair returns the sets changed so that the first of the names has that value, and the other names none. Sets with a

@@ -3,6 +3,8 @@ package cib
 import (
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // KeptName is the attribute that lists, separated by spaces, the pairs that resource agents own in a set of node attributes or cluster
@@ -18,7 +20,7 @@ const keptConstraints = "drbd-fence-by-handler-"
 
 // MarkKept returns the value of KeptName after a pair was set (there) or deleted.
 func MarkKept(mark, name string, there bool) string {
-	names := slices.DeleteFunc(strings.Fields(mark), func(n string) bool { return n == name })
+	names := lists.Without(strings.Fields(mark), name)
 	if there {
 		names = append(names, name)
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // ValueType says what a value must be.
@@ -357,7 +359,7 @@ const EnforcedAttribute = "paceline-enforced"
 
 // OwnTickets are those that people grant and revoke.
 func (s *Status) OwnTickets() []*TicketState {
-	return slices.DeleteFunc(slices.Clone(s.Tickets), func(t *TicketState) bool {
+	return lists.WithoutFunc(s.Tickets, func(t *TicketState) bool {
 		return strings.HasPrefix(t.ID, JobTicket) || strings.HasPrefix(t.ID, SitesTicket)
 	})
 }

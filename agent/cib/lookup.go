@@ -4,6 +4,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Resource returns the resource or template of that ID at any depth, or nil.
@@ -252,8 +254,8 @@ func (a Alert) Key() string { return a.ID }
 // Tickets lists the tickets that constraints name, each once, in the order of the constraints.
 func (c *Configuration) Tickets() (names []string) {
 	for _, k := range c.Constraints {
-		if k.Ticket != nil && !slices.Contains(names, k.Ticket.Ticket) {
-			names = append(names, k.Ticket.Ticket)
+		if k.Ticket != nil {
+			names = lists.AppendNew(names, k.Ticket.Ticket)
 		}
 	}
 	return names
@@ -275,7 +277,7 @@ func (st *NodeState) Transient(name string) (value string, ok bool) {
 
 // Members returns the configured nodes that take part in gossip, as opposed to remote nodes.
 func (c *Configuration) Members() []*Node {
-	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return !n.IsMember() })
+	return lists.WithoutFunc(c.Nodes, func(n *Node) bool { return !n.IsMember() })
 }
 
 // IsMember reports whether a node takes part in gossip.

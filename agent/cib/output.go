@@ -3,6 +3,8 @@ package cib
 import (
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 const (
@@ -32,7 +34,7 @@ func (r *OpRecord) SetOutput(text string) {
 	}
 	slices.Reverse(lines)
 	if r.Output() != "" {
-		r.Extra = slices.DeleteFunc(slices.Clone(r.Extra), func(a Attr) bool { return a.Name == outputAttribute })
+		r.Extra = lists.WithoutFunc(r.Extra, func(a Attr) bool { return a.Name == outputAttribute })
 	}
 	if len(lines) > 0 {
 		r.Extra = append(slices.Clip(r.Extra), Attr{Name: outputAttribute, Value: strings.Join(lines, "\n")})

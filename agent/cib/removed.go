@@ -3,6 +3,8 @@ package cib
 import (
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // The IDs of removed nodes are a cluster option in a set of its own, which every release can read. It is marked as kept (see KeptName), so
@@ -20,7 +22,7 @@ func (c *CIB) removedIDs() []string {
 
 // MarkRemoved returns the changes that keep the node with an ID out of the cluster.
 func (c *CIB) MarkRemoved(id string) []Change {
-	ids := append(slices.DeleteFunc(c.removedIDs(), func(other string) bool { return other == id }), id)
+	ids := append(lists.Without(c.removedIDs(), id), id)
 	return []Change{
 		{SetOption: &SetOption{Set: removedSet, Name: removedOption, Value: new(strings.Join(ids[max(0, len(ids)-removedMax):], " "))}},
 		{SetOption: &SetOption{Set: removedSet, Name: KeptName, Value: new(removedOption)}},

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // clusterSecretPrefix begins a reference to a secret that the cluster stores (see package resources/host/secret).
@@ -33,8 +35,7 @@ func (c *Configuration) SecretUsers() map[string][]string {
 		}
 	})
 	for name, users := range out {
-		slices.Sort(users)
-		out[name] = slices.Compact(users)
+		out[name] = lists.SortUnique(users)
 	}
 	return out
 }

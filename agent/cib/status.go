@@ -1,8 +1,9 @@
 package cib
 
 import (
-	"slices"
 	"strconv"
+
+	"paceline/agent/sys/lists"
 )
 
 // Status is what is known of the nodes: only the coordinator changes it, by committed Changes.
@@ -129,7 +130,7 @@ func (r *OpRecord) SetEndTimeouts(stop, demote int64) {
 		ms   int64
 	}{{stopTimeoutAttribute, stop}, {demoteTimeoutAttribute, demote}} {
 		if x.ms > 0 {
-			others := slices.DeleteFunc(slices.Clone(r.Extra), func(a Attr) bool { return a.Name == x.name })
+			others := lists.WithoutFunc(r.Extra, func(a Attr) bool { return a.Name == x.name })
 			r.Extra = append(others, Attr{Name: x.name, Value: strconv.FormatInt(x.ms, 10)})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paceline/agent/sys/encoding"
+	"paceline/agent/sys/lists"
 )
 
 // Severity grades a Problem.
@@ -30,13 +31,7 @@ type Problem struct {
 
 // Errors returns the problems that are errors.
 func Errors(problems []Problem) []Problem {
-	var list []Problem
-	for _, p := range problems {
-		if p.Severity == SeverityError {
-			list = append(list, p)
-		}
-	}
-	return list
+	return lists.Filter(problems, func(p Problem) bool { return p.Severity == SeverityError })
 }
 
 // Validate judges the configuration: structure, IDs, references, kinds and ranges of values. The problems come in document

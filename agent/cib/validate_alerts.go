@@ -4,6 +4,8 @@ import (
 	"net/mail"
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // alertParams are the parameters of the built-in alert transports. Those of alert agents are not checked.
@@ -38,8 +40,8 @@ func MailAddresses(recipient string) []string {
 		escaped = r == '\\' && !escaped
 		return !quoted && (r == ',' || r == ';')
 	}) {
-		if address = strings.TrimSpace(address); address != "" && !slices.Contains(out, address) {
-			out = append(out, address)
+		if address = strings.TrimSpace(address); address != "" {
+			out = lists.AppendNew(out, address)
 		}
 	}
 	return out

@@ -77,8 +77,8 @@ var importRules = []importRule{
 	{from: "fencing", never: "fencing/...", reason: "the contract depends on no implementation"},
 
 	{from: "agent/sys/...", only: "agent/sys/...", reason: "these utilities know nothing of clusters"},
-	{from: "agent/cib", only: "agent/cib/xpath agent/sys/encoding", reason: "every layer uses the data model, so it depends on almost nothing"},
-	{from: "agent/cib/...", only: "agent/cib/... agent/sys/encoding fencing resources/host/diskaccess", reason: "the meaning of a configuration depends on nothing else"},
+	{from: "agent/cib", only: "agent/cib/xpath agent/sys/encoding agent/sys/lists", reason: "every layer uses the data model, so it depends on almost nothing"},
+	{from: "agent/cib/...", only: "agent/cib/... agent/sys/encoding agent/sys/lists fencing resources/host/diskaccess", reason: "the meaning of a configuration depends on nothing else"},
 	{from: "resources/host/diskaccess", never: "resources/...", reason: "the meaning of a configuration depends on it"},
 	{from: "agent/store/quorum agent/sites/register", only: "agent/cib", reason: "a model or a simulation can try every case of the protocol"},
 	{from: "agent/scheduler/verify", only: "agent/transition resources", reason: "the verifier shares no code with the planner"},

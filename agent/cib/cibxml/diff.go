@@ -11,6 +11,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/xpath"
+	"paceline/agent/sys/lists"
 )
 
 // Kinds of differences.
@@ -184,11 +185,8 @@ func (d *differ) whole(kind string, o *object) {
 // order reports keys on both sides that stand in another order.
 func (d *differ) order(attribute string, a, b []string) {
 	common := func(list, other []string) []string {
-		known := map[string]bool{}
-		for _, key := range other {
-			known[key] = true
-		}
-		return slices.DeleteFunc(slices.Clone(list), func(key string) bool { return !known[key] })
+		known := lists.Set(other)
+		return lists.Filter(list, func(key string) bool { return known[key] })
 	}
 	if was, is := common(a, b), common(b, a); !slices.Equal(was, is) {
 		d.changed(attribute, strings.Join(was, ", "), strings.Join(is, ", "))
@@ -298,9 +296,7 @@ func attrNames(elements ...*etree.Element) []string {
 			continue
 		}
 		for _, a := range e.Attr {
-			if !slices.Contains(names, a.Key) {
-				names = append(names, a.Key)
-			}
+			names = lists.AppendNew(names, a.Key)
 		}
 	}
 	return names

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // Holds reports whether XML can hold a text: valid UTF-8 without control characters other than tab and line ends.
@@ -23,10 +24,7 @@ func NewlyUnfit(old, next *cib.Configuration) []string {
 	if len(found) == 0 {
 		return nil
 	}
-	known := map[string]bool{}
-	for _, text := range invalidTexts(old) {
-		known[text] = true
-	}
+	known := lists.Set(invalidTexts(old))
 	return slices.DeleteFunc(found, func(text string) bool { return known[text] })
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -85,7 +86,7 @@ func DevicesFor(c *cib.CIB, target string) []fencing.Device {
 	for i, d := range out {
 		works, errs := results(recorded[Check{Device: d, Target: target}.Key()], d)
 		out[i].ActiveOn = append(works, d.ActiveOn...)
-		out[i].FailsOn = slices.DeleteFunc(append(d.FailsOn, slices.Sorted(maps.Keys(errs))...), func(n string) bool { return slices.Contains(works, n) })
+		out[i].FailsOn = lists.Without(append(d.FailsOn, slices.Sorted(maps.Keys(errs))...), works...)
 	}
 	return out
 }

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -98,8 +98,7 @@ func ActiveOn(c *cib.CIB, id string) []string {
 			}
 		}
 	}
-	sort.Strings(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
 // showsActive reports whether a record is of a successful start, or of a latest operation that left the resource active or found it so.
@@ -193,7 +192,7 @@ func Levels(c *cib.CIB, target string) [][]string {
 
 // union returns a, followed by the devices of b that it lacks.
 func union(a, b []string) []string {
-	return slices.Concat(a, slices.DeleteFunc(slices.Clone(b), func(id string) bool { return slices.Contains(a, id) }))
+	return slices.Concat(a, lists.Without(b, a...))
 }
 
 // withWatchdog returns the devices of a level with WatchdogDevice in the place of any primitive that stands for the watchdog.

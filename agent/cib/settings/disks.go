@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/diskaccess"
 )
 
@@ -39,8 +40,7 @@ func Disks(agent cib.Agent, variants []map[string]string) (out []string) {
 	for i, disk := range out {
 		out[i] = path.Clean(disk)
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
 // DiskDigests returns a digest of each disk that a VM or a mount has on any node, followed by its diskaccess.Mode, sorted.
@@ -53,8 +53,7 @@ func (s *Settings) DiskDigests(r *cib.Resource, agent cib.Agent) (out []string) 
 			out = append(out, cib.ParametersDigest(map[string]string{"disk": disk})+string(accessOf(agent, params)))
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortUnique(out)
 }
 
 // DisksConflict reports whether two results of DiskDigests have a disk that they must not open at the same time.

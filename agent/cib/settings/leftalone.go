@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // Everything stands for all primitives in cib.LeftAloneAttribute.
@@ -16,8 +17,7 @@ func LeftAlone(c *cib.CIB, node string) string {
 	if len(list) > 0 && complete {
 		return Everything
 	}
-	slices.Sort(list)
-	return strings.Join(slices.Compact(list), " ")
+	return strings.Join(lists.SortUnique(list), " ")
 }
 
 // BothLeftAlone returns the union of two values of cib.LeftAloneAttribute.
@@ -25,9 +25,7 @@ func BothLeftAlone(a, b string) string {
 	if a == Everything || b == Everything {
 		return Everything
 	}
-	list := append(strings.Fields(a), strings.Fields(b)...)
-	slices.Sort(list)
-	return strings.Join(slices.Compact(list), " ")
+	return strings.Join(lists.SortUnique(strings.Fields(a+" "+b)), " ")
 }
 
 // IsLeftAlone says whether a value of cib.LeftAloneAttribute names a primitive.

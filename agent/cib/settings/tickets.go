@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // TicketDependency is a resource that runs, or is promoted, only while this site holds a ticket.
@@ -95,9 +96,7 @@ func named(c *cib.CIB, id string) []*cib.Resource {
 		if top.Kind == cib.KindClone || top.Kind == cib.KindBundle {
 			r = top
 		}
-		if !slices.Contains(out, r) {
-			out = append(out, r)
-		}
+		out = lists.AppendNew(out, r)
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -58,8 +59,7 @@ func conflicts(c *cib.CIB, devices []fencing.Device) []Conflict {
 		for _, u := range k.uses {
 			k.Devices, k.Nodes = append(k.Devices, devices[u.device].ID), append(k.Nodes, u.node)
 		}
-		slices.Sort(k.Nodes)
-		if k.Devices, k.Nodes = slices.Compact(k.Devices), slices.Compact(k.Nodes); len(k.Nodes) > 1 {
+		if k.Devices, k.Nodes = slices.Compact(k.Devices), lists.SortUnique(k.Nodes); len(k.Nodes) > 1 {
 			k.describe(devices[k.uses[0].device], names[key])
 			out = append(out, k)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // Vitals are what a node needs in order to stay in the cluster. A resource that takes one of them over destroys the node when it starts or stops.
@@ -165,8 +166,8 @@ func (s *Settings) possibleValues(r *cib.Resource, name string) []string {
 			continue
 		}
 		set.Rule = nil
-		if value, ok := s.Value([]cib.NVSet{set}, name); ok && !slices.Contains(out, value) {
-			out = append(out, value)
+		if value, ok := s.Value([]cib.NVSet{set}, name); ok {
+			out = lists.AppendNew(out, value)
 		}
 	}
 	return out
