@@ -247,7 +247,7 @@ func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
 		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Match.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
-		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name,
+		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name, Readdressed.Name,
 	}, func(fact string) bool {
 		return name == fact || strings.TrimRight(fact, ":-") != fact && strings.HasPrefix(name, fact)
 	})
