@@ -261,7 +261,7 @@ func hostOf(n *node) *node {
 
 // hostFor is hostOf for a task: a stop or demotion happens where the container is now.
 func hostFor(n *node, task string) *node {
-	if n != nil && n.bundle && n.conn != nil && (task == taskStop || task == taskDemote) {
+	if n != nil && n.bundle && n.conn != nil && lowers(task) {
 		return cmp.Or(n.conn.container.current(), n)
 	}
 	return hostOf(n)

@@ -475,7 +475,7 @@ func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
 			}
 		}
 	}
-	if !found && o.flags&needsFirst != 0 && (o.firstTask == taskStart || o.firstTask == taskPromote) {
+	if !found && o.flags&needsFirst != 0 && raises(o.firstTask) {
 		why := "there is no matching instance of " + o.first.id + " on " + n.name
 		if o.firstTask == taskPromote {
 			why = "no instance of " + o.first.id + " will be promoted on " + n.name
@@ -497,7 +497,7 @@ func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
 
 // taskNode is the node that a task of an instance is about.
 func taskNode(k *rsc, task string) *node {
-	if task == taskStop || task == taskDemote {
+	if lowers(task) {
 		return currentOf(k)
 	}
 	return k.assigned
@@ -505,7 +505,7 @@ func taskNode(k *rsc, task string) *node {
 
 // taskOn tells whether an instance has (or would have) that task on a node.
 func taskOn(k *rsc, task string, n *node) bool {
-	if task == taskStop || task == taskDemote {
+	if lowers(task) {
 		return k.anyLeaf(func(l *rsc) bool {
 			return slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
 		})

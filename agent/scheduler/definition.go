@@ -69,7 +69,7 @@ func (w *world) define(t *transition.Action, r *rsc) {
 
 // timeout returns an operation's timeout in milliseconds. A redefined instance stops within the longer of the recorded and the configured one.
 func (a *action) timeout(configured int64) int64 {
-	if !a.rsc.outdated() || a.task != taskStop && a.task != taskDemote {
+	if !a.rsc.outdated() || !lowers(a.task) {
 		return configured
 	}
 	d := a.rsc.runsWith(a.node)
@@ -148,8 +148,7 @@ func (w *world) instancesByRef() map[transition.Ref][]*rsc {
 
 // ordersStops reports whether an ordering is between stops or demotions.
 func (o *ordering) ordersStops() bool {
-	ends := func(task string) bool { return task == taskStop || task == taskDemote }
-	return o.first != nil && o.then != nil && ends(o.firstTask) && ends(o.thenTask)
+	return o.first != nil && o.then != nil && lowers(o.firstTask) && lowers(o.thenTask)
 }
 
 func flagIf[F edgeFlag | transition.DependencyFlags](set bool, flag F) F {

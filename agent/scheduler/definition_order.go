@@ -189,7 +189,7 @@ func (w *world) skipLateProbes() {
 			switch task := beginning(e.first.task); {
 			case late[e.first]:
 				e.cut = true
-			case (task == taskStop || task == taskDemote || task == taskNotify) && e.first.done() && !seen[e.first]:
+			case (lowers(task) || task == taskNotify) && e.first.done() && !seen[e.first]:
 				seen[e.first], todo = true, append(todo, e.first)
 			}
 		}

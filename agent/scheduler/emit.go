@@ -214,7 +214,7 @@ func (w *world) emitAction(a *action, probes *probeTemplates) *transition.Action
 	t.After = slices.Compact(t.After)
 	if a.rsc != nil {
 		t.Resource = a.rsc.id
-		if a.rsc.failed && (a.task == taskStop || a.task == taskDemote) {
+		if a.rsc.failed && lowers(a.task) {
 			t.ReasonCode = transition.ReasonFailure
 		}
 	}

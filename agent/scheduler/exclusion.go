@@ -94,7 +94,7 @@ func (w *world) excess(a *action) (why string) {
 // The members that do stop, while others cannot, are ordered through them.
 func (w *world) keepEndMarks() {
 	for _, a := range w.actions {
-		if task := beginning(a.task); a.rsc != nil && !a.rsc.primitive() && (task == taskStop || task == taskDemote) {
+		if task := beginning(a.task); a.rsc != nil && !a.rsc.primitive() && lowers(task) {
 			a.runnable = true
 		}
 	}
@@ -114,7 +114,7 @@ func (w *world) orderExclusion() {
 		migrates := a.task == taskMigrateTo || a.task == taskMigrateFrom
 		for _, l := range rivals {
 			for _, b := range l.acts {
-				if b.done() && (b.isProbe() || (b.task == taskStop || b.task == taskDemote) && (!migrates || b.node == a.rsc.assigned)) {
+				if b.done() && (b.isProbe() || lowers(b.task) && (!migrates || b.node == a.rsc.assigned)) {
 					w.order(b, a, guards)
 				}
 			}

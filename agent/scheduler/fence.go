@@ -223,7 +223,7 @@ func (w *world) startsAfter(r *rsc, n *node, fence *action) {
 		return
 	}
 	for _, a := range r.acts {
-		if a.task != taskStart && a.task != taskPromote || a.dead {
+		if !raises(a.task) || a.dead {
 			continue
 		}
 		if r.requires < requireFencing && r.known.has(n) {

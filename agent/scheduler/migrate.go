@@ -172,7 +172,7 @@ func isReported(r *rsc, n *node) bool {
 
 // tells tells whether the record says anything of where the resource is: a search that is under way does not, nor what would end it there.
 func (h *record) tells() bool {
-	return h.status != cib.OpPending || h.task != taskMonitor && h.task != taskStop && h.task != taskDemote
+	return h.status != cib.OpPending || h.task != taskMonitor && !lowers(h.task)
 }
 
 // stoppedOn tells whether the last thing known of a node is that the resource was stopped, or not found, there.

@@ -142,7 +142,7 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	if !n.operable() || !l.managed {
 		return
 	}
-	if f := w.fences[n]; f != nil && (n.kind != kindGuest || !f.done() || p.task != taskStart && p.task != taskPromote) {
+	if f := w.fences[n]; f != nil && (n.kind != kindGuest || !f.done() || !raises(p.task)) {
 		return // but a guest is there again when something starts on it
 	}
 	a := w.actionVariant(l, taskNotify, n, 0, when+"-"+p.task)

@@ -34,6 +34,12 @@ const (
 	taskDemoted  = "demoted"
 )
 
+// raises reports whether a task is a start or a promotion.
+func raises(task string) bool { return task == taskStart || task == taskPromote }
+
+// lowers reports whether a task is a stop or a demotion.
+func lowers(task string) bool { return task == taskStop || task == taskDemote }
+
 // op returns the configured operation of that name and interval, or nil. A disabled one is not returned.
 func (r *rsc) op(name string, interval int64) *cib.Op {
 	for _, op := range r.ops {

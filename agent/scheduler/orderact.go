@@ -51,7 +51,7 @@ func (w *world) expandOrdering(o *ordering) {
 		w.orderAfter(o.gate, w.beginsOf(o.then, o.thenTask), o.flags)
 		return
 	}
-	if o.firstTask == taskStart || o.firstTask == taskPromote {
+	if raises(o.firstTask) {
 		if gate := w.minimumGate(o); gate != nil {
 			w.orderAfter(gate, w.beginsOf(o.then, o.thenTask), needsFirst)
 			return
@@ -126,7 +126,7 @@ func beginning(task string) string {
 
 // placeholder stands for the start of a resource that is not going to be started: what needs it cannot go on.
 func (w *world) placeholder(o *ordering) []*action {
-	if o.flags&needsFirst == 0 || o.firstTask != taskStart && o.firstTask != taskPromote {
+	if o.flags&needsFirst == 0 || !raises(o.firstTask) {
 		return nil
 	}
 	a := w.action(o.first, o.firstTask, nil, 0)
@@ -293,7 +293,7 @@ func collectForcedStops(r *rsc, start *action, seen map[*action]bool, stops *[]*
 // isInterleaved reports whether two clones are ordered instance by instance, because the later one asks for it.
 func (o *ordering) isInterleaved() bool {
 	inter := o.then
-	if o.inverse && (o.firstTask == taskStop || o.firstTask == taskDemote) {
+	if o.inverse && lowers(o.firstTask) {
 		inter = o.first
 	}
 	return !o.loose && o.first.hasInstances() && o.then.hasInstances() && inter.clone != nil && inter.clone.interleave

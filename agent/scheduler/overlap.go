@@ -148,7 +148,7 @@ func (h hold) addFrom(list []*action, want func(*action) bool) {
 func anyAction(*action) bool  { return true }
 func notProbe(a *action) bool { return !a.isProbe() }
 func endsRole(a *action) bool {
-	return a.task == taskStop || a.task == taskDemote || a.task == taskMigrateTo
+	return lowers(a.task) || a.task == taskMigrateTo
 }
 
 func (o *overlap) fill(ops []Operation) {

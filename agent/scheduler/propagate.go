@@ -136,7 +136,7 @@ func (a *action) forces(other *action) bool {
 		return !a.again && (!movesAlong(a) || beginning(a.task) != taskStart && beginning(a.task) != taskStop)
 	}
 	task := beginning(a.task)
-	if task == taskStart || task == taskPromote {
+	if raises(task) {
 		return a.arrivalFor(other) != nil
 	}
 	for _, k := range a.rsc.instances() {
@@ -159,7 +159,7 @@ func (a *action) isRemainder() bool {
 // arrivalFor returns the start or promotion of an instance by which the mark of a clone or bundle concerns another action; nil if there is none.
 func (a *action) arrivalFor(other *action) *action {
 	n, task := other.place(), beginning(a.task)
-	if !a.rsc.hasInstances() || task != taskStart && task != taskPromote {
+	if !a.rsc.hasInstances() || !raises(task) {
 		return nil
 	}
 	for _, k := range a.rsc.instances() {
@@ -298,7 +298,7 @@ func (w *world) blockAction(a *action, why string) {
 	}
 	a.block(why)
 	w.revisit(a)
-	if a.rsc == nil || a.rsc.primitive() || a.task != taskStart && a.task != taskPromote {
+	if a.rsc == nil || a.rsc.primitive() || !raises(a.task) {
 		return
 	}
 	for _, k := range a.rsc.kids {

@@ -175,7 +175,7 @@ func (w *world) orderAfterReconnects() {
 				t = w.ties()
 			}
 			t.eachTied(r, func(then *action) {
-				if then.task == taskStart || then.task == taskPromote {
+				if raises(then.task) {
 					w.order(w.existing(n.conn, taskStart, n.conn.assigned), then, yields)
 				}
 			})

@@ -111,7 +111,7 @@ func (o *overlap) waiveRemoteProbes() {
 
 // interruptsInPlace reports whether an action stops or demotes a healthy instance that stays on its node.
 func (a *action) interruptsInPlace() bool {
-	return (a.task == taskStop || a.task == taskDemote) && a.node != nil && a.rsc.assigned == a.node && !a.rsc.failed
+	return lowers(a.task) && a.node != nil && a.rsc.assigned == a.node && !a.rsc.failed
 }
 
 // booting tells whether the cluster has fenced a remote node or started the container of a guest, and has had no connection to it since.

@@ -21,7 +21,7 @@ func (w *world) indexWhy() {
 		})
 	}
 	for i, o := range w.orderings {
-		if o.then != nil && !o.inverse && o.mandatory && (o.firstTask == taskStart || o.firstTask == taskPromote) && o.flags&needsFirst != 0 {
+		if o.then != nil && !o.inverse && o.mandatory && raises(o.firstTask) && o.flags&needsFirst != 0 {
 			w.whyIndex.awaits[o.then.id] = append(w.whyIndex.awaits[o.then.id], i)
 		}
 	}
