@@ -320,7 +320,7 @@ func (w *world) probeBeforeLater(before []*rsc, k *rsc) {
 func (w *world) wrap(r, k *rsc, task string, flags edgeFlag) {
 	begin, end := w.action(r, task, nil, 0), w.action(r, ending(task), nil, 0)
 	w.orderAfter(begin, k.acting(task), forcesFirst|upward)
-	w.orderBefore(endsOfInstance(k, task), end, forcesThen|upward|flags)
+	w.orderBefore(k.endsOf(task), end, forcesThen|upward|flags)
 	if task == taskStop && k.primitive() {
 		w.orderBefore(k.acting(taskMonitor), end, 0)
 	}

@@ -429,17 +429,9 @@ func (w *world) orderInTurn(kids []*rsc, task string) {
 	for _, k := range kids {
 		if now := slices.DeleteFunc(k.acting(task), func(a *action) bool { return !a.done() }); len(now) > 0 {
 			w.orderEach(before, now, 0)
-			before = endsOfInstance(k, task)
+			before = k.endsOf(task)
 		}
 	}
-}
-
-// endsOfInstance are the actions that end a task of an instance.
-func endsOfInstance(k *rsc, task string) []*action {
-	if !k.primitive() {
-		return k.acting(ending(task))
-	}
-	return k.acting(task)
 }
 
 // interleave orders two clones instance by instance: each waits for the one that it shares its node with.
@@ -449,7 +441,7 @@ func (w *world) interleave(o *ordering) {
 			w.interleaveOne(o, t, b)
 		}
 	}
-	w.orderEach(w.endsOf(o.first, o.firstTask), w.beginsOf(o.then, o.thenTask), 0)
+	w.orderEach(o.first.endsOf(o.firstTask), w.beginsOf(o.then, o.thenTask), 0)
 }
 
 func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
@@ -469,7 +461,7 @@ func (w *world) interleaveOne(o *ordering, t *rsc, b *action) {
 			continue
 		}
 		found = found || !f.anyLeaf(func(l *rsc) bool { return l.assigned == nil && l.managed && l.target != roleStopped }) // a part of a group is not enough
-		for _, a := range endsOfInstance(f, o.firstTask) {
+		for _, a := range f.endsOf(o.firstTask) {
 			if a.node == nil || a.place() == n {
 				w.order(a, b, flags)
 			}
@@ -542,7 +534,7 @@ func (w *world) minimumGate(o *ordering) *action {
 	}
 	g := w.pseudoAction("clone-one-or-more:"+o.id, c.id+" "+o.firstTask+o.then.id, least)
 	for _, k := range c.instances() {
-		w.orderBefore(endsOfInstance(k, o.firstTask), g, anyOf)
+		w.orderBefore(k.endsOf(o.firstTask), g, anyOf)
 	}
 	return g
 }

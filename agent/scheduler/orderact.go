@@ -22,7 +22,7 @@ func (w *world) orderAll() {
 // orderAcross continues a chain of stops through a resource that is inactive or unmanaged. gaps has the stop orderings of all such resources.
 func (w *world) orderAcross(o *ordering, gap *rsc, gaps map[*rsc][]*ordering, seen map[*rsc]bool) {
 	seen[gap] = true
-	firsts := w.endsOf(o.first, o.firstTask)
+	firsts := o.first.endsOf(o.firstTask)
 	if o.first.isGroup() { // if the order yields to the migration of one member, it still holds for the others
 		firsts = append(firsts, leafActions(o.first, o.firstTask)...)
 	}
@@ -45,7 +45,7 @@ func (w *world) expandOrdering(o *ordering) {
 	}
 	switch {
 	case o.gateThen != nil:
-		w.orderBefore(w.endsOf(o.first, o.firstTask), o.gateThen, anyOf)
+		w.orderBefore(o.first.endsOf(o.firstTask), o.gateThen, anyOf)
 		return
 	case o.gate != nil:
 		w.orderAfter(o.gate, w.beginsOf(o.then, o.thenTask), o.flags)
@@ -61,7 +61,7 @@ func (w *world) expandOrdering(o *ordering) {
 		w.interleave(o)
 		return
 	}
-	firsts := w.endsOf(o.first, o.firstTask)
+	firsts := o.first.endsOf(o.firstTask)
 	thens := w.beginsOf(o.then, o.thenTask)
 	if len(firsts) == 0 {
 		firsts = w.placeholder(o)
@@ -78,11 +78,11 @@ func (w *world) expandOrdering(o *ordering) {
 }
 
 // endsOf are the actions whose completion means that the task of a resource is complete.
-func (w *world) endsOf(r *rsc, task string) []*action {
+func (r *rsc) endsOf(task string) []*action {
 	if !r.primitive() {
 		task = ending(task)
 	}
-	return w.beginsOf(r, task)
+	return r.acting(task)
 }
 
 // beginsOf are the actions with which the task of a resource begins.
@@ -157,7 +157,7 @@ func (w *world) apart(first *rsc, firstRole role, then *rsc, thenRole role) {
 					w.orderStop(first, b, sameNode)
 					continue
 				}
-				w.orderBefore(w.endsOf(first, end), b, sameNode)
+				w.orderBefore(first.endsOf(end), b, sameNode)
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func (w *world) followBlocked() {
 		if c.depRole == rolePromoted {
 			depTask = taskPromote
 		}
-		for _, a := range w.endsOf(c.pri, task) {
+		for _, a := range c.pri.endsOf(task) {
 			c.dep.leaves(func(l *rsc) {
 				if !l.managed || leftWith(c.pri, l) {
 					return
