@@ -79,7 +79,7 @@ func (w *world) excess(a *action) (why string) {
 			}
 		}
 	}
-	for n, fence := range w.eachFence() {
+	for n, fence := range w.eachFence {
 		if !fence.runnable && slices.ContainsFunc(rivals, func(l *rsc) bool { return (promotes || l == a.rsc) && w.mayBeOn(l, n) }) {
 			free, why = free-1, fmt.Sprintf("it may be active on %s, which cannot be fenced: %s", n.name, fence.blocked)
 		}

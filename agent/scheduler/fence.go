@@ -30,7 +30,7 @@ func (w *world) actFences() {
 		if !n.unclean || !w.canFence(n) || n.kind == kindGuest || w.opts.maintenance && !n.terminated() {
 			continue // where nothing is managed, nothing would be recovered by it
 		}
-		a := w.fence(n, "", n.uncleanWhy)
+		a := w.fence(n, w.opts.fenceAction)
 		if w.isReaddressed(n.name) && !w.isVacated(n) {
 			a.block(n.name + " has a new address, so its fence devices may control another machine")
 		}
@@ -42,24 +42,18 @@ func (w *world) actFences() {
 	}
 	w.actGuestFences()
 	w.orderFences(ordinary, own)
-	for n, a := range w.eachFence() {
+	for n, a := range w.eachFence {
 		w.settleFenced(n, a)
 		w.clearAfter(n.conn, a)
 	}
 }
 
-// fence returns the fencing action of a node.
-func (w *world) fence(n *node, op, why string) *action {
-	if a := w.fences[n]; a != nil {
-		return a
-	}
-	if op == "" {
-		op = w.opts.fenceAction
-	}
+// fence makes the fencing action of a node.
+func (w *world) fence(n *node, op string) *action {
 	a := w.actionVariant(nil, op, n, 0, "fence")
 	a.kind, a.fenceOp = transition.KindFence, op
 	a.key = "fence-" + n.name + "-" + op
-	a.require(why)
+	a.require(n.uncleanWhy)
 	if n.kind == kindGuest {
 		a.pseudo, a.kind = true, transition.KindPseudo
 	}
@@ -68,12 +62,10 @@ func (w *world) fence(n *node, op, why string) *action {
 }
 
 // eachFence yields the fenced nodes in the order of the configuration.
-func (w *world) eachFence() func(yield func(*node, *action) bool) {
-	return func(yield func(*node, *action) bool) {
-		for _, n := range w.nodes {
-			if a := w.fences[n]; a != nil && a.fenceOp != "on" && !yield(n, a) {
-				return
-			}
+func (w *world) eachFence(yield func(*node, *action) bool) {
+	for _, n := range w.nodes {
+		if a := w.fences[n]; a != nil && !yield(n, a) {
+			return
 		}
 	}
 }
@@ -307,7 +299,7 @@ func (w *world) leaveLast(leaving []*action) {
 			continue
 		}
 		w.orderBefore(leaving, b, 0)
-		for _, fence := range w.eachFence() {
+		for _, fence := range w.eachFence {
 			w.order(fence, b, 0)
 		}
 	}

@@ -165,7 +165,7 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	w.order(w.existing(l, p.task, n), a, yields) // the end of the phase does not wait for a group that stays incomplete
 	w.order(a, p.posOK, 0)
 	if p.task == taskStop {
-		for _, fence := range w.eachFence() {
+		for _, fence := range w.eachFence {
 			w.order(fence, a, 0)
 		}
 	}

@@ -524,7 +524,7 @@ func (w *world) actGuestFences() {
 		if n.kind != kindGuest || !n.needsReset || n.container() == nil {
 			continue
 		}
-		a := w.fence(n, "reboot", n.uncleanWhy)
+		a := w.fence(n, "reboot")
 		for _, s := range n.conn.container.stopsAndProbes() {
 			if s.task == taskStop && w.fences[s.node] == nil {
 				w.order(s, a, forcesFirst) // an unmanaged container does not stop, so its guest does not end
