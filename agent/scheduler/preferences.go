@@ -54,29 +54,41 @@ func (w *world) applyTickets() {
 	}
 }
 
+// whyLacking returns why this site may not use a ticket, or "".
+func (t *ticket) whyLacking() string {
+	switch {
+	case !t.granted:
+		return "ticket " + t.id + " is not granted here"
+	case t.standby:
+		return "ticket " + t.id + " is in standby"
+	}
+	return ""
+}
+
+// applyTicket applies the loss policy of a revoked ticket; one in standby fences and freezes nothing. A dependency of the promoted role forbids
+// only that role, unless the policy is stop.
 func (w *world) applyTicket(r *rsc, t *rscTicket) {
-	lost := !t.ticket.granted
-	standby := t.ticket.granted && t.ticket.standby
-	if !lost && !standby {
+	why, revoked := t.ticket.whyLacking(), !t.ticket.granted
+	if why == "" {
 		return
 	}
-	why := fmt.Sprintf("ticket %s is not granted here", t.ticket.id)
-	if standby {
-		why = fmt.Sprintf("ticket %s is in standby", t.ticket.id)
-	}
+	least := roleStarted
 	if t.role == rolePromoted {
-		w.ticketPromoted(r, t, why, standby)
-		return
+		least = rolePromoted
 	}
-	if standby {
-		w.ticketStop(r, why)
-		return
+	if revoked && t.loss == "fence" {
+		w.ticketFence(r, t, least)
 	}
-	switch t.loss {
-	case "fence":
-		w.ticketFence(r, t, roleStarted)
-		w.ticketStop(r, why)
-	case "freeze":
+	freezes := revoked && t.loss == "freeze"
+	switch {
+	case least == rolePromoted && t.loss != "stop":
+		r.noPromotion = why
+		r.leaves(func(l *rsc) {
+			if freezes && l.role == rolePromoted {
+				l.managed, l.frozen = false, true
+			}
+		})
+	case freezes:
 		r.leaves(func(l *rsc) {
 			if len(l.running) > 0 {
 				l.managed, l.frozen = false, true
@@ -85,15 +97,9 @@ func (w *world) applyTicket(r *rsc, t *rscTicket) {
 			}
 		})
 	default:
-		w.ticketStop(r, why)
+		r.banWhy(nil, why)
+		r.leaves(func(l *rsc) { l.excludeFor(nil, why) })
 	}
-}
-
-func (w *world) ticketStop(r *rsc, why string) {
-	r.banWhy(nil, why)
-	r.leaves(func(l *rsc) {
-		l.excludeFor(nil, why)
-	})
 }
 
 func (w *world) ticketFence(r *rsc, t *rscTicket, least role) {
@@ -134,27 +140,6 @@ func (w *world) ticketSpares(t *ticket, l *rsc, n *node, least role) bool {
 		gains = taskPromote
 	}
 	return l.pendingT == gains && len(l.running) == 1
-}
-
-// ticketPromoted forbids the promoted role, or with loss-policy=stop every role.
-func (w *world) ticketPromoted(r *rsc, t *rscTicket, why string, standby bool) {
-	if t.loss == "stop" {
-		w.ticketStop(r, why)
-		return
-	}
-	if !standby {
-		switch t.loss {
-		case "fence":
-			w.ticketFence(r, t, rolePromoted)
-		case "freeze":
-			r.leaves(func(l *rsc) {
-				if l.role == rolePromoted {
-					l.managed, l.frozen = false, true
-				}
-			})
-		}
-	}
-	r.noPromotion = why
 }
 
 // endLock forgets the history that holds a lock which is over.

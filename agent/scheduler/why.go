@@ -107,11 +107,11 @@ func (w *world) whyAnywhere(r *rsc) []Why {
 	if by := r.targetOf(); by != "" && r.target == roleStopped {
 		say(WhyTargetRole, by, "target-role of %s is Stopped", by)
 	}
-	for _, t := range w.ticketsOf(r) {
-		if !t.ticket.granted {
-			say(WhyTicket, t.ticket.id, "ticket %s is not granted here", t.ticket.id)
-		} else if t.ticket.standby {
-			say(WhyTicket, t.ticket.id, "ticket %s is in standby", t.ticket.id)
+	for x := r; x != nil; x = x.parent {
+		for _, t := range x.tickets {
+			if why := t.ticket.whyLacking(); why != "" && t.role != rolePromoted {
+				say(WhyTicket, t.ticket.id, "%s", why)
+			}
 		}
 	}
 	out = append(out, w.whyOrder(r)...)
@@ -167,18 +167,6 @@ func own(r *rsc, name string) bool {
 		_, ok := s.Get(name)
 		return ok
 	})
-}
-
-func (w *world) ticketsOf(r *rsc) []*rscTicket {
-	var out []*rscTicket
-	for x := r; x != nil; x = x.parent {
-		for _, t := range x.tickets {
-			if t.role != rolePromoted {
-				out = append(out, t)
-			}
-		}
-	}
-	return out
 }
 
 // whyOrder is which resources that must be active first are not going to be.
