@@ -14,8 +14,9 @@ import (
 // not, and what would have to be done and cannot be.
 func (w *world) explain(res *Result) {
 	for _, n := range w.nodes {
-		res.Nodes = append(res.Nodes, NodeStatus{Name: n.name, State: n.state(), Why: n.uncleanWhy})
-		if why := n.unusableWhy(); why != "" {
+		state, why := n.state()
+		res.Nodes = append(res.Nodes, NodeStatus{Name: n.name, State: state, Why: n.uncleanWhy})
+		if why != "" {
 			w.say("", n, "no resources are placed on %s: %s", n.name, why)
 		}
 	}
@@ -44,45 +45,31 @@ func (w *world) say(resource string, n *node, format string, args ...any) {
 	w.reasons = append(w.reasons, Reason{Resource: resource, Node: name, Text: fmt.Sprintf(format, args...)})
 }
 
-// state names the state of a node in one word.
-func (n *node) state() string {
+// state names the state of a node in one word, and tells why nothing may be placed on it; "" if something may.
+func (n *node) state() (name, why string) {
 	switch {
 	case n.unclean:
-		return "unclean"
+		return "unclean", "its state is unknown (" + n.uncleanWhy + ")"
 	case n.pending:
-		return "pending"
+		return "pending", "it is joining or unreachable"
 	case !n.online:
-		return "offline"
+		return "offline", "it is offline"
 	case n.maintenance:
-		return "maintenance"
+		return "maintenance", "it is in maintenance, so its resources are left as they are"
+	case n.standby && n.standbyFail:
+		return "standby", "it is in standby after a failure with on-fail=standby"
 	case n.standby:
-		return "standby"
+		return "standby", "it is in standby"
 	case n.shutdown:
-		return "leaving"
+		return "leaving", "it is shutting down"
 	}
-	return "online"
+	return "online", ""
 }
 
 // unusableWhy tells why nothing may be placed on a node; "" if something may.
 func (n *node) unusableWhy() string {
-	switch n.state() {
-	case "unclean":
-		return "its state is unknown (" + n.uncleanWhy + ")"
-	case "pending":
-		return "it is joining or unreachable"
-	case "offline":
-		return "it is offline"
-	case "maintenance":
-		return "it is in maintenance, so its resources are left as they are"
-	case "standby":
-		if n.standbyFail {
-			return "it is in standby after a failure with on-fail=standby"
-		}
-		return "it is in standby"
-	case "leaving":
-		return "it is shutting down"
-	}
-	return ""
+	_, why := n.state()
+	return why
 }
 
 // explainPrimitive says what becomes of one instance, and which nodes are closed to it.
