@@ -242,7 +242,7 @@ func (w *world) unpackPrimitive(r *rsc) {
 	r.ops = w.operations(r)
 	r.isRemote = isRemoteAgent(r.agent)
 	r.migratable = w.flag(r, "allow-migrate", r.isRemote && r.meta["container"] == "") // a guest's connection is made anew
-	w.unpackRequires(r)
+	r.requires = w.requirementOf(r)
 	if r.isRemote {
 		if n := w.byName[r.id]; n != nil && !n.bundle {
 			if n.conn = r; n.isAwaited() {
@@ -254,37 +254,26 @@ func (w *world) unpackPrimitive(r *rsc) {
 	r.failedOn = map[*node]bool{}
 }
 
-func (w *world) unpackRequires(r *rsc) {
-	def := requireQuorum
-	switch {
-	case r.isDevice():
-	case w.opts.fencing:
-		def = requireFencing
-	case w.opts.noQuorum == quorumIgnore:
-		def = requireNothing
-	}
-	r.requires = def
-	switch v := r.meta["requires"]; v {
-	case "":
-	case "nothing":
-		r.requires = requireNothing
-	case "quorum":
-		r.requires = requireQuorum
-	case "fencing", "unfencing":
-		switch {
-		case !w.opts.fencing:
-			r.requires = requireQuorum
-		case v == "unfencing" && !r.isDevice():
-			r.requires = requireUnfencing
-		case !r.isDevice():
-			r.requires = requireFencing
-		}
-	default:
+// requirementOf interprets the meta attribute requires. A fence device requires quorum at most.
+func (w *world) requirementOf(r *rsc) requirement {
+	v := r.meta["requires"]
+	valid := slices.Contains([]string{"nothing", "quorum", "fencing", "unfencing"}, v)
+	if !valid && v != "" {
 		w.problemf("resource %s: invalid requires=%q; using the default", r.id, v)
 	}
-	if r.meta["requires"] == "" && w.opts.fencing && w.unfencing && !r.isDevice() {
-		r.requires = requireUnfencing
+	switch {
+	case v == "nothing":
+		return requireNothing
+	case v == "quorum", r.isDevice():
+		return requireQuorum
+	case w.opts.fencing && (v == "unfencing" || v == "" && w.unfencing):
+		return requireUnfencing
+	case w.opts.fencing:
+		return requireFencing
+	case !valid && w.opts.noQuorum == quorumIgnore:
+		return requireNothing
 	}
+	return requireQuorum
 }
 
 // operations returns a primitive's operations: its own, and those of its template that it does not override.
