@@ -354,16 +354,12 @@ func (w *world) migrationInputs(r *rsc, first, stop, start *action) {
 			w.awaitVacatedTarget(r, f.rsc, first)
 			continue
 		}
-		if f.task == taskRunning && f.isOfMigratingGroup() {
+		if f.task == taskRunning && f.isOfMigratingGroup() || f.rsc != nil && f.rsc.migrating && f.task == taskStart {
 			f.rsc.leaves(func(l *rsc) {
-				if l.migrating {
-					w.pendingFollow(l, first)
+				if l.migrating { // its migration may be made later
+					w.order(w.action(l, taskMigrateFrom, l.assigned, 0), first, 0)
 				}
 			})
-			continue
-		}
-		if f.rsc != nil && f.rsc.migrating && f.task == taskStart {
-			w.pendingFollow(f.rsc, first)
 			continue
 		}
 		w.order(f, first, 0)
@@ -393,12 +389,6 @@ func (r *rsc) inheritedStartInputs() (out []*edge) {
 		}
 	}
 	return out
-}
-
-// pendingFollow orders a migration after that of a resource whose migration is made later.
-func (w *world) pendingFollow(f *rsc, first *action) {
-	m := w.action(f, taskMigrateFrom, f.assigned, 0)
-	w.order(m, first, 0)
 }
 
 // endPartial abandons a migration without a migrate_from if its source is lost, its target has failed, or its agent has changed. The state on
