@@ -349,9 +349,10 @@ func (w *world) orderMembers(prev, k *rsc, promotable bool) {
 }
 
 // pairs makes the marks around promotion and demotion.
-func (w *world) pairs(r *rsc) {
-	promote, promoted := w.action(r, taskPromote, nil, 0), w.action(r, taskPromoted, nil, 0)
+func (w *world) pairs(r *rsc) (promote, promoted, demoted *action) {
+	promote, promoted = w.action(r, taskPromote, nil, 0), w.action(r, taskPromoted, nil, 0)
 	demote, demoted := w.action(r, taskDemote, nil, 0), w.action(r, taskDemoted, nil, 0)
 	w.order(promote, promoted, 0)
 	w.order(demote, demoted, 0)
+	return promote, promoted, demoted
 }

@@ -269,10 +269,23 @@ func hostFor(n *node, task string) *node {
 
 // actBundle makes the pseudo actions of a bundle around those of its parts.
 func (w *world) actBundle(r *rsc) {
-	_, running, stop, stopped := w.actMarks(r)
+	start, running, stop, stopped := w.actMarks(r)
 	running.minimum = 1
 	for _, p := range r.bundle.replicas {
-		w.actReplica(r, p)
+		for _, a := range p.container.acting(taskStart) {
+			w.order(start, a, forcesFirst|upward|needsFirst)
+			w.order(a, running, forcesThen|upward|anyOf)
+			if p.conn != nil {
+				w.orderAfter(a, p.conn.acting(taskMonitor), needsFirst)
+			}
+		}
+		if p.ip != nil {
+			w.orderAfter(start, p.ip.acting(taskStart), 0)
+		}
+		for _, a := range p.container.acting(taskStop) {
+			w.order(stop, a, forcesFirst|upward)
+			w.order(a, stopped, forcesThen|upward)
+		}
 	}
 	inner := r.bundle.inner
 	if inner == nil {
@@ -281,35 +294,16 @@ func (w *world) actBundle(r *rsc) {
 	w.wrap(r, inner, taskStart, needsFirst)
 	w.wrap(r, inner, taskStop, 0)
 	if inner.clone.promotable {
-		w.pairs(r)
+		promote, promoted, demoted := w.pairs(r)
 		w.wrap(r, inner, taskPromote, anyOf)
-		w.action(r, taskPromoted, nil, 0).minimum = 1
+		promoted.minimum = 1
 		w.wrap(r, inner, taskDemote, 0)
-		w.order(running, w.action(r, taskPromote, nil, 0), 0)
-		w.order(stopped, w.action(r, taskPromote, nil, 0), 0)
-		w.order(w.action(r, taskDemoted, nil, 0), stop, 0)
+		w.order(running, promote, 0)
+		w.order(stopped, promote, 0)
+		w.order(demoted, stop, 0)
 	}
 	for _, p := range r.bundle.replicas {
 		w.orderBefore(p.container.acting(taskMonitor), w.action(inner, taskStart, nil, 0), 0)
-	}
-}
-
-func (w *world) actReplica(r *rsc, p *replica) {
-	start, running := w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
-	stop, stopped := w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
-	for _, a := range p.container.acting(taskStart) {
-		w.order(start, a, forcesFirst|upward|needsFirst)
-		w.order(a, running, forcesThen|upward|anyOf)
-		if p.conn != nil {
-			w.orderAfter(a, p.conn.acting(taskMonitor), needsFirst)
-		}
-	}
-	if p.ip != nil {
-		w.orderAfter(start, p.ip.acting(taskStart), 0)
-	}
-	for _, a := range p.container.acting(taskStop) {
-		w.order(stop, a, forcesFirst|upward)
-		w.order(a, stopped, forcesThen|upward)
 	}
 }
 

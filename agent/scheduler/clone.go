@@ -375,9 +375,7 @@ func (w *world) actClone(r *rsc) {
 		w.orderStrayMembers(k)
 	}
 	if r.clone.promotable {
-		w.pairs(r)
-		promote, promoted := w.action(r, taskPromote, nil, 0), w.action(r, taskPromoted, nil, 0)
-		demoted := w.action(r, taskDemoted, nil, 0)
+		promote, promoted, demoted := w.pairs(r)
 		promoted.minimum = 1
 		w.order(running, promote, 0)
 		w.order(demoted, promote, 0)
