@@ -8,9 +8,13 @@ import (
 	"paceline/agent/cib"
 )
 
+// notifiedTasks are the tasks that have a phase, in the order of the phases.
+var notifiedTasks = []string{taskDemote, taskStop, taskStart, taskPromote}
+
 // phase is one kind of change in a clone of which its instances are told before and after.
 type phase struct {
-	task, done  string
+	task        string
+	lists       map[string]any // see notifyLists
 	end         *action
 	pre, preOK  *action // "is about to", and everybody has been told
 	post, posOK *action // "has", and everybody has been told
@@ -28,7 +32,7 @@ func (w *world) actNotifications() {
 
 func (w *world) notifyClone(r *rsc) {
 	var phases []*phase
-	for _, t := range []string{taskDemote, taskStop, taskStart, taskPromote} {
+	for _, t := range notifiedTasks {
 		begin, end := w.existing(r, t, nil), w.existing(r, ending(t), nil)
 		if begin == nil || end == nil || !begin.done() && !end.done() || !w.anyReal(r, t) {
 			continue
@@ -38,17 +42,18 @@ func (w *world) notifyClone(r *rsc) {
 	if len(phases) == 0 {
 		return
 	}
+	lists := w.notifyLists(r)
 	for i, p := range phases {
+		p.lists = lists
 		for _, q := range phases[:i] {
 			w.order(q.posOK, p.pre, 0)
 		}
 	}
-	lists := w.notifyLists(r)
 	r.leaves(func(l *rsc) {
 		for _, p := range phases {
-			w.notifyInstance(l, p, lists)
+			w.notifyInstance(l, p)
 		}
-		for _, t := range []string{taskDemote, taskStop, taskStart, taskPromote} {
+		for _, t := range notifiedTasks {
 			for _, a := range l.acting(t) {
 				a.cloneLists = lists // some agents decide in the operation itself by what happens to the others
 			}
@@ -64,7 +69,7 @@ func (w *world) anyReal(r *rsc, task string) bool {
 }
 
 func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
-	p := &phase{task: task, done: ending(task), end: end}
+	p := &phase{task: task, end: end}
 	mark := func(op, key string) *action {
 		a := w.actionVariant(r, op, nil, 0, key)
 		a.key, a.notify = r.id+"_"+key+"_0", key
@@ -73,8 +78,8 @@ func (w *world) notifyPhase(r *rsc, task string, begin, end *action) *phase {
 	}
 	p.pre = mark(taskNotify, "pre_notify_"+task)
 	p.preOK = mark("notified", "confirmed-pre_notify_"+task)
-	p.post = mark(taskNotify, "post_notify_"+p.done)
-	p.posOK = mark("notified", "confirmed-post_notify_"+p.done)
+	p.post = mark(taskNotify, "post_notify_"+end.task)
+	p.posOK = mark("notified", "confirmed-post_notify_"+end.task)
 	w.order(p.pre, p.preOK, 0)
 	if b := r.parent; b != nil && task == taskPromote { // replicas that stop are gone before anybody is told
 		w.order(w.existing(b, taskStopped, nil), p.pre, 0)
@@ -101,30 +106,30 @@ func inside(r, outer *rsc) bool {
 }
 
 // notifyInstance tells one instance of one phase, where it is active at that time.
-func (w *world) notifyInstance(l *rsc, p *phase, lists map[string]any) {
+func (w *world) notifyInstance(l *rsc, p *phase) {
 	started := w.anyReal(l, taskStart) // one whose start is only sent again may be up
 	switch p.task {
 	case taskStop, taskDemote:
 		for _, n := range l.running {
-			w.tell(l, n, p, "pre", lists)
+			w.tell(l, n, p, "pre")
 			if p.task == taskDemote || !w.will(l, taskStop, n) {
-				w.tell(l, n, p, "post", lists)
+				w.tell(l, n, p, "post")
 			}
 		}
 	case taskStart:
 		for _, n := range l.running {
 			if !started && !w.will(l, taskStop, n) {
-				w.tell(l, n, p, "pre", lists)
+				w.tell(l, n, p, "pre")
 			}
 		}
-		w.tellAfter(l, p, lists, false)
+		w.tellAfter(l, p, false)
 	case taskPromote:
-		w.tellAfter(l, p, lists, true)
+		w.tellAfter(l, p, true)
 	}
 }
 
 // tellAfter tells an instance where it will be active.
-func (w *world) tellAfter(l *rsc, p *phase, lists map[string]any, pre bool) {
+func (w *world) tellAfter(l *rsc, p *phase, pre bool) {
 	n := l.assigned
 	if n == nil || l.next < roleStarted {
 		return
@@ -133,12 +138,12 @@ func (w *world) tellAfter(l *rsc, p *phase, lists map[string]any, pre bool) {
 		return
 	}
 	if pre {
-		w.tell(l, n, p, "pre", lists)
+		w.tell(l, n, p, "pre")
 	}
-	w.tell(l, n, p, "post", lists)
+	w.tell(l, n, p, "post")
 }
 
-func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]any) {
+func (w *world) tell(l *rsc, n *node, p *phase, when string) {
 	if !n.operable() || !l.managed {
 		return
 	}
@@ -148,7 +153,7 @@ func (w *world) tell(l *rsc, n *node, p *phase, when string, lists map[string]an
 	a := w.actionVariant(l, taskNotify, n, 0, when+"-"+p.task)
 	a.notify = when + "-" + p.task
 	a.require(fmt.Sprintf("instances of %s are notified of each other's actions", l.inClone().id))
-	a.notifyLists = lists
+	a.notifyLists = p.lists
 	if when == "post" && !p.end.done() {
 		a.need = false // it will not be complete
 		return
@@ -206,7 +211,7 @@ func (w *world) notifyLists(r *rsc) map[string]any {
 		if len(l.running) == 0 {
 			inactive = append(inactive, l.id)
 		}
-		for _, task := range []string{taskStart, taskStop, taskPromote, taskDemote} {
+		for _, task := range notifiedTasks {
 			for _, a := range l.acting(task) {
 				if a.done() {
 					put(task, l, a.node)
