@@ -65,14 +65,9 @@ func (w *world) settle(k *record) {
 			k.status = cib.OpDone
 		}
 	}
-	switch k.status {
-	case cib.OpNotInstalled, cib.OpInvalid, cib.OpNotConnected, cib.OpTimeout, cib.OpErrorHard, cib.OpErrorFatal:
+	if k.status == cib.OpTimeout || k.status == cib.OpNotConnected {
 		k.failed = true
-		if k.status == cib.OpTimeout || k.status == cib.OpNotConnected {
-			return
-		}
-	case cib.OpNotSupported:
-		k.failed = true
+		return
 	}
 	if k.status == cib.OpDone && k.target >= 0 && k.target != k.rc {
 		k.status = cib.OpError
@@ -172,7 +167,6 @@ func (w *world) onFailOf(r *rsc, task string, interval int64) onFail {
 	if task == taskDemote && value == "demote" {
 		value = "" // would be a loop
 	}
-	remote := r.isRemote || r.guest != nil
 	switch value {
 	case "":
 	case "ignore", "nothing":
@@ -222,17 +216,16 @@ func (w *world) onFailOf(r *rsc, task string, interval int64) onFail {
 		w.problemf("resource %s: invalid on-fail=%q for %s; using the default", r.id, value, task)
 	}
 	switch {
-	case task == taskStop && r.container != nil && (remote || !inBundle(r)):
-		return failRestartContainer
-	case task == taskStop && r.isRemote && w.opts.fencing, task == taskStop && !remote && w.opts.fencing:
-		return failFence
-	case task == taskStop:
-		return failBlock
-	}
-	if task == taskStart && r.isRemote {
+	case task == taskStart && r.isRemote:
 		return failRestart // nothing was lost
+	case task != taskStop:
+		return w.restartKind(r)
+	case r.container != nil && (r.isRemote || r.guest != nil || !inBundle(r)):
+		return failRestartContainer
+	case w.opts.fencing && (r.isRemote || r.guest == nil):
+		return failFence
 	}
-	return w.restartKind(r)
+	return failBlock
 }
 
 // restartKind is how a resource is restarted after a failure: connections to remote nodes are reset, those to guests are

@@ -277,10 +277,11 @@ func (w *world) cancelGone(r *rsc) {
 				continue
 			}
 			op := r.anyOp(k.task, k.interval)
-			if op != nil && opEnabled(op) && r.reschedule[recurrence{n, k.interval}] && r.next != rolePromoted {
+			enabled := op != nil && opEnabled(op)
+			if enabled && r.reschedule[recurrence{n, k.interval}] && r.next != rolePromoted {
 				continue // with the definition that it has now it was never asked for
 			}
-			if op != nil && opEnabled(op) && parseRole(op.Role) == rolePromoted && r.role == rolePromoted &&
+			if enabled && parseRole(op.Role) == rolePromoted && r.role == rolePromoted &&
 				r.next != rolePromoted && (r.assigned == n && r.next >= roleStarted || r.uber().kind == cib.KindBundle) && !w.repeated(r, op) {
 				w.cancel(r, n, k.task, k.interval, "it is no longer promoted", true).beforeStop = nil
 				continue
@@ -288,9 +289,9 @@ func (w *world) cancelGone(r *rsc) {
 			switch {
 			case op == nil && (r.removed || !w.opts.cancelRemoved || !n.checked()):
 				continue
-			case op != nil && parseRole(op.Role) == roleStopped && opEnabled(op):
+			case enabled && parseRole(op.Role) == roleStopped:
 				continue
-			case op != nil && opEnabled(op) && (r.next < roleStarted || roleFits(op, r, r.next) || w.repeated(r, op)):
+			case enabled && (r.next < roleStarted || roleFits(op, r, r.next) || w.repeated(r, op)):
 				continue
 			}
 			a := w.cancel(r, n, k.task, k.interval, "it is no longer needed", true)
