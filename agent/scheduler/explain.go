@@ -244,7 +244,7 @@ func (w *world) whyNowhere(r *rsc) string {
 			parts = append(parts, n.name+": "+r.bannedWhy(n))
 		case r.scores[n.idx] == absent:
 			parts = append(parts, n.name+": no constraint allows it (symmetric-cluster is false)")
-		case r.at(n) >= 0 && w.opts.placement != "default" && !w.hasRoom(n, r):
+		case r.at(n) >= 0 && w.opts.byCapacity && !w.hasRoom(n, r):
 			parts = append(parts, n.name+": not enough capacity left")
 		default:
 			parts = append(parts, n.name+": "+w.whyBanned(r, n))

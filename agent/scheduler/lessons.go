@@ -43,7 +43,7 @@ func (l lessons) count() int {
 // learnFromBlocks finds the blocked actions that have already affected others: by interrupting dependents, or by taking capacity.
 // It also pins a resource that would move in vain or before a probe has answered, and finds the nodes on which an interleaved instance lacks its counterpart.
 func (w *world) learnFromBlocks() {
-	crowded := w.opts.placement != "default" && slices.ContainsFunc(w.all, func(r *rsc) bool {
+	crowded := w.opts.byCapacity && slices.ContainsFunc(w.all, func(r *rsc) bool {
 		return r.primitive() && !r.filler && len(r.util) > 0 && r.assigned == nil && r.target != roleStopped
 	})
 	uncertain := slices.ContainsFunc(w.all, func(r *rsc) bool {
@@ -54,7 +54,7 @@ func (w *world) learnFromBlocks() {
 	pins, disconnects, restarted := maps.Clone(w.pinned), false, map[[2]string]string{}
 	for _, a := range w.actions {
 		r := a.rsc
-		if w.opts.placement != "default" && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
+		if w.opts.byCapacity && a.task == taskStop && a.isBlocked() && r != nil && len(r.util) > 0 && r.assigned != a.node {
 			w.stuck[r.id] = true
 		}
 		switch {
@@ -65,7 +65,7 @@ func (w *world) learnFromBlocks() {
 		case a.alone && a.task == taskPromote && a.need && instanceRole(r) != rolePromoted:
 			w.unready[[2]string{r.id + promotionPin, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
-		case a.task == taskPromote && a.done() && w.opts.placement != "default" && r.role == roleUnpromoted && !r.failed && needsAny(r, taskStop, a.node):
+		case a.task == taskPromote && a.done() && w.opts.byCapacity && r.role == roleUnpromoted && !r.failed && needsAny(r, taskStop, a.node):
 			if r.parent.isGroup() {
 				r = r.parent
 			}
@@ -86,7 +86,7 @@ func (w *world) learnFromBlocks() {
 			w.pinned[r.id] = "a resource that it avoids is restarting"
 		case a.task == taskDemote && w.voluntary(r) && slices.ContainsFunc(r.dependentList(), w.dependentRestarts):
 			w.pinned[r.id+promotionPin] = "its dependent is restarting"
-		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.placement != "default" && a.node.restartsForRoom(r):
+		case a.task == taskStart && a.done() && len(r.util) > 0 && len(r.running) == 0 && w.opts.byCapacity && a.node.restartsForRoom(r):
 			w.starved[r.uber().id] = true
 		case !a.isBlocked():
 		case a.task == taskStart && (r.inClone() == nil || r.inClone().clone.max < len(w.nodes)) && a.node.cannotBoot() &&
@@ -102,7 +102,7 @@ func (w *world) learnFromBlocks() {
 			w.futile[a.key] = true
 		case a.task == taskStart && crowded && len(r.util) > 0 && len(r.running) == 0 && w.lacksPrerequisite(r.uber()):
 			w.unready[[2]string{r.base, a.node.name}] = a.blocked
-		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.placement != "default" && a.node.isCrowded():
+		case a.task == taskStart && len(r.util) > 0 && len(r.running) == 0 && (!crowded || w.starved[r.uber().id]) && w.opts.byCapacity && a.node.isCrowded():
 			w.crowding[[2]string{r.base, a.node.name}] = true
 		case a.task == taskStart && crowded && (len(r.util) > 0 || r.isRemote && r.guest == nil):
 			w.starved[r.uber().id] = true
@@ -157,14 +157,14 @@ func (w *world) movesInVain(r *rsc) bool {
 		return c.score >= infinity && c.dep.uber().anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) && l.assigned == nil && l.target != roleStopped })
 	})
 	if r.at(r.assigned) > r.at(n) {
-		return w.opts.placement != "default" && r.at(r.assigned) < infinity && r.at(n) >= 0 && fitsOn(n, r.util) && stranding
+		return w.opts.byCapacity && r.at(r.assigned) < infinity && r.at(n) >= 0 && fitsOn(n, r.util) && stranding
 	}
 	stops := forcedStops(r)
 	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && (a.rsc.promotable() || a.rsc.isRemote) }) {
 		return true // their promotion scores end with them, and the next plan would distribute the load differently
 	}
 	swaps := slices.ContainsFunc(r.assigned.running, func(x *rsc) bool { return x.assigned == n && x.at(n) == x.at(r.assigned) }) // the move itself fills n
-	return w.opts.placement != "default" && (fitsOn(n, r.util) || swaps) && (stranding || len(r.util) > 0 && r.assigned.restartsForRoom(r) ||
+	return w.opts.byCapacity && (fitsOn(n, r.util) || swaps) && (stranding || len(r.util) > 0 && r.assigned.restartsForRoom(r) ||
 		!slices.ContainsFunc(r.dependentList(), (*colocation).mandatory) && len(w.pinned) > 0 ||
 		len(r.util) == 0 && (w.opts.placement == "utilization" && r.assigned.count > n.count+1 || len(stops) > 0))
 }
@@ -240,7 +240,7 @@ func (w *world) avoidUnready(r *rsc) {
 // learnFromEvictions finds the starting or moving resources that take the capacity of a running one, although their priority is not higher.
 // That happens to parts of a group or clone, which are placed with its rank.
 func (w *world) learnFromEvictions() {
-	if w.opts.placement == "default" {
+	if !w.opts.byCapacity {
 		return
 	}
 	claims := map[*node]int{}

@@ -36,7 +36,7 @@ func (r *rsc) changesFreely() bool {
 
 // voluntary reports whether a primitive changes freely, and other resources may be the reason.
 func (w *world) voluntary(r *rsc) bool {
-	return r.changesFreely() && (w.opts.placement != "default" || len(r.dependentList()) > 0 || w.inMaintenance || len(forcedStops(r)) > 0)
+	return r.changesFreely() && (w.opts.byCapacity || len(r.dependentList()) > 0 || w.inMaintenance || len(forcedStops(r)) > 0)
 }
 
 // learnFromOutlooks places the resources again for each outlook, and pins the voluntary changes that one of them would undo.

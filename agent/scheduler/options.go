@@ -31,6 +31,7 @@ type options struct {
 	cancelRemoved    bool
 	probes           bool
 	placement        string
+	byCapacity       bool // the placement strategy is not the default, so utilization counts
 	health           string
 	healthBase       int
 	healthScores     map[string]int // red, yellow, green
@@ -74,6 +75,7 @@ func (w *world) unpackOptions() {
 		o.fenceAction = "off"
 	}
 	o.placement = w.choice(get, "placement-strategy", "default", "default", "utilization", "minimal", "balanced")
+	o.byCapacity = o.placement != "default"
 	o.health = w.choice(get, "node-health-strategy", "none", "none", "migrate-on-red", "only-green", "progressive", "custom")
 	o.healthScores = map[string]int{
 		"red": score("node-health-red", -cib.Infinity), "yellow": score("node-health-yellow", 0),

@@ -307,7 +307,7 @@ func (o *overlap) holdDeparture(h hold, n *node) {
 
 // holdCapacity holds what would take the capacity that a resource may be using on a node without the plan's knowledge.
 func (o *overlap) holdCapacity(h hold, r *rsc, n *node) {
-	if n == nil || o.w.opts.placement == "default" || len(r.util) == 0 || r.assigned == n || r.isRunningOn(n) {
+	if n == nil || !o.w.opts.byCapacity || len(r.util) == 0 || r.assigned == n || r.isRunningOn(n) {
 		return
 	}
 	for _, other := range o.w.all {

@@ -12,7 +12,7 @@ import (
 // placeAll gives every resource its node: connections to remote nodes first, because others may run behind them.
 func (w *world) placeAll() {
 	order := slices.Clone(w.top)
-	if w.opts.placement != "default" {
+	if w.opts.byCapacity {
 		w.sortForPlacement(order)
 		for _, n := range w.nodes {
 			n.unmanaged = lists.WithoutFunc(n.running, func(r *rsc) bool { return r.managed && !w.stuck[r.id] || !r.isRunningOn(n) })
@@ -66,7 +66,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) {
 	r.content = r.current() != nil && r.at(r.current()) >= 0
 	for _, must := range []bool{true, false} {
 		w.followPrimaries(r, must)
-		if must && w.opts.placement != "default" && len(r.util) > 0 {
+		if must && w.opts.byCapacity && len(r.util) > 0 {
 			w.placePrimaries(r) // what capacity they leave decides whether a dependent may ban a node
 		}
 		r.mayStay = r.mayStay || must && r.current() != nil && r.at(r.current()) >= 0
@@ -178,7 +178,7 @@ func (w *world) candidates(r *rsc) (list []*node, roomiest *node) {
 			list = append(list, n)
 		}
 	}
-	if w.opts.placement != "default" {
+	if w.opts.byCapacity {
 		list, roomiest = w.roomy(r, list)
 	}
 	w.sortNodes(list, r.current(), func(n *node) int {
@@ -234,7 +234,7 @@ func (w *world) anyAvailable(scores []int) bool {
 // leavesNode tells whether r could still go somewhere with these scores: a wish is no reason to stay down where no other node has room.
 // Without r, capacity is ignored.
 func (w *world) leavesNode(r *rsc, scores []int) bool {
-	unlimited := r == nil || w.opts.placement == "default" || len(r.util) == 0
+	unlimited := r == nil || !w.opts.byCapacity || len(r.util) == 0
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
 		return scores[n.idx] >= 0 && n.usable() && w.guestReady(n) && (unlimited || w.hasRoom(n, r))
 	})

@@ -12,7 +12,7 @@ type followers struct {
 // findFollowers returns the followers among the resources. There are none unless capacity limits the placement.
 func (w *world) findFollowers(order []*rsc) followers {
 	f := followers{waiting: map[*rsc][]*rsc{}, due: map[int][]*rsc{}}
-	if w.opts.placement == "default" {
+	if !w.opts.byCapacity {
 		return f
 	}
 	for _, r := range order {

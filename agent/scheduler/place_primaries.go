@@ -14,7 +14,7 @@ const joinTriesMax = 6
 func joinPrimaries(plan *Result) *Result {
 	w, tries := plan.world, 0
 	for i, r := range w.all {
-		if !r.primitive() || r.assigned != nil || r.inClone() != nil || r.target == roleStopped || w.opts.placement != "default" {
+		if !r.primitive() || r.assigned != nil || r.inClone() != nil || r.target == roleStopped || w.opts.byCapacity {
 			continue
 		}
 		rivals := r.rivalPrimaries()

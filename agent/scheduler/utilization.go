@@ -243,7 +243,7 @@ func currentOf(r *rsc) (n *node) {
 
 // orderLoad lets what needs room on a node start there only after what leaves it has stopped.
 func (w *world) orderLoad() {
-	if w.opts.placement == "default" {
+	if !w.opts.byCapacity {
 		return
 	}
 	mark := func(n *node) *action {

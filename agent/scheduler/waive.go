@@ -64,7 +64,7 @@ func (o *overlap) waiveOptional(busy *rsc) {
 
 // waiveLoad lets starts on a node go on while stops there are held, if the node has the capacity for both.
 func (o *overlap) waiveLoad() {
-	if o.w.opts.placement == "default" {
+	if !o.w.opts.byCapacity {
 		return
 	}
 	held := heldBy(o.out.Graph, o.out.Gates)

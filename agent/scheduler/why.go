@@ -315,7 +315,7 @@ func (w *world) whyNotOn(r *rsc, n *node) []Why {
 			say(WhyColocation, c.id, "constraint %s keeps it apart from %s, which is placed there", c.id, c.dep.id)
 		}
 	}
-	if w.opts.placement != "default" {
+	if w.opts.byCapacity {
 		for _, k := range slices.Sorted(maps.Keys(r.util)) {
 			if r.util[k] > n.capacity[k] {
 				say(WhyUtilization, k, "it needs %d of %s, but %s has only %d of %d left", r.util[k], k, n.name, n.capacity[k], n.offered[k])
