@@ -108,9 +108,7 @@ func (w *world) mustRestart(r *rsc, n *node, multi bool) bool {
 
 // earlierMemberStops reports whether a member before r in its ordered group stops on n.
 func (r *rsc) earlierMemberStops(n *node) bool {
-	g := r.parent
-	return g.isGroup() && g.ordered &&
-		slices.ContainsFunc(g.kids[:slices.Index(g.kids, r)], func(k *rsc) bool { return needsAny(k, taskStop, n) })
+	return r.parent.isGroup() && r.parent.ordered && slices.ContainsFunc(r.earlierMembers(), func(k *rsc) bool { return needsAny(k, taskStop, n) })
 }
 
 // actLeave makes the stop (and demote) on a node where the instance is now.

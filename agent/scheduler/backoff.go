@@ -167,10 +167,10 @@ func (w *world) runsElsewhere(r *rsc, n *node) bool {
 	well := func(l *rsc) bool {
 		return slices.ContainsFunc(l.running, func(m *node) bool { return m != n && m.usable() && !l.failedOn[m] && l.at(m) > banned })
 	}
-	c := r.inClone()
-	if c == nil || c.clone.unique {
+	if !r.exchangeable() {
 		return well(r) && !w.duplicable(r) // a move costs it little, so only the pause keeps it off a node
 	}
+	c := r.inClone()
 	restarts := func(m *node) bool { return m != n && !m.instances[instanceOf{c, r.base}] && w.isRestartingOn(r, m) }
 	return lists.Count(r.likes(), well)+lists.Count(w.nodes, restarts) >= c.clone.max
 }

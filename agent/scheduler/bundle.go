@@ -346,7 +346,7 @@ func (w *world) probeBundle(r *rsc, n *node) {
 // bundleParams fills in what is known only when a container has its place.
 func (w *world) bundleParams(t *transition.Action, a *action) {
 	r := a.rsc
-	if a.node.bundle && r.uber().kind == cib.KindBundle {
+	if a.node.bundle && inBundle(r) {
 		for _, p := range r.uber().bundle.replicas {
 			if p.node == a.node && p.ip != nil {
 				t.Params["pcmk_external_ip"], _ = p.ip.conf.Params[0].Get("ip")

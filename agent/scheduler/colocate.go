@@ -38,7 +38,7 @@ func (r *rsc) parentWith() []*colocation {
 			break
 		}
 		if p.kids[0] != r {
-			if !afterUnmanaged(p, r) {
+			if !afterUnmanaged(r) {
 				return nil
 			}
 			break
@@ -64,8 +64,8 @@ func (r *rsc) parentWith() []*colocation {
 
 // afterUnmanaged tells whether a member before r is not managed: that one stays wherever it is, so that what follows it has
 // to obey the colocations of the group itself.
-func afterUnmanaged(g, r *rsc) bool {
-	return slices.ContainsFunc(g.kids[:slices.Index(g.kids, r)], func(k *rsc) bool { return !k.managed })
+func afterUnmanaged(r *rsc) bool {
+	return slices.ContainsFunc(r.earlierMembers(), func(k *rsc) bool { return !k.managed })
 }
 
 // dependentList returns the colocations in which r is the primary, those of what holds it included.

@@ -29,17 +29,7 @@ func (w *world) noteExclusions() {
 
 // excludedFrom tells whether a primitive is banned from a node, or follows an earlier member of its group that is.
 func (r *rsc) excludedFrom(n *node) bool {
-	if g := r.parent; g.isGroup() && g.colocated {
-		for _, earlier := range g.kids {
-			if earlier == r {
-				break
-			}
-			if earlier.at(n) <= banned {
-				return true
-			}
-		}
-	}
-	return r.at(n) <= banned
+	return r.at(n) <= banned || r.parent.isGroup() && r.parent.colocated && slices.ContainsFunc(r.earlierMembers(), func(k *rsc) bool { return k.at(n) <= banned })
 }
 
 // withholdCredentials masks the credentials in an operation on a remote node that may not run the resource. That includes a stop, which the

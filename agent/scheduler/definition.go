@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -114,9 +115,7 @@ func (w *world) findDependencies() {
 		for i := 0; r.isLive() && i < len(r.dependencies); i++ {
 			for _, on := range instances[r.dependencies[i].On] {
 				for k := 0; !on.isLive() && k < len(on.dependencies); k++ {
-					if d := through(r.dependencies[i], on.dependencies[k]); !slices.Contains(r.dependencies, d) {
-						r.dependencies = append(r.dependencies, d)
-					}
+					r.dependencies = lists.AppendNew(r.dependencies, through(r.dependencies[i], on.dependencies[k]))
 				}
 			}
 		}

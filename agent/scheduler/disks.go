@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/diskaccess"
 )
 
@@ -98,8 +99,7 @@ func (w *world) formerDisks(r *rsc, n *node) []string {
 	if len(disks) == 0 || r.removed {
 		return disks
 	}
-	configured := w.disksOf(r)
-	return slices.DeleteFunc(disks, func(d string) bool { return slices.Contains(configured, d) })
+	return lists.Without(disks, w.disksOf(r)...)
 }
 
 func (w *world) disksOf(r *rsc) []string {

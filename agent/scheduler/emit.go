@@ -210,8 +210,7 @@ func (w *world) emitAction(a *action, probes *probeTemplates) *transition.Action
 			t.After = append(t.After, e.first.id)
 		}
 	}
-	slices.Sort(t.After)
-	t.After = slices.Compact(t.After)
+	t.After = lists.SortUnique(t.After)
 	if a.rsc != nil {
 		t.Resource = a.rsc.id
 		if a.rsc.failed && lowers(a.task) {

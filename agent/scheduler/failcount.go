@@ -193,7 +193,7 @@ func (w *world) clearFailures(r *rsc, n *node) {
 	if why == "" {
 		return
 	}
-	a := w.actionVariant(r, taskClear, n, 0, "")
+	a := w.action(r, taskClear, n, 0)
 	a.kind = transition.KindCluster
 	a.runnable = true
 	w.needOp(a, why)

@@ -1,6 +1,9 @@
 package scheduler
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // refenceWindow is how soon after a fencing the same failure counts as a recurrence: a server's boot time, with a margin.
 const refenceWindow = 15 * time.Minute
@@ -12,8 +15,8 @@ func (w *world) isFencingLoop(n *node, why string, k *record) bool {
 	if at := k.changed(); at > 0 {
 		after = time.Unix(at, 0)
 	}
-	for i, found := len(w.cib.Status.Fencing)-1, 0; i >= 0; i-- {
-		e := w.cib.Status.Fencing[i]
+	found := 0
+	for _, e := range slices.Backward(w.cib.Status.Fencing) {
 		if e.Target != n.name || e.State != "ok" || e.Action != "reboot" && e.Action != "off" {
 			continue
 		}

@@ -124,10 +124,7 @@ func duplicating(r, old *rsc, n *node) []*action {
 }
 
 // spreads reports whether r is an instance of an anonymous clone that runs on several nodes.
-func (r *rsc) spreads() bool {
-	c := r.inClone()
-	return c != nil && !c.clone.unique && c.clone.max > 1
-}
+func (r *rsc) spreads() bool { return r.exchangeable() && r.inClone().clone.max > 1 }
 
 // hasStarted reports whether r is active because it was started or found running, and not just because a probe failed.
 func (r *rsc) hasStarted() bool {

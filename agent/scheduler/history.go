@@ -227,15 +227,12 @@ func canonicalTask(name string) string {
 
 // splitInstance separates "ip:1" into "ip" and 1; -1 without number.
 func splitInstance(id string) (string, int) {
-	i := strings.LastIndexByte(id, ':')
-	if i < 0 {
-		return id, -1
+	if base, number, found := strings.CutLast(id, ":"); found {
+		if n, err := strconv.Atoi(number); err == nil && n >= 0 {
+			return base, n
+		}
 	}
-	n, err := strconv.Atoi(id[i+1:])
-	if err != nil || n < 0 {
-		return id, -1
-	}
-	return id[:i], n
+	return id, -1
 }
 
 // instanceFor finds the instance that a node's history speaks of, and makes one when there is none.

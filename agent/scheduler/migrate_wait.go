@@ -3,6 +3,8 @@ package scheduler
 import (
 	"cmp"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // A healthy resource that can migrate is not stopped for an obstacle that will pass: a target has rejected it, a clone has yet to
@@ -129,9 +131,7 @@ func (w *world) neededToStay(r *rsc) []*rsc {
 			primary := l.role == rolePromoted && r.refused != nil && l.current().usable() && !l.failed && needed.isPromotedAway(n)
 			dispensable := l.failed && needed.isPromotedAway(n)                                        // if an order does need this replica, the wait proves to be in vain
 			if primary || l.isRunningOn(n) && !dispensable && (len(l.running) == 1 || !l.migratable) { // not one in the middle of a migration
-				if here = true; !slices.Contains(list, l) {
-					list = append(list, l)
-				}
+				here, list = true, lists.AppendNew(list, l)
 			}
 		})
 		return here

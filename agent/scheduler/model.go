@@ -316,6 +316,9 @@ func (r *rsc) isDevice() bool { return r.agent.Class == "stonith" }
 // isGroup reports whether r is a group. r may be nil.
 func (r *rsc) isGroup() bool { return r != nil && r.kind == cib.KindGroup }
 
+// earlierMembers returns the members that precede r in its group.
+func (r *rsc) earlierMembers() []*rsc { return r.parent.kids[:slices.Index(r.parent.kids, r)] }
+
 // uber returns the outermost collection, bundles included.
 func (r *rsc) uber() *rsc {
 	for r.parent != nil {

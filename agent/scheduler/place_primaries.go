@@ -64,8 +64,8 @@ func (r *rsc) anyPrimary(test func(*colocation) bool) bool {
 			if test(c) {
 				return true
 			}
-			if c.score >= infinity && !slices.Contains(queue, c.pri) {
-				queue = append(queue, c.pri)
+			if c.score >= infinity {
+				queue = lists.AppendNew(queue, c.pri)
 			}
 		}
 	}

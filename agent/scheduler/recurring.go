@@ -282,7 +282,7 @@ func (w *world) cancelGone(r *rsc) {
 				continue // with the definition that it has now it was never asked for
 			}
 			if enabled && parseRole(op.Role) == rolePromoted && r.role == rolePromoted &&
-				r.next != rolePromoted && (r.assigned == n && r.next >= roleStarted || r.uber().kind == cib.KindBundle) && !w.repeated(r, op) {
+				r.next != rolePromoted && (r.assigned == n && r.next >= roleStarted || inBundle(r)) && !w.repeated(r, op) {
 				w.cancel(r, n, k.task, k.interval, "it is no longer promoted", true).beforeStop = nil
 				continue
 			}

@@ -32,7 +32,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		c.migratable = w.flag(c, "allow-migrate", true)
 	}
 	n.online = c.role >= roleStarted
-	if c.next == roleStopped && c.role >= roleStarted || c.target == roleStopped && c.role >= roleStarted {
+	if n.online && (c.next == roleStopped || c.target == roleStopped) {
 		n.shutdown = true
 	}
 	host := c.current()

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -115,7 +114,7 @@ func (b *stopSteps) link(first, then int, mandatory bool) {
 	if mandatory {
 		list = &b.order.Steps[then].Needs
 	}
-	if first != then && !slices.Contains(*list, first) {
-		*list = append(*list, first)
+	if first != then {
+		*list = lists.AppendNew(*list, first)
 	}
 }

@@ -28,9 +28,8 @@ func (w *world) separateStrays() {
 			continue
 		}
 		for _, n := range strays {
-			n.running = slices.DeleteFunc(n.running, func(x *rsc) bool { return x == r })
-			r.running = slices.DeleteFunc(r.running, func(x *node) bool { return x == n })
+			n.running = lists.Without(n.running, r)
 		}
-		r.dangling = append(r.dangling, strays...)
+		r.running, r.dangling = lists.Without(r.running, strays...), append(r.dangling, strays...)
 	}
 }

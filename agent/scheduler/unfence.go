@@ -74,8 +74,7 @@ func (w *world) unfencingFailed(n *node) string {
 	if n.stat == nil {
 		return ""
 	}
-	for i := len(w.cib.Status.Fencing) - 1; i >= 0; i-- {
-		e := w.cib.Status.Fencing[i]
+	for _, e := range slices.Backward(w.cib.Status.Fencing) {
 		if e.Target != n.name || e.Action != "on" || e.Started < n.stat.Since {
 			continue
 		}

@@ -17,7 +17,7 @@ func (w *world) neverStarted(k *record) bool {
 	if !k.unstarted() || w.onFailText(k.rsc, taskStop, 0) != "" {
 		return false
 	}
-	if c := k.rsc.inClone(); c != nil && !c.clone.unique {
+	if k.rsc.exchangeable() {
 		return true // instances on other nodes are independent
 	}
 	for _, h := range w.cib.Status.Histories() {

@@ -17,7 +17,7 @@ func (o *overlap) waive(e *edge) {
 	}
 	o.waived[e] = true
 	t := o.edit(e.then)
-	t.After = lists.WithoutFunc(t.After, func(id int) bool { return id == e.first.id })
+	t.After = lists.Without(t.After, e.first.id)
 }
 
 // verifyWaivers restores the orderings of the plan if the graph is unsafe without those that were waived.

@@ -185,12 +185,9 @@ func (w *world) whyOrder(r *rsc) []Why {
 
 // whyGroup is which member before it in its group is not going to be active.
 func (w *world) whyGroup(r *rsc) []Why {
-	if g := r.parent; g.isGroup() {
-		for _, k := range g.kids {
-			if k == r {
-				break
-			}
-			if g.ordered && k.placed && k.assigned == nil {
+	if g := r.parent; g.isGroup() && g.ordered {
+		for _, k := range r.earlierMembers() {
+			if k.placed && k.assigned == nil {
 				return []Why{r.becauseOf(k.base, nil, WhyOrder, g.base, "%s, which precedes it in group %s, will not be active%s", k.base, g.base,
 					stoppedText(k))}
 			}
