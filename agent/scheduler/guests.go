@@ -9,7 +9,7 @@ import (
 )
 
 // guestConnection makes the implicit resource that connects to a guest node. It runs wherever its container does.
-func (w *world) guestConnection(container *rsc, n *node) *rsc {
+func (w *world) guestConnection(container *rsc, n *node) {
 	m := container.meta
 	conf := &cib.Resource{
 		ID: n.name, Kind: cib.KindPrimitive,
@@ -38,14 +38,13 @@ func (w *world) guestConnection(container *rsc, n *node) *rsc {
 	}
 	r := w.build(conf, nil, "")
 	if r == nil {
-		return nil
+		return
 	}
 	n.conn = r
 	r.guest = n
 	r.container = container
 	container.fills = append(container.fills, r)
 	w.top = append(w.top, r)
-	return r
 }
 
 // isDetached reports whether n is a healthy guest whose connection was stopped, as for the migration of its container. Its resources keep

@@ -195,7 +195,6 @@ type rsc struct {
 	conf   *cib.Resource
 	kind   cib.ResourceKind
 	agent  cib.Agent
-	takes  bool // its agent is known to fence by taking access away
 	parent *rsc
 	kids   []*rsc
 	ops    []*cib.Op // after templates

@@ -169,7 +169,7 @@ func (w *world) orderSets(c *cib.Order, s orderSpec) {
 	}
 }
 
-func setTask(m *setMembers) string { return cmp.Or(strings.ToLower(m.action), taskStart) }
+func setTask(m *setMembers) string { return cmp.Or(strings.ToLower(m.conf.Action), taskStart) }
 
 func (w *world) orderWithin(s orderSpec, m *setMembers) {
 	s.firstTask, s.thenTask = setTask(m), setTask(m)
@@ -194,7 +194,7 @@ func (w *world) orderBetween(s orderSpec, a, b *setMembers) {
 		return
 	}
 	s.firstTask, s.thenTask = setTask(a), setTask(b)
-	if !a.requireAll && s.kind != orderSerialize {
+	if !settings.True(a.conf.RequireAll, true) && s.kind != orderSerialize {
 		w.orderSome(s, a, b)
 		return
 	}

@@ -92,7 +92,6 @@ func (w *world) build(c *cib.Resource, parent *rsc, suffix string) *rsc {
 	w.all = append(w.all, r)
 	w.byRsc[id] = r
 	r.agent = w.agentOf(c)
-	r.takes = r.isDevice() && w.takesAccess(r.agent)
 	w.unpackMeta(r)
 	w.unpackSettings(r)
 	r.scores = w.blankScores()

@@ -96,9 +96,7 @@ type setMembers struct {
 	conf       *cib.ResourceSet
 	rscs       []*rsc
 	sequential bool
-	requireAll bool
 	role       role
-	action     string
 }
 
 // first returns the resources with which a set begins: all of them, unless it is sequential.
@@ -116,7 +114,7 @@ func (w *world) members(sets []cib.ResourceSet, where string) []setMembers {
 	var out []setMembers
 	for i := range sets {
 		s := w.set(&sets[i])
-		m := setMembers{conf: s, sequential: settings.True(s.Sequential, true), requireAll: settings.True(s.RequireAll, true), role: parseRole(s.Role), action: s.Action}
+		m := setMembers{conf: s, sequential: settings.True(s.Sequential, true), role: parseRole(s.Role)}
 		for _, id := range s.Resources {
 			m.rscs = append(m.rscs, w.lookup(id, where)...)
 		}

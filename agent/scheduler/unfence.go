@@ -108,7 +108,7 @@ func (w *world) actUnfencing() {
 // changedDevice returns a device that has given a node its access with other parameters than it is configured with now.
 func (w *world) changedDevice(n *node) *rsc {
 	for _, r := range w.all {
-		if r.unfences() && r.isRunningOn(n) && r.restart && (r.changedOn.has(n) || slices.Contains(r.otherAgent, n)) {
+		if w.unfences(r) && r.isRunningOn(n) && r.restart && (r.changedOn.has(n) || slices.Contains(r.otherAgent, n)) {
 			return r
 		}
 	}
@@ -116,8 +116,8 @@ func (w *world) changedDevice(n *node) *rsc {
 }
 
 // unfences tells whether it is a device that gives nodes access.
-func (r *rsc) unfences() bool {
-	return r.primitive() && r.isDevice() && (r.meta["provides"] == "unfencing" || r.takes)
+func (w *world) unfences(r *rsc) bool {
+	return r.primitive() && r.isDevice() && (r.meta["provides"] == "unfencing" || w.takesAccess(r.agent))
 }
 
 // unfenceNode gives a node access before what needs it; again, if a device has changed: then what runs there is restarted.
@@ -137,7 +137,7 @@ func (w *world) unfenceNode(n *node, changed *rsc) {
 		if a.node != n || r == nil || !r.primitive() || a.task != taskStart && !a.isProbe() {
 			continue
 		}
-		if r.requires != requireUnfencing && !r.unfences() {
+		if r.requires != requireUnfencing && !w.unfences(r) {
 			continue
 		}
 		if failed && a.task == taskMonitor {
@@ -157,7 +157,7 @@ func (w *world) unfenceNode(n *node, changed *rsc) {
 			continue
 		}
 		w.order(on, a, needsFirst|forcesThen)
-		if !r.unfences() {
+		if !w.unfences(r) {
 			w.order(w.existing(r, taskStop, n), on, 0)
 		}
 	}
