@@ -75,7 +75,7 @@ func (m *Machine) handOutBatch(now time.Time, first *Action, slots int) []Order 
 	}
 	slots = min(slots, probesInARow)
 	probes, size, queued := []*Action{first}, parameterBytes(first), m.queue.of(first)
-	for len(probes) < slots*probesPerSlot && len(*queued) > 0 {
+	for len(probes) < slots*probesPerSlot && queued.Len() > 0 {
 		a := m.order[queued.first()]
 		if size += parameterBytes(a); !a.IsProbe() || a.Priority != first.Priority || size > batchBytesMax {
 			break

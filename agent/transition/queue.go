@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sort"
 )
 
 // queue holds the ready actions, by their positions in the machine's order. Actions that wait for a slot on a node cost nothing while
@@ -18,23 +19,20 @@ type queue struct {
 	behind []*Action
 }
 
-type positionHeap []int
+type positionHeap struct{ sort.IntSlice }
 
-func (p positionHeap) Len() int           { return len(p) }
-func (p positionHeap) Less(i, j int) bool { return p[i] < p[j] }
-func (p positionHeap) Swap(i, j int)      { p[i], p[j] = p[j], p[i] }
-func (p *positionHeap) Push(x any)        { *p = append(*p, x.(int)) }
+func (p *positionHeap) Push(x any) { p.IntSlice = append(p.IntSlice, x.(int)) }
 func (p *positionHeap) Pop() any {
-	last := (*p)[len(*p)-1]
-	*p = (*p)[:len(*p)-1]
+	last := p.IntSlice[p.Len()-1]
+	p.IntSlice = p.IntSlice[:p.Len()-1]
 	return last
 }
 
 func (p positionHeap) first() int {
-	if len(p) == 0 {
+	if p.Len() == 0 {
 		return math.MaxInt
 	}
-	return p[0]
+	return p.IntSlice[0]
 }
 
 func (q *queue) of(a *Action) *positionHeap {
@@ -92,7 +90,7 @@ func (m *Machine) dropAborted() {
 	m.queue = queue{nodes: map[string]*positionHeap{}}
 	all := slices.AppendSeq([]*positionHeap{&old.others}, maps.Values(old.nodes))
 	for _, p := range all {
-		for _, place := range *p {
+		for _, place := range p.IntSlice {
 			m.enqueue(m.order[place])
 		}
 	}
@@ -100,11 +98,11 @@ func (m *Machine) dropAborted() {
 
 func (q *queue) isEmpty() bool {
 	for _, p := range q.nodes {
-		if len(*p) > 0 {
+		if p.Len() > 0 {
 			return false
 		}
 	}
-	return len(q.others) == 0
+	return q.others.Len() == 0
 }
 
 // batchProbes reorders probes among their positions if they exceed the batch limit, so that a node gets several in a row. Sent singly, each
