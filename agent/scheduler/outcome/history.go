@@ -62,7 +62,7 @@ func clearFailures(st *cib.NodeState, resource string) []cib.Change {
 				continue
 			}
 			if rsc, _, _ := strings.Cut(name, "#"); rsc == base || rsc == resource {
-				out = append(out, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+				out = append(out, cib.TransientChange(st.ID, p.Name, nil))
 			}
 		}
 	}

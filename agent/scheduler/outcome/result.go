@@ -233,8 +233,8 @@ func countFailure(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.T
 	}
 	when := strconv.FormatInt(now.Unix(), 10)
 	return []cib.Change{
-		{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "fail-count-" + suffix, Value: &value}},
-		{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: "last-failure-" + suffix, Value: &when}},
+		cib.TransientChange(st.ID, "fail-count-"+suffix, &value),
+		cib.TransientChange(st.ID, "last-failure-"+suffix, &when),
 	}
 }
 

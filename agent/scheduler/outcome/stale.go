@@ -118,7 +118,7 @@ func ConvertNotes(st *cib.NodeState) (changes []cib.Change) {
 		if !isNote {
 			continue
 		}
-		changes = append(changes, cib.Change{SetTransient: &cib.SetTransient{NodeID: st.ID, Name: p.Name}})
+		changes = append(changes, cib.TransientChange(st.ID, p.Name, nil))
 		var kept cib.RecordOp
 		if json.Unmarshal([]byte(p.Value), &kept) == nil && instance.History(st, name) == nil && NewestCall(st, name) > 0 {
 			rc, _ := strconv.Atoi(kept.Record.RC)

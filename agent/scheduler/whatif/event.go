@@ -1,8 +1,8 @@
 package whatif
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -235,10 +236,7 @@ func monitorOf(conf *cib.Resource, role string) int64 {
 			}
 		}
 	}
-	if best == 0 {
-		return 10_000
-	}
-	return best
+	return cmp.Or(best, 10_000)
 }
 
 // historyOf finds the history of an instance, which may be kept under the name without number.
@@ -269,8 +267,8 @@ func nodeID(c *cib.CIB, name string) (id, uname string, err error) {
 		if s.Uname == name || s.ID == name {
 			return s.ID, s.Uname, nil
 		}
-		if s.Uname != "" && !slices.Contains(known, s.Uname) {
-			known = append(known, s.Uname)
+		if s.Uname != "" {
+			known = lists.AppendNew(known, s.Uname)
 		}
 	}
 	return "", "", fmt.Errorf("there is no node %q; known nodes: %s", name, strings.Join(known, ", "))

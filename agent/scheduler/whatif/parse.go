@@ -31,8 +31,8 @@ func ParseFailure(text string) (Failure, error) {
 		}
 		f.RC = n
 	}
-	if i := strings.LastIndexByte(rest, ':'); i >= 0 && strings.Trim(rest[i+1:], "0123456789") != "" {
-		op, interval, has := strings.Cut(rest[i+1:], "/")
+	if subject, operation, _ := strings.CutLast(rest, ":"); strings.Trim(operation, "0123456789") != "" {
+		op, interval, has := strings.Cut(operation, "/")
 		if has {
 			n, err := strconv.ParseInt(interval, 10, 64)
 			if err != nil || n < 0 {
@@ -46,7 +46,7 @@ func ParseFailure(text string) (Failure, error) {
 		default:
 			return bad(fmt.Sprintf("invalid operation %q", op))
 		}
-		rest = rest[:i]
+		rest = subject
 	}
 	f.Resource, f.Node, _ = strings.Cut(rest, "@")
 	if f.Resource == "" {
