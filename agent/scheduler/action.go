@@ -262,5 +262,5 @@ func (r *rsc) acting(task string) []*action {
 	return lists.Filter(r.acts, func(a *action) bool { return a.task == task && a.interval == 0 && a.notify == "" && !a.dead })
 }
 
-// done tells whether the action will be in the transition.
-func (a *action) done() bool { return a.need && a.runnable && !a.dead }
+// done tells whether the action will be in the transition. a may be nil.
+func (a *action) done() bool { return a != nil && a.need && a.runnable && !a.dead }

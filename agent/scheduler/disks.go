@@ -27,7 +27,7 @@ func (w *world) holdForDisks() (held bool) {
 			for i := 0; len(disks) > 0 && i < len(w.actions); i++ {
 				switch a := w.actions[i]; {
 				case !w.opensAnew(a, disks) || a.rsc == holder:
-				case holder.removed && stop != nil && stop.done() && !a.rsc.hasStarted():
+				case holder.removed && stop.done() && !a.rsc.hasStarted():
 					w.order(stop, a, needsFirst|guards)
 				default:
 					a.rsc.formerWhy, held = w.diskInUseText(holder, n), true

@@ -29,7 +29,7 @@ func (w *world) emit() *transition.Graph {
 // wanted lists the actions of the transition, in a stable order.
 func (w *world) wanted() []*action {
 	list := lists.Filter(w.actions, func(a *action) bool {
-		return a.done() && (a.beforeStop == nil || !a.beforeStop.done()) && (a.unless == nil || !a.unless.need)
+		return a.done() && !a.beforeStop.done() && (a.unless == nil || !a.unless.need)
 	})
 	if !slices.ContainsFunc(list, func(a *action) bool { return !a.pseudo }) {
 		return nil // marks alone do nothing: the cluster is at rest
@@ -285,7 +285,7 @@ func (w *world) knownAs(a *action) string {
 	case taskMigrateFrom:
 		return ""
 	case taskStart, taskMonitor, taskPromote, taskNotify:
-		if start := w.existing(a.rsc, taskStart, a.node); start != nil && start.done() && !start.again && !a.isProbe() {
+		if start := w.existing(a.rsc, taskStart, a.node); start.done() && !start.again && !a.isProbe() {
 			return ""
 		}
 	}

@@ -30,8 +30,7 @@ func (a *action) rivals() (list []*rsc, limit int) {
 
 // will reports whether the transition has a task of a primitive on a node.
 func (w *world) will(r *rsc, task string, n *node) bool {
-	a := w.existing(r, task, n)
-	return a != nil && a.done()
+	return w.existing(r, task, n).done()
 }
 
 // holdExcess blocks the starts and promotions that would exceed a limit, because another instance cannot be stopped, demoted or probed now. It

@@ -162,7 +162,7 @@ func (w *world) explainStay(r *rsc, n *node) {
 	promote := w.existing(r, taskPromote, n)
 	stop, start := w.existing(r, taskStop, n), w.existing(r, taskStart, n)
 	switch {
-	case stop != nil && stop.done() && start != nil && !start.runnable:
+	case stop.done() && start != nil && !start.runnable:
 		w.say(r.id, n, "%s stops on %s: %s", r.id, n.name, start.blocked)
 	case stop != nil && stop.need && !stop.runnable:
 		w.say(r.id, n, "%s should restart on %s but cannot: %s", r.id, n.name, stop.blocked)

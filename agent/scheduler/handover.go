@@ -53,7 +53,7 @@ func (w *world) holdApart() (held bool) {
 			continue
 		}
 		apart := slices.ContainsFunc(r.withList(), func(c *colocation) bool { return c.score >= infinity && !places(c.pri, r.assigned, c.attr) })
-		if start := w.existing(r, taskStart, r.assigned); apart && start != nil && start.done() {
+		if start := w.existing(r, taskStart, r.assigned); apart && start.done() {
 			start.block("the resources with which it is colocated are on another node")
 			held = true
 		}

@@ -306,7 +306,7 @@ func (w *world) actMigration(r *rsc) {
 		from = r.partialFrom
 	}
 	stop, start := w.existing(r, taskStop, from), w.existing(r, taskStart, to)
-	if stop == nil || start == nil || !stop.done() || !start.done() {
+	if !stop.done() || !start.done() {
 		r.migrating = false
 		return
 	}

@@ -185,7 +185,7 @@ func (w *world) notifyMonitors(r *rsc, phases []*phase) {
 			}
 			start := w.existing(l, taskStart, a.node)
 			for _, p := range phases {
-				if p.task != taskStop || start == nil || !start.done() || start.again {
+				if p.task != taskStop || !start.done() || start.again {
 					w.order(p.posOK, a, 0)
 				}
 			}
