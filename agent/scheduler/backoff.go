@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
 	"paceline/agent/sys/lists"
 )
@@ -190,7 +189,7 @@ func (w *world) isRestartingOn(r *rsc, n *node) bool {
 
 // follows tells whether something is active on a node that an instance must be placed with.
 func (w *world) follows(r *rsc, n *node) bool {
-	for ; r != nil && r.kind != cib.KindClone; r = r.parent {
+	for ; r != nil && !r.isClone(); r = r.parent {
 		for _, c := range r.with {
 			if c.mandatory() && c.pri.anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) && !l.failedOn[n] }) {
 				return true

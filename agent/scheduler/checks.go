@@ -15,7 +15,7 @@ func (r *rsc) pendingCheck(n *node) (check *rsc) {
 		return nil
 	}
 	for _, c := range r.withList() {
-		if c.score < infinity || c.pri.kind != cib.KindClone {
+		if c.score < infinity || !c.pri.isClone() {
 			continue
 		}
 		for _, instance := range c.pri.kids {

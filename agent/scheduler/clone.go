@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
 )
 
@@ -131,7 +130,7 @@ func (w *world) placeEarly(r, k *rsc, n *node, count map[*node]int, perNode, lef
 				more++
 			}
 		}
-		if len(reserved)+more >= left || r.kind == cib.KindBundle && len(reserved)+more > r.standIns() {
+		if len(reserved)+more >= left || r.isBundle() && len(reserved)+more > r.standIns() {
 			return false
 		}
 	}
@@ -246,7 +245,7 @@ func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
 		}
 		return cmp.Or(slices.Compare(a.prospects, b.prospects), a.number-b.number) < 0
 	}
-	if r.kind == cib.KindBundle {
+	if r.isBundle() {
 		return a.number < b.number
 	}
 	allowed := func(n *node) bool { return r.scores[n.idx] != absent }
@@ -408,7 +407,7 @@ func (w *world) orderStrayMembers(g *rsc) {
 // the other way round. It is done when it is known which of them have something to do.
 func (w *world) orderInstances() {
 	for _, r := range w.all {
-		if r.kind != cib.KindClone || !r.clone.ordered {
+		if !r.isClone() || !r.clone.ordered {
 			continue
 		}
 		back := slices.Clone(r.kids)

@@ -55,7 +55,7 @@ func (r *rsc) parentWith() []*colocation {
 	case cib.KindBundle:
 		// Containers go where the bundle should; the promoted role is that of the clone inside.
 		return lists.Filter(p.with, func(c *colocation) bool {
-			return (c.depRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.container == nil &&
+			return (c.depRole == rolePromoted) == r.isClone() && (r.isClone() || r.container == nil &&
 				r.guest == nil)
 		})
 	}
@@ -90,7 +90,7 @@ func (r *rsc) parentDependents() []*colocation {
 		}
 	case cib.KindBundle:
 		return lists.Filter(p.dependents, func(c *colocation) bool {
-			return (c.priRole == rolePromoted) == (r.kind == cib.KindClone) && (r.kind == cib.KindClone || r.guest == nil)
+			return (c.priRole == rolePromoted) == r.isClone() && (r.isClone() || r.guest == nil)
 		})
 	}
 	return slices.Concat(p.dependents, p.parentDependents())
@@ -386,7 +386,7 @@ func (r *rsc) isSettledAway(n *node) bool {
 			settled++
 		}
 	}
-	return r.kind == cib.KindClone && len(r.with) == 1 && settled >= r.clone.max
+	return r.isClone() && len(r.with) == 1 && settled >= r.clone.max
 }
 
 // isBoundAway reports whether r must run with a resource that is placed, promoted or only allowed on other nodes than n, or has a dependent that must be elsewhere.

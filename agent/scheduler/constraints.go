@@ -83,7 +83,7 @@ func (w *world) constrained(id string) *rsc {
 		}
 		return c
 	}
-	if r.parent != nil && r.parent.kind == cib.KindBundle {
+	if r.parent.isBundle() {
 		return r.parent
 	}
 	return r
@@ -228,7 +228,7 @@ func (w *world) applyLocations() {
 	}
 	for _, r := range w.all {
 		for _, n := range w.nodes {
-			if (r.primitive() || r.kind == cib.KindClone) && r.exclusive && r.discover[n] != "exclusive" && r.scores[n.idx] != absent {
+			if (r.primitive() || r.isClone()) && r.exclusive && r.discover[n] != "exclusive" && r.scores[n.idx] != absent {
 				r.scores[n.idx] = banned
 				r.banWhy(n, "constraints limit its resource discovery and placement to other nodes")
 			}
@@ -251,7 +251,7 @@ func (w *world) applyLocation(r *rsc, l *location) {
 		}
 		w.applyDiscovery(r, n, l.discover)
 	}
-	if r.kind == cib.KindBundle {
+	if r.isBundle() {
 		for _, p := range r.bundle.replicas {
 			w.applyLocation(p.container, l)
 		}

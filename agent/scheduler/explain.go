@@ -335,7 +335,7 @@ func (w *world) scoreList() []Score {
 				out = append(out, Score{Resource: r.id, Node: n.name, Score: cib.FormatScore(r.noted[n.idx])})
 			}
 		}
-		if r.parent != nil && r.parent.kind == cib.KindClone && r.parent.clone.promotable {
+		if r.parent.isClone() && r.parent.clone.promotable {
 			out = append(out, Score{Resource: r.id, Node: nodeName(r.assigned), Score: cib.FormatScore(r.promoScore),
 				Promotion: true})
 		}

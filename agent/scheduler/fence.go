@@ -5,7 +5,6 @@ import (
 	"sort"
 	"strings"
 
-	"paceline/agent/cib"
 	"paceline/agent/transition"
 )
 
@@ -253,7 +252,7 @@ func (w *world) collectivesAfter(n *node, fence *action) {
 		if !hit || devices {
 			continue
 		}
-		if r.kind == cib.KindClone || r.isGroup() {
+		if r.isClone() || r.isGroup() {
 			for _, task := range []string{taskStop, taskDemote} {
 				w.order(fence, w.existing(r, task, nil), 0)
 			}

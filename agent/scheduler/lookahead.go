@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-
-	"paceline/agent/cib"
 )
 
 // A healthy resource gives up its node or its promotion only for a reason that lasts. Some reasons do not: the stickiness or the promotion score
@@ -66,7 +64,7 @@ func (w *world) learnFromOutlooks() {
 // startsAtOnce reports whether the plan starts a colocated primitive that is stopped, and that waits for no action outside its group.
 func (r *rsc) startsAtOnce() bool {
 	unit := r
-	if r.uber().kind == cib.KindGroup {
+	if r.uber().isGroup() {
 		unit = r.uber()
 	}
 	awaits := func(e *edge) bool {

@@ -315,6 +315,12 @@ func (r *rsc) isDevice() bool { return r.agent.Class == "stonith" }
 // isGroup reports whether r is a group. r may be nil.
 func (r *rsc) isGroup() bool { return r != nil && r.kind == cib.KindGroup }
 
+// isClone reports whether r is a clone. r may be nil.
+func (r *rsc) isClone() bool { return r != nil && r.kind == cib.KindClone }
+
+// isBundle reports whether r is a bundle. r may be nil.
+func (r *rsc) isBundle() bool { return r != nil && r.kind == cib.KindBundle }
+
 // earlierMembers returns the members that precede r in its group.
 func (r *rsc) earlierMembers() []*rsc { return r.parent.kids[:slices.Index(r.parent.kids, r)] }
 
@@ -329,7 +335,7 @@ func (r *rsc) uber() *rsc {
 // inClone returns the clone that r is, or is inside of.
 func (r *rsc) inClone() *rsc {
 	for ; r != nil; r = r.parent {
-		if r.kind == cib.KindClone {
+		if r.isClone() {
 			return r
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-
-	"paceline/agent/cib"
 )
 
 // notifiedTasks are the tasks that have a phase, in the order of the phases.
@@ -24,7 +22,7 @@ type phase struct {
 // settled what happens.
 func (w *world) actNotifications() {
 	for _, r := range w.all {
-		if r.kind == cib.KindClone && r.clone.notify && len(r.kids) > 0 {
+		if r.isClone() && r.clone.notify && len(r.kids) > 0 {
 			w.notifyClone(r)
 		}
 	}

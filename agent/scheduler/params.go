@@ -114,7 +114,7 @@ func (r *rsc) ranWith(now map[string]string, op *cib.OpRecord) bool {
 	if cib.ParametersDigest(now) == op.OpDigest || sameButSecrets(now, op) {
 		return true
 	}
-	if r.parent == nil || r.parent.kind != cib.KindBundle || r.parent.bundle.inner != nil || now["monitor_cmd"] == "" {
+	if !r.parent.isBundle() || r.parent.bundle.inner != nil || now["monitor_cmd"] == "" {
 		return false
 	}
 	before := maps.Clone(now)

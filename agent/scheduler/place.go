@@ -167,7 +167,7 @@ func (w *world) choose(r *rsc, prefer *node) {
 }
 
 func (r *rsc) uniqueInstance() bool {
-	return r.parent != nil && r.parent.kind == cib.KindClone && r.parent.clone.unique
+	return r.parent.isClone() && r.parent.clone.unique
 }
 
 // candidates lists the nodes that r considers, best first, and names the one to prefer for its room, if any.

@@ -1,12 +1,10 @@
 package scheduler
 
-import "paceline/agent/cib"
-
 // active lists what is active now, or after the transition.
 func (w *world) active(after bool) []Placement {
 	out := []Placement{}
 	for _, r := range w.all {
-		if r.kind == cib.KindBundle {
+		if r.isBundle() {
 			out = append(out, w.activeReplicas(r, after)...)
 		}
 		if r.primitive() && !inBundle(r) {
@@ -48,7 +46,7 @@ func (w *world) inside(after bool) []Placement {
 }
 
 // inBundle tells whether r is a part of a bundle, which is listed by its replicas.
-func inBundle(r *rsc) bool { return r.uber().kind == cib.KindBundle }
+func inBundle(r *rsc) bool { return r.uber().isBundle() }
 
 // activeReplicas lists the replicas of a bundle: each on its container's host, in the role of what runs inside.
 func (w *world) activeReplicas(r *rsc, after bool) []Placement {

@@ -3,7 +3,6 @@ package scheduler
 import (
 	"slices"
 
-	"paceline/agent/cib"
 	"paceline/agent/transition"
 )
 
@@ -39,9 +38,9 @@ func (w *world) probe(r *rsc, n *node) {
 	switch {
 	case r.primitive():
 		w.probePrimitive(r, n)
-	case r.kind == cib.KindBundle:
+	case r.isBundle():
 		w.probeBundle(r, n)
-	case r.kind == cib.KindClone && !r.clone.unique:
+	case r.isClone() && !r.clone.unique:
 		w.probeAnonymous(r, n)
 	default:
 		for _, k := range r.kids {
@@ -110,7 +109,7 @@ func (w *world) unsearched(r *rsc, n *node) bool {
 // discoverable tells whether constraints allow to look for r on n.
 func (w *world) discoverable(r *rsc, n *node) bool {
 	for x := r; x != nil; x = x.parent {
-		if x.kind == cib.KindBundle && (n.bundle || r.guest != nil) {
+		if x.isBundle() && (n.bundle || r.guest != nil) {
 			break // what follows the containers is searched for where it can be
 		}
 		if x.discover[n] == "never" || x.exclusive && x.discover[n] != "exclusive" {

@@ -211,7 +211,7 @@ func (w *world) bindContainers() {
 		if c != nil && (c.removed || r.removed && r.isRemote) {
 			w.orderPair(within(c), c, r, "") // what is inside stops first
 		}
-		if c == nil || r.containerRemoved || c.parent != nil && c.parent.kind == cib.KindBundle {
+		if c == nil || r.containerRemoved || c.parent.isBundle() {
 			continue
 		}
 		if r.guest != nil {

@@ -242,7 +242,7 @@ func (s *replayed) failedStep(k *record) {
 		for _, l := range r.likes() { // not what else is in its group
 			l.excludeFor(nil, why)
 		}
-		if p := r.parent; p != nil && p.kind == cib.KindClone {
+		if p := r.parent; p.isClone() {
 			p.ban() // what it prefers means nothing to others any more
 		}
 	case cib.OpErrorHard, cib.OpNotInstalled, cib.OpInvalid:

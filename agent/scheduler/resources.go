@@ -224,7 +224,7 @@ func (w *world) unpackTarget(r *rsc) {
 	case roleUnpromoted, rolePromoted:
 		c := r.inClone()
 		promotable := c != nil && w.clonePromotable(c)
-		if !promotable && !(r.kind == cib.KindBundle || r.parent != nil && r.parent.kind == cib.KindBundle) {
+		if !promotable && !r.isBundle() && !r.parent.isBundle() {
 			if r.kind == cib.KindPrimitive && c == nil {
 				w.problemf("resource %s: target-role=%s applies only to promotable resources; it is ignored", r.id, v)
 			}

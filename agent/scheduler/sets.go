@@ -58,7 +58,7 @@ func (w *world) colocate(c *cib.Colocation, score int, dep, pri *rsc, depRole, p
 // roleMeant is the role that a colocation names, or roleUnknown for any: what is started is there in either role, and the instances of a
 // clone that is not promotable have none.
 func (r *rsc) roleMeant(ro role) role {
-	if ro == roleStarted || r.kind == cib.KindClone && !r.clone.promotable {
+	if ro == roleStarted || r.isClone() && !r.clone.promotable {
 		return roleUnknown
 	}
 	return ro
@@ -83,9 +83,9 @@ func compareColocations(a, b *colocation, x, y *rsc) int {
 
 func cloneRank(r *rsc) int {
 	switch {
-	case r.kind == cib.KindClone && r.clone.promotable:
+	case r.isClone() && r.clone.promotable:
 		return 2
-	case r.kind == cib.KindClone:
+	case r.isClone():
 		return 1
 	}
 	return 0
