@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"slices"
-	"strconv"
 
 	"paceline/agent/cib"
 )
@@ -149,20 +148,6 @@ func (w *world) quorumPolicy(get func(string) (string, bool)) quorumPolicy {
 	}
 	w.problemf("cluster option no-quorum-policy: invalid value %q; using stop", v)
 	return quorumStop
-}
-
-// number reads an integer meta attribute; what cannot be read is reported and the default used.
-func (w *world) number(r *rsc, name string, def int) int {
-	v, ok := r.meta[name]
-	if !ok {
-		return def
-	}
-	n, err := strconv.Atoi(v)
-	if err != nil {
-		w.problemf("resource %s: %s=%q is not a number; using %d", r.id, name, v, def)
-		return def
-	}
-	return n
 }
 
 // flag reads a boolean meta attribute; what cannot be read is reported and the default used.

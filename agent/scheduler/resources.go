@@ -316,11 +316,15 @@ func (w *world) clonePromotable(r *rsc) bool {
 	return r.conf.Legacy || settings.True(r.meta["promotable"], false)
 }
 
-// cloneMeta reads a clone's number under its present and its former name.
+// cloneMeta reads a clone's number under its present and its former name. It reports an invalid value, and uses the default.
 func (w *world) cloneMeta(r *rsc, def int, names ...string) int {
-	for _, n := range names {
-		if _, ok := r.meta[n]; ok {
-			return w.number(r, n, def)
+	for _, name := range names {
+		if v, ok := r.meta[name]; ok {
+			if n, err := strconv.Atoi(v); err == nil {
+				return n
+			}
+			w.problemf("resource %s: %s=%q is not a number; using %d", r.id, name, v, def)
+			break
 		}
 	}
 	return def
