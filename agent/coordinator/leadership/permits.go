@@ -70,9 +70,6 @@ func (p *permits) reset() {
 func (p *permits) join(s *session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sessions == nil {
-		p.sessions = map[*session]bool{}
-	}
 	p.sessions[s] = true
 	if len(p.until) > 0 {
 		_ = s.Permit(p.until)
