@@ -341,6 +341,9 @@ func exchange[T any](ctx context.Context, c *Client, method, path string, body [
 		defer c.During(ctx)()
 	}
 	resp, err := c.do(ctx, method, path, body)
+	for err != nil && method == http.MethodGet && occasionOf(ctx).Has(ByAgent) && AsError(err, "", "").Code == CodeNoCoordinator && pause(ctx, goalPoll) == nil {
+		resp, err = c.do(ctx, method, path, body)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (d *Daemon) checkMachine(ctx context.Context) []api.Problem {
 func (n *node) services() *server.Cluster {
 	m := member{n}
 	return &server.Cluster{
-		Attributes: n.attributes, Secrets: n.secrets, Files: n.files, Alerts: n.alerts, Software: n.software, SiteAudit: n.sites,
+		Attributes: n.attributes, Secrets: n.secrets, Files: n.files, Alerts: n.alerts, Software: n.software, SiteAudit: n.sites, CannotWait: n.CannotWait,
 		State: m, Peers: m, Membership: m, Fencing: m, Keys: m, Agents: m, Past: m, Diagnostics: m, Names: m, Jobs: m, Logs: m, Consoles: m, Migrations: m, Sites: m,
 	}
 }

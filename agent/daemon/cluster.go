@@ -150,12 +150,6 @@ func (n *node) CutOff() bool {
 	return n.exec.Status().CutOff != "" || n.exec.Frozen() || n.pair.Report().Alone != nil
 }
 
-// CannotWait reports whether this node's agents must go on without a coordinator: it is isolated and only stops resources, or acts alone as
-// one of a pair.
-func (n *node) CannotWait() bool {
-	return n.CutOff() && n.exec.OnlyStops() || n.pair.Report().Alone != nil
-}
-
 // Commit commits on the coordinator and notifies its loop.
 func (n *node) Commit(ctx context.Context, cmd store.Command) (store.Applied, error) {
 	return n.leadership.Commit(ctx, cmd)

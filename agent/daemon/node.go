@@ -320,7 +320,7 @@ func (n *node) startExecutor() error {
 	c, err := guard.Protect(executor.Config{
 		Node: n.file.Node, ID: n.id.ID, Incarnation: n.id.Incarnation, Boot: n.id.Boot, Machine: bmc.LocalIdentity("/").Encode(),
 		Registry: n.registry, Dir: opt.DataDir, Fence: fencer.CarryOut, Uptime: opt.uptime, Logger: n.log,
-		Permits: opt.permitsPath(), Given: opt.givenPath(), Screen: n.screen, Attributes: n.sessionAttributes, Secrets: n.secrets.Lookup,
+		Permits: opt.permitsPath(), Given: opt.givenPath(), Screen: n.screen, Attributes: n.sessionAttributes, Outdates: n.attributes.Outdates, Secrets: n.secrets.Lookup,
 	})
 	if err != nil {
 		return err
@@ -381,6 +381,7 @@ func (n *node) serve() {
 		web = n.servePage()
 	}
 	n.wg.Go(func() { n.serveAccess(web) })
+	n.wg.Go(n.keepLastKnown)
 }
 
 // raftStream gives raft its streams over the peer port, each over the link that it asks for.

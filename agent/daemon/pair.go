@@ -43,13 +43,13 @@ func (n *node) newPair() *pair.Pair {
 
 // sessionAttributes implements executor.Config.Attributes.
 func (n *node) sessionAttributes() map[string]string {
-	latest, r := n.attributes.HandOver(), n.pair.Report()
+	r := n.pair.Report()
 	if len(r.Declared) == 0 {
 		return nil
 	}
 	all := map[string]string{}
 	maps.Copy(all, r.Attributes)
-	maps.Copy(all, latest)
+	maps.Copy(all, n.attributes.Uncommitted())
 	return all
 }
 

@@ -65,9 +65,9 @@ type whole struct {
 	bad       string
 	judged    map[string]int
 	takes     durations
-	stops     map[string]int // begun, by node
-	troubled  bool           // the faults of a drawn run have begun
-	counter   *counter       // nil unless an agent queries attributes
+	stops     map[string]int                                       // begun, by node
+	troubled  bool                                                 // the faults of a drawn run have begun
+	tools     func(context.Context, *wholeNode, resources.Request) // what agents ask of their daemon at the end of an operation; may be nil
 
 	known  []invariants.Fact // what no journal tells
 	forced bool              // a change was acknowledged after a forced quorum
@@ -416,7 +416,7 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 	w.mu.Lock()
 	took := time.Millisecond + time.Duration(w.rng.Int64N(int64(50*time.Millisecond)))
 	took = cmp.Or(w.longStop(req, name), w.takes.operations[[2]string{req.Resource, req.Operation}], took)
-	fails, counter := !w.over && !w.calm && w.rng.IntN(200) == 0, w.counter
+	fails, tools := !w.over && !w.calm && w.rng.IntN(200) == 0, w.tools
 	w.mu.Unlock()
 	start := func() {
 		w.mu.Lock()
@@ -474,7 +474,9 @@ func (a wholeAgent) Run(ctx context.Context, req resources.Request) resources.Re
 		}
 		return resources.Result{Code: resources.GenericError, Reason: "it took too long", TimedOut: errors.Is(ctx.Err(), context.DeadlineExceeded)}
 	}
-	counter.query(ctx, a.n, req)
+	if tools != nil {
+		tools(ctx, a.n, req)
+	}
 	if plug.isDead() {
 		return resources.Result{Code: resources.GenericError, Reason: "no power"}
 	}

@@ -33,7 +33,7 @@ func (e *Executor) stepLease(ev leaseEvent) {
 		return
 	}
 	due := e.lease.step(e.now(), ev)
-	e.suspendMonitors(e.lease.isOverdue(e.lease.ticked))
+	e.suspendMonitors()
 	if why := due.paused; why != "" {
 		e.log.Warn("no operations run until the coordinator opens a new session", "cause", why)
 		e.j.note(Entry{Kind: KindPause, Reason: why})
@@ -103,10 +103,10 @@ func (e *Executor) actAlone(ctx context.Context, c cutOff) {
 	}
 }
 
-// demoteOrStop is the goal under no-quorum-policy=demote.
+// demoteOrStop is the goal under no-quorum-policy=demote. An instance that is starting or has failed is stopped: its role is not known.
 func demoteOrStop(a Active) transition.StopGoal {
 	switch {
-	case a.Unmanaged, !promotable(a):
+	case a.Unmanaged, !promotable(a), a.Role == RoleUnsure:
 		return stopEverything(a)
 	case a.Role == RolePromoted:
 		return transition.GoalDemote

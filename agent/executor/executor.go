@@ -67,6 +67,8 @@ type Config struct {
 	Machine string
 	// Attributes returns Welcome.Attributes; it may be nil.
 	Attributes func() map[string]string
+	// Outdates reports whether a plan for that revision may lack an attribute that this node set without a coordinator. It may be nil.
+	Outdates func(revision uint64) bool
 	// Parallel bounds operations at once; 0 means ParallelDefault.
 	Parallel int
 	// Uptime is the time since the machine's boot; nil means the kernel's.
@@ -242,6 +244,7 @@ func (e *Executor) recover() error {
 		res := e.resource(r.Action.Resource)
 		m := e.monitor(res, r.Action, r.Numbers, r.RC, r.Status)
 		m.due = true
+		res.doubtScore(m)
 		if !e.isSuspended(res, r.Action) {
 			m.first = true
 			e.probesLeft++

@@ -73,6 +73,9 @@ func (e *Executor) forbidden(j *job) string {
 	if why := e.leaseObstacle(); why != "" {
 		return why
 	}
+	if j.promotes() && e.cfg.Outdates != nil && e.cfg.Outdates(j.numbers.Revision) {
+		return whyUnscored
+	}
 	return e.ticketObstacle(j)
 }
 

@@ -54,6 +54,7 @@ type resource struct {
 	queue     []*job
 	running   *job
 	starved   bool // waits for a slot
+	unscored  bool // see doubtScore
 	monitors  map[monitorKey]*monitor
 	watch     context.CancelFunc // ends its Watcher; nil if there is none
 	watchOf   map[string]string  // the parameters that it watches
@@ -102,7 +103,7 @@ func (e *Executor) enqueue(r *resource, j *job) {
 	if j.kind != jobOrdered {
 		return
 	}
-	if p := r.running; p != nil && p.isCheck() && (changes(j.action.Operation) || j.action.IsProbe()) {
+	if p := r.running; p != nil && p.isCheck() && !r.awaitsScore(j) && (changes(j.action.Operation) || j.action.IsProbe()) {
 		p.preempt()
 	}
 	j.expiry = time.AfterFunc(j.action.Budget(), func() { e.expire(r, j) })
@@ -154,7 +155,7 @@ func (e *Executor) pump(r *resource) {
 		return
 	}
 	var j *job
-	if len(r.queue) > 0 {
+	if len(r.queue) > 0 && (!r.awaitsScore(r.queue[0]) || e.due(r) == nil) {
 		j = r.queue[0]
 		if e.quiescing && j.kind == jobOrdered {
 			return

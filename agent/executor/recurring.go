@@ -60,18 +60,40 @@ func (e *Executor) due(r *resource) *monitor {
 }
 
 // suspendMonitors cancels the recurring monitors while the lease is overdue, and repeats them when it is renewed. Nobody could act on their
-// results meanwhile, and an agent that queries the cluster would fail, or derive its promotion score from outdated values. e.mu is held.
-func (e *Executor) suspendMonitors(overdue bool) {
-	if overdue == e.overdue {
+// results meanwhile, and an agent that queries the cluster would only wait. Probes end with the lease. e.mu is held.
+func (e *Executor) suspendMonitors() {
+	was, expired := e.overdue, e.lease.frozen || e.lease.acted != ""
+	if e.overdue = e.lease.isOverdue(e.lease.ticked); !was && !e.overdue {
 		return
 	}
-	e.overdue = overdue
 	for name, r := range e.resources {
-		if j := r.running; overdue && j != nil && j.kind == jobRecurring && !e.spares(name) {
-			j.preempt()
+		if e.overdue && !e.spares(name) {
+			if j := r.running; j != nil && (j.kind == jobRecurring || expired && j.action.Operation == resources.Monitor && j.awaits == nil) {
+				j.preempt()
+			}
+			for _, m := range r.monitors {
+				r.doubtScore(m)
+			}
 		}
 		e.pump(r)
 	}
+}
+
+// doubtScore has a monitor that has missed its turns run before the resource can be promoted: the agent may withdraw its promotion score.
+func (r *resource) doubtScore(m *monitor) {
+	if promotable(Active{Action: m.action}) {
+		m.due, r.unscored = true, true
+	}
+}
+
+// whyUnscored is why a promotion is refused, and so planned again.
+const whyUnscored = "the promotion was planned before this node could update its attributes"
+
+func (j *job) promotes() bool { return j.action.Operation == resources.Promote }
+
+// awaitsScore reports whether a job lets a monitor go first, because of doubtScore.
+func (r *resource) awaitsScore(j *job) bool {
+	return r.unscored && j.kind == jobOrdered && !deactivates(j.action.Operation)
 }
 
 // watched says whether a recurring monitor looks after the resource being active; e.mu is held.
@@ -277,6 +299,11 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 	e.mu.Lock()
 	if j.preempted && m.event == "" {
 		m.event = j.why
+	}
+	if told && r.unscored {
+		if r.unscored = false; slices.ContainsFunc(r.queue, (*job).promotes) {
+			e.void(r, "refused: "+whyUnscored)
+		}
 	}
 	e.rearm(m, j.preempted)
 	if m.first && (told || j.preempted) {

@@ -55,6 +55,9 @@ type Cluster struct {
 	Sites       Sites
 	SiteAudit   SiteAudit
 
+	// CannotWait reports whether the node is isolated, and its agents must go on without a coordinator. It may be nil.
+	CannotWait func() bool
+
 	local     State // this node's own copy; set by the server, which replaces State with currentState
 	committed bool  // the request may have committed a change
 }

@@ -22,6 +22,10 @@ type fetchedState struct {
 	from string
 }
 
+func (f *fetchedState) snapshot() status.Snapshot {
+	return status.Snapshot{Revision: f.Revision, ConfigRevision: f.ConfigRevision, CIB: f.CIB}
+}
+
 func (c currentState) Snapshot(ctx context.Context) (status.Snapshot, error) {
 	return c.h.snapshot(ctx, false)
 }
@@ -54,7 +58,7 @@ func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, 
 				got = have
 			}
 			s.fetched.Store(got)
-			return status.Snapshot{Revision: got.Revision, ConfigRevision: got.ConfigRevision, CIB: got.CIB}, nil
+			return got.snapshot(), nil
 		}
 	}
 	return s.local.Snapshot(ctx)

@@ -115,6 +115,9 @@ func Main(name string, args []string) (exitCode int) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), budget)
 	defer cancel()
+	if os.Getenv("OCF_RESOURCE_INSTANCE") != "" {
+		ctx = api.WithOccasion(ctx, api.ByAgent)
+	}
 	c := &call{ctx: ctx, name: name, args: args, env: os.Getenv, daemon: client, stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr,
 		drbd: drbdEvents, later: inBackground, journal: func(text string) { toJournal(name, text) }}
 	if !terminal() {

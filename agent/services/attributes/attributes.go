@@ -3,9 +3,10 @@
 // Transient and permanent attributes and options are in the CIB: a node sends them to the coordinator in batches, and retries while there
 // is none. Private attributes are stored on their node and never committed.
 //
-// Guarantee: when Set succeeds, a change without a delay is committed. The exception is an isolated node, which queues transient changes so
-// that its stop operations do not wait for them. A change is never applied after one that its node sent later, and an increment at most
-// once; release 852a561 guarantees neither, as sender or as coordinator.
+// Guarantee: a query returns the coordinator's state, and when Set succeeds, a change without a delay is committed. The exception is a node
+// that cannot wait (Node.CannotWait): it reads its last known state, and only queues the changes of its own transient attributes. Those are
+// never given up while the daemon runs. A change is never applied after one that its node sent later, and an increment at most once; release
+// 852a561 guarantees neither, as sender or as coordinator.
 package attributes
 
 import (
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/cib"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/store"
 	"paceline/resources/host/clock"
@@ -25,18 +27,21 @@ import (
 const (
 	// tryPause is the retry interval; an election takes a few of them.
 	tryPause = 100 * time.Millisecond
+	// lateWindow is how long after a late commit an order from an earlier plan may still arrive. Revisions can go back after a forced quorum.
+	lateWindow = 10 * time.Second
 	// bodyMax bounds a request or response between nodes.
 	bodyMax = 8 << 20
 )
+
+var errIsolated = api.Errorf(api.CodeNoCoordinator, "set attributes", "this node is isolated, and can set only its own transient attributes")
 
 // Node is what a Manager needs from its node.
 type Node interface {
 	nodeapi.Cluster
 	Snapshot() store.Snapshot // the latest committed state known here
-	Voter() bool              // Snapshot follows every commit
 	Leads() bool              // this node is the coordinator
-	CutOff() bool             // this node is isolated and its lease has expired
-	CannotWait() bool         // its agents must go on without a coordinator
+	CannotWait() bool         // this node is isolated, and its agents must go on without a coordinator
+	LastKnown() *cib.CIB      // for those agents; nil if there is none
 	Commit(context.Context, store.Command) (store.Applied, error)
 }
 
@@ -57,8 +62,8 @@ type Manager struct {
 
 	queue    *queue
 	privates *privates
-	own      uncommitted
-	seen     atomic.Uint64 // the revision of the coordinator's last reply; an older local copy would go back in time
+	seen     atomic.Uint64 // the revision of the coordinator's last reply
+	late     atomic.Uint64 // the revision of a recent late commit, or 0
 	nonce    string        // for the next request to the coordinator; only Run uses it
 
 	running chan struct{} // closed when Run begins, when the node is fully initialized
@@ -71,7 +76,7 @@ type Manager struct {
 
 // New returns a manager that lives until ctx ends, and registers its handlers at s. Nothing is committed before Run.
 func New(ctx context.Context, c Config, s *nodeapi.Server) *Manager {
-	k := &Manager{name: c.Name, node: c.Node, log: c.Logger, queue: newQueue(), limiter: commitLimiter{}, served: map[string]int{}, running: make(chan struct{}), committing: make(chan struct{}, 1), ctx: ctx}
+	k := &Manager{name: c.Name, node: c.Node, log: c.Logger, queue: newQueue(c.Name), limiter: commitLimiter{}, served: map[string]int{}, running: make(chan struct{}), committing: make(chan struct{}, 1), ctx: ctx}
 	var err error
 	if k.privates, err = openPrivates(c.File, c.ID, c.Boot); err != nil {
 		k.log.Error("this node's private attributes were lost; agents will set them again", "err", err)
@@ -101,21 +106,14 @@ func (k *Manager) Set(ctx context.Context, r api.AttributesRequest) error {
 
 // enqueue returns when the changes are committed, or deferred.
 func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
-	if k.node.CutOff() && slices.ContainsFunc(r.Changes, func(c api.AttributeChange) bool { return c.Scope != api.ScopeTransient }) {
-		_, err := k.node.Coordinator()
-		if err == nil {
-			err = errors.New("this node is isolated")
-		}
-		return api.Errorf(api.CodeNoCoordinator, "set attributes", "%v", err)
+	if k.node.CannotWait() && slices.ContainsFunc(r.Changes, func(c api.AttributeChange) bool { return c.Scope != api.ScopeTransient }) {
+		return errIsolated
 	}
-	within := clock.Remaining(ctx, api.RequestMax)
-	if k.node.CutOff() {
-		within = retryWindow
-	}
-	poll := time.Tick(tryPause) // nothing signals that the node has become isolated
-	k.noteRequest(r)
+	ctx, cancel := context.WithTimeout(ctx, api.RequestMax)
+	defer cancel()
+	poll := time.Tick(tryPause) // nothing signals that the node cannot wait
 	var errs []error
-	for _, a := range k.queue.add(r, time.Now(), within) {
+	for _, a := range k.queue.add(r, time.Now(), clock.Remaining(ctx, 0)) {
 	wait:
 		for {
 			select {
@@ -123,11 +121,13 @@ func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
 				errs = append(errs, err)
 				break wait
 			case <-poll:
-				// An isolated node stops its resources, and must not wait for a commit that cannot happen. Its transient attributes concern
-				// only itself, and are committed if it rejoins.
-				if a.change.Scope == api.ScopeTransient && k.node.CutOff() {
-					break wait
+				if !k.node.CannotWait() {
+					continue
 				}
+				if !a.own {
+					errs = append(errs, errIsolated)
+				}
+				break wait
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-k.ctx.Done():
@@ -137,6 +137,17 @@ func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
 	}
 	return errors.Join(errs...)
 }
+
+// Uncommitted returns the transient attributes that this node has set for itself, and that are not committed yet. An empty value is a removal.
+func (k *Manager) Uncommitted() map[string]string { return k.queue.uncommitted(time.Now()) }
+
+// Outdates reports whether a plan for that revision may lack a change of this node's transient attributes that had to wait for a coordinator.
+func (k *Manager) Outdates(revision uint64) bool {
+	return k.queue.hasLate() || k.late.Load() > revision
+}
+
+// Seen returns the newest revision that this node's agents have read or written.
+func (k *Manager) Seen() uint64 { return k.seen.Load() }
 
 func (k *Manager) nodeOf(scope, name string) string {
 	switch {
@@ -168,11 +179,13 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 			k.seen.Store(reply.Revision)
 			return reply.Attributes, nil
 		}
-		local, urgent := k.node.Snapshot(), k.node.CannotWait()
-		if urgent && k.node.Voter() && local.Revision >= k.seen.Load() {
-			return inCIB(local.CIB, want), nil
+		if k.node.CannotWait() && ctx.Err() == nil { // an operation that a stop has just canceled must not get the copy
+			if last := k.node.LastKnown(); last != nil {
+				return inCIB(last, want), nil
+			}
+			return nil, api.Errorf(api.CodeUnreachable, "", "%v", err)
 		}
-		if urgent || !clock.Sleep(ctx, tryPause) {
+		if !clock.Sleep(ctx, tryPause) {
 			return nil, api.Errorf(api.CodeNoCoordinator, "", "%v", err)
 		}
 	}
@@ -182,7 +195,7 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 func (k *Manager) Run() {
 	close(k.running)
 	for {
-		list, next := k.queue.popDue(time.Now())
+		list, next := k.queue.due(time.Now())
 		if len(list) > 0 {
 			if k.commit(list) {
 				continue

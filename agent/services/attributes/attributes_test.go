@@ -88,9 +88,9 @@ func TestPlanAttributes(t *testing.T) {
 	}
 }
 
-// The queue: order is kept, a dampened attribute is due once and with its last value, a failed batch comes first again.
+// The queue: order is kept, a dampened attribute is due once and with its last value, a failed batch stays.
 func TestQueue(t *testing.T) {
-	k := newQueue()
+	k := newQueue("beta")
 	now := time.Unix(1000, 0)
 	second := func(n int) time.Time { return now.Add(time.Duration(n) * time.Second) }
 	set := func(at time.Time, name, value string, delay ...time.Duration) []*pendingChange {
@@ -102,7 +102,7 @@ func TestQueue(t *testing.T) {
 		return k.add(r, at, 10*time.Second)
 	}
 	due := func(at time.Time) ([]*pendingChange, string) {
-		list, next := k.popDue(at)
+		list, next := k.due(at)
 		out := ""
 		for _, a := range list {
 			out += a.change.Name + "=" + *a.change.Value + " "
@@ -126,19 +126,34 @@ func TestQueue(t *testing.T) {
 		t.Errorf("due is %q", got)
 	}
 	set(second(3), "a", "2")
-	if lost := k.putBack(list, second(3), false, errors.New("nobody")); len(lost) > 0 {
+	if lost := k.fail(list, second(3), false, errors.New("nobody")); len(lost) > 0 {
 		t.Errorf("given up: %v", lost)
 	}
-	if _, got := due(second(6)); got != "a=1 b=1 ping=2 a=2 " {
+	if _, got := due(second(6)); got != "ping=2 a=1 b=1 a=2 " {
 		t.Errorf("due is %q", got)
 	}
-	if lost := k.putBack(list, second(60), false, errors.New("nobody")); len(lost) != 2 {
+	if lost := k.fail(list, second(60), false, errors.New("nobody")); len(lost) != 2 {
 		t.Errorf("given up: %v", lost)
 	}
 	if err := <-a[0].done; err == nil || err.Error() != "nobody" {
 		t.Errorf("who waits is told %v", err)
 	}
-	if _, got := due(second(60)); got != "" {
+	if _, got := due(second(60)); got != "ping=2 a=2 " {
 		t.Errorf("left is %q", got)
+	}
+}
+
+// However long a node is isolated, it keeps the last value of each of its own attributes, and no more.
+func TestQueueKeepsOwnChanges(t *testing.T) {
+	q, now := newQueue("alpha"), time.Unix(1000, 0)
+	for i := range 1000 {
+		change := api.AttributeChange{Scope: api.ScopeTransient, Node: "alpha", Name: fmt.Sprint("score", min(i, 1)), Value: new(fmt.Sprint(i))}
+		q.add(api.AttributesRequest{Changes: []api.AttributeChange{change}}, now, time.Second)
+		now = now.Add(time.Minute)
+		list, _ := q.due(now)
+		q.fail(list, now, true, errors.New("there is no coordinator"))
+	}
+	if got := fmt.Sprint(len(q.list), q.uncommitted(now), q.hasLate()); got != "2 map[score0:0 score1:999] true" {
+		t.Errorf("the queue holds %s", got)
 	}
 }

@@ -44,16 +44,18 @@ func (k *Manager) commit(list []*pendingChange) bool {
 		if uncertain {
 			err = fmt.Errorf("%w; the change may or may not have been applied", err)
 		}
-		for _, a := range k.queue.putBack(list, time.Now(), uncertain, api.Errorf(api.CodeNoCoordinator, "", "%v", err)) {
+		for _, a := range k.queue.fail(list, time.Now(), uncertain, api.Errorf(api.CodeNoCoordinator, "", "%v", err)) {
 			k.log.Warn("attribute change not committed", "attribute", a.change.Name, "node", a.change.Node, "err", err)
 		}
 		return false
 	}
 	k.seen.Store(reply.Revision)
+	if slices.ContainsFunc(list, (*pendingChange).isLate) {
+		k.late.Store(reply.Revision)
+		time.AfterFunc(lateWindow, func() { k.late.CompareAndSwap(reply.Revision, 0) })
+	}
+	k.queue.remove(list)
 	for i, a := range list {
-		if k.isOwn(a.change) {
-			k.own.settle(a.change.Name, valueOf(a.change))
-		}
 		if why := reply.Errors[i]; why != "" {
 			code := api.CodeNotFound
 			if slices.Contains(reply.Refused, i) {

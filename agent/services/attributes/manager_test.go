@@ -34,8 +34,8 @@ type member struct {
 	cutOff bool
 }
 
-func (m *member) State() *cib.CIB { m.mu.Lock(); defer m.mu.Unlock(); return m.c }
-func (m *member) Voter() bool     { return true }
+func (m *member) State() *cib.CIB     { m.mu.Lock(); defer m.mu.Unlock(); return m.c }
+func (m *member) LastKnown() *cib.CIB { return m.State() }
 
 func (m *member) Snapshot() store.Snapshot {
 	m.mu.Lock()
@@ -43,8 +43,7 @@ func (m *member) Snapshot() store.Snapshot {
 	return store.Snapshot{CIB: m.c, ConfigRevision: m.number, Term: m.term}
 }
 
-func (m *member) CutOff() bool     { m.mu.Lock(); defer m.mu.Unlock(); return m.cutOff }
-func (m *member) CannotWait() bool { return m.CutOff() }
+func (m *member) CannotWait() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.cutOff }
 func (m *member) Leads() bool      { name, _ := m.Coordinator(); return name == m.Name }
 
 func (m *member) Commit(_ context.Context, cmd store.Command) (store.Applied, error) {

@@ -1,23 +1,27 @@
 package attributes
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/watch"
 )
 
 const (
-	// retryWindow is how long a change that no caller waits for is retried: longer than any election.
+	// retryWindow is how long a dampened change of another node's attribute is retried: longer than any election.
 	retryWindow = 2 * time.Minute
 	// batchMax bounds the changes of one commit.
 	batchMax = 200
 )
 
-// queue holds the requested attribute changes in arrival order. Those that are due together are committed together.
+// queue holds the requested attribute changes in arrival order, until they are committed or given up. Those that are due together are
+// committed together.
 type queue struct {
+	node   string // this one
 	mu     sync.Mutex
 	list   []*pendingChange
 	delays map[key]time.Duration
@@ -27,16 +31,18 @@ type queue struct {
 type key struct{ scope, node, set, name string }
 
 type pendingChange struct {
-	change api.AttributeChange
-	origin string
-	remote string // the requesting remote node; empty for this node's agents
-	due    time.Time
-	until  time.Time  // deadline for retries
-	done   chan error // capacity 1
+	change  api.AttributeChange
+	origin  string
+	remote  string // the requesting remote node; empty for this node's agents
+	due     time.Time
+	until   time.Time  // deadline for retries, unless it is own
+	own     bool       // it sets a transient attribute of this node, and is retried until it is committed or replaced
+	retried bool       // an attempt has failed
+	done    chan error // capacity 1
 }
 
-func newQueue() *queue {
-	return &queue{delays: map[key]time.Duration{}, kick: make(chan struct{}, 1)}
+func newQueue(node string) *queue {
+	return &queue{node: node, delays: map[key]time.Duration{}, kick: make(chan struct{}, 1)}
 }
 
 // keyOf identifies the attribute that a change is about. Only cluster options are told apart by their set.
@@ -60,6 +66,7 @@ func (q *queue) add(r api.AttributesRequest, now time.Time, within time.Duration
 			}
 		}
 		a := &pendingChange{change: c, origin: r.Origin, remote: r.RemoteNode, due: now, until: now.Add(within), done: make(chan error, 1)}
+		a.own = c.Scope == api.ScopeTransient && c.Node == q.node && !adds(c)
 		delay := q.delays[k]
 		if delay <= 0 {
 			wait = append(wait, a)
@@ -78,41 +85,67 @@ func (q *queue) add(r api.AttributesRequest, now time.Time, within time.Duration
 	return wait
 }
 
-// popDue removes the changes to commit now, and returns when the next is due.
-func (q *queue) popDue(now time.Time) (list []*pendingChange, next time.Time) {
+// due returns the changes to commit now, and when the next is due.
+func (q *queue) due(now time.Time) (list []*pendingChange, next time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var rest []*pendingChange
 	for _, a := range q.list {
 		if !a.due.After(now) && len(list) < batchMax {
 			list = append(list, a)
-		} else {
-			rest = append(rest, a)
-			if next.IsZero() || a.due.Before(next) {
-				next = a.due
-			}
+		} else if next.IsZero() || a.due.Before(next) {
+			next = a.due
 		}
 	}
-	q.list = rest
 	return list, next
 }
 
-// putBack requeues uncommitted changes at the head. It fails and returns those past their deadline and, if it is uncertain whether they
-// were applied, the increments.
-func (q *queue) putBack(list []*pendingChange, now time.Time, uncertain bool, why error) (lost []*pendingChange) {
+// remove drops changes that the coordinator has processed.
+func (q *queue) remove(list []*pendingChange) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var again []*pendingChange
+	q.list = lists.Without(q.list, list...)
+}
+
+// fail notes a failed attempt to commit list. It gives up, and returns, the changes past their deadline and, if it is uncertain whether they
+// were applied, the increments. An own change goes only if a later one replaces it, which bounds the queue of an isolated node.
+func (q *queue) fail(list []*pendingChange, now time.Time, uncertain bool, why error) (lost []*pendingChange) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	for _, a := range list {
-		if now.After(a.until) || uncertain && adds(a.change) {
+		a.retried = true
+		replaced := slices.ContainsFunc(q.list, func(o *pendingChange) bool {
+			return o.own && o.change.Name == a.change.Name && o.due.After(a.due) && !o.due.After(now)
+		})
+		if now.After(a.until) && (!a.own || replaced) || uncertain && adds(a.change) {
 			a.done <- why
 			lost = append(lost, a)
-			continue
 		}
-		again = append(again, a)
 	}
-	q.list = append(again, q.list...)
+	q.list = lists.Without(q.list, lost...)
 	return lost
+}
+
+// isLate reports whether a change is this node's own, and could not be committed at once.
+func (a *pendingChange) isLate() bool { return a.own && a.retried }
+
+// hasLate reports whether a late change is still queued.
+func (q *queue) hasLate() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(q.list, (*pendingChange).isLate)
+}
+
+// uncommitted returns the latest values of the own changes that are due; an empty one is a removal.
+func (q *queue) uncommitted(now time.Time) map[string]string {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	values := map[string]string{}
+	for _, a := range q.list {
+		if a.own && !a.due.After(now) {
+			values[a.change.Name] = *cmp.Or(a.change.Value, new(""))
+		}
+	}
+	return values
 }
 
 // pending returns the newest change of an attribute that is not committed yet.
