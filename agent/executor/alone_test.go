@@ -482,3 +482,11 @@ func TestLeaseIsCheckedAtHello(t *testing.T) {
 		stopExecutor(t, e)
 	})
 }
+
+func TestPolicyDemoteKeepsOnlyKnownReplicas(t *testing.T) {
+	for role, want := range map[Role]transition.StopGoal{RoleStarted: transition.GoalKeep, RolePromoted: transition.GoalDemote, RoleUnsure: transition.GoalStop} {
+		if got := demoteOrStop(Active{Role: role, Promotable: true, Action: &transition.Action{}}); got != want {
+			t.Errorf("the goal of an instance that is %s is %v, not %v", role, got, want)
+		}
+	}
+}
