@@ -60,7 +60,7 @@ func (w *world) learnFromBlocks() {
 		switch {
 		case a.alone && a.task == taskStart && r.parent.clone != nil && !firstLeaf(r).isRunningOn(r.assigned) &&
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0 || crowded || firstLeaf(r).current().usable() ||
-				slices.ContainsFunc(w.cachedTies().dependents[r.uber()], (*rsc).promotable)): // it, its dependents, its capacity or a promotion can go elsewhere
+				r.next == rolePromoted || slices.ContainsFunc(w.cachedTies().dependents[r.uber()], (*rsc).promotable)): // it, its dependents, its capacity or a promotion can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
 		case a.alone && a.task == taskPromote && a.need && instanceRole(r) != rolePromoted:
 			w.unready[[2]string{r.id + promotionPin, r.assigned.name}] = a.blocked
