@@ -175,6 +175,7 @@ func roleTasks(ro role) (begin, end []string) {
 }
 
 // followBlocked stops what must be with a resource that cannot start: where the one cannot go, the other cannot stay.
+// A resource that waits for a migration apart from its primary is not affected.
 func (w *world) followBlocked() {
 	for _, c := range w.colocations {
 		if c.score < infinity || c.id == groupMembers {
@@ -189,7 +190,7 @@ func (w *world) followBlocked() {
 		}
 		for _, a := range c.pri.endsOf(task) {
 			c.dep.leaves(func(l *rsc) {
-				if !l.managed || leftWith(c.pri, l) {
+				if !l.managed || leftWith(c.pri, l) || l.kept != "" && !w.meets(l.current(), c) {
 					return
 				}
 				w.orderAfter(a, l.acting(depTask), needsFirst|hidden)
