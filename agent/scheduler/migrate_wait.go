@@ -76,13 +76,26 @@ func (w *world) findWaits() {
 			} else if c := x.uber(); r.isVM() && c.hasInstances() && w.startsInstance(c.id, r.assigned) {
 				wait.clone, wait.target, wait.why = c.id, r.assigned.name, r.id+" migrates when "+c.id+" has started on "+r.assigned.name
 			} else if r.isVM() && !x.isRunningOn(r.assigned) {
-				wait.why = cmp.Or(wait.why, w.pauses(x, r.assigned))
+				wait.why = cmp.Or(wait.why, w.pauses(x, r.assigned), w.pausedPrimary(r))
 			}
 		}
 		if wait.why != "" {
 			w.waiting[r.id] = wait
 		}
 	}
+}
+
+// pausedPrimary names the backoff on the target of a rejected resource that delays something with which it must run, if any.
+func (w *world) pausedPrimary(r *rsc) (why string) {
+	r.anyPrimary(func(c *colocation) bool {
+		return r.refused != nil && c.score >= infinity && c.pri.anyLeaf(func(l *rsc) bool {
+			if pause := w.pauses(l, r.assigned); pause != "" {
+				why = "it needs " + l.base + ", and " + pause
+			}
+			return why != ""
+		})
+	})
+	return why
 }
 
 // awaitedMigration names the migration that keeps r from any node for the moment: its own, or that of something with which it must run,
