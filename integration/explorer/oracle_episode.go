@@ -149,10 +149,12 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		k := l.leafOf(c.service) // a new instance restarts what is ordered after its clone, and so their dependents
 		arrived := c.operation == resources.Start && k != nil && k != x && !k.single() && slices.Contains(l.dependents(k), x)
 		// The containers of a bundle without a primitive are no leaves.
-		arrived = arrived || slices.ContainsFunc(l.orders, func(o ordering) bool {
-			return len(l.under[o.first]) == 0 && strings.HasPrefix(c.service.name, o.first+"-") &&
-				slices.ContainsFunc(l.constrained(o.then), func(k *leaf) bool { return k == x || slices.Contains(l.dependents(k), x) })
-		})
+		needsBundle := func(bundle, dependent string) bool {
+			return len(l.under[bundle]) == 0 && strings.HasPrefix(c.service.name, bundle+"-") &&
+				slices.ContainsFunc(l.constrained(dependent), func(k *leaf) bool { return k == x || slices.Contains(l.dependents(k), x) })
+		}
+		arrived = arrived || slices.ContainsFunc(l.orders, func(o ordering) bool { return needsBundle(o.first, o.then) }) ||
+			slices.ContainsFunc(l.colocations, func(k colocation) bool { return k.score == "INFINITY" && needsBundle(k.with, l.outermost(k.resource)) })
 		return interrupted || arrived || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
 	}) {
 		return
