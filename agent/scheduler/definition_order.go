@@ -77,7 +77,9 @@ func (w *world) stillNeeds(r, on *rsc, n *node, instances map[transition.Ref][]*
 		surplusPrimary := on.role == rolePromoted && d.On == on.ref() && d.Flags&transition.DependencyOnPromoted != 0 // its clone has shrunk
 		return surplusPrimary || slices.ContainsFunc(instances[d.On], func(next *rsc) bool {
 			due := next.inClone() == nil || next.assigned == n || next.probed.has(n)
-			return due && !next.removed && next.agent == on.agent && !w.ranBeside(next, on) && (next.isFirstProbedOn(n) || !next.uniqueInstance() && w.sameService(next, on, n))
+			replaces := next.running == nil && next.managed && next.inClone() == nil && d.Flags&transition.DependencyMandatory != 0 // r has to stop anyway
+			return due && !next.removed && next.agent == on.agent && !w.ranBeside(next, on) &&
+				(replaces || next.isFirstProbedOn(n) || !next.uniqueInstance() && w.sameService(next, on, n))
 		})
 	})
 }
