@@ -14,7 +14,7 @@ import (
 // serveSocket serves a remote node's control socket. Requests about the cluster are forwarded to a member.
 func (n *remoteNode) serveSocket(ctx context.Context) error {
 	s := server.New(server.Config{
-		Daemon: n, Cluster: func() *server.Cluster { return nil }, Through: n.server.Transport(), Group: n.opt.Group, Logger: n.opt.Logger,
+		Daemon: n, Cluster: func() *server.Cluster { return nil }, Through: n.server.Transport(), Calls: &n.calls, Group: n.opt.Group, Logger: n.opt.Logger,
 	})
 	l, err := s.ListenUnix(n.opt.socketPath())
 	if err != nil {

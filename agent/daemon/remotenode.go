@@ -68,6 +68,7 @@ type remoteNode struct {
 	units  *units.Units
 	rejoin chan string // receives a new token
 	parts  stack
+	calls  server.AgentCalls
 	vitals atomic.Pointer[settings.Vitals]
 	// cluster reaches the connected member. It is set after the executor has started.
 	cluster atomic.Pointer[http.RoundTripper]
@@ -131,10 +132,12 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	n.exec, err = executor.New(executor.Config{
 		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(), Given: n.opt.givenPath(), Machine: bmc.LocalIdentity("/").Encode(),
 		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
+		Blocked: n.calls.Blocked, Outdates: n.calls.Outdates,
 	})
 	if err != nil {
 		return fmt.Errorf("start the executor: %w", err)
 	}
+	n.calls.CannotWait = func() bool { return n.exec.Status().CutOff != "" && n.exec.OnlyStops() }
 	n.parts.onStop("executor", func() { closeExecutor(n.exec, n.opt.Logger) })
 	listen := peer.ListenTCP
 	if n.opt.network != nil {

@@ -11,7 +11,7 @@ import (
 
 // While a cluster file system waits for the fencing of another node, whatever touches it hangs. An operation that runs out of time for that
 // reason says nothing about its resource, and a failed stop would cost this node too. So it is run again once the wait is over. Pausing its
-// timeout would not do, because agents keep timers of their own.
+// timeout would not do, because agents keep timers of their own. The same applies on a remote node whose agents wait for a member to answer.
 
 const (
 	// blockedPoll is how often an operation checks whether it can be repeated.
@@ -38,7 +38,7 @@ func (e *Executor) callWithin(j *job, runner resources.Runner, req resources.Req
 			e.repeating.Add(1)
 			defer e.repeating.Add(-1)
 		}
-		e.log.Warn("an operation ran out of time while the lock manager was waiting, and is repeated after the wait",
+		e.log.Warn("an operation ran out of time while the lock manager or an agent was waiting for the cluster, and is repeated after the wait",
 			"res", req.Resource, "op", req.Operation, "cause", out.Reason)
 		if !e.awaitUnblocked(j.ctx, req.Operation, back, req.Timeout) || !e.blockedSince(req.Operation, began) { // the wait may prove to be its own fault
 			return out, back
@@ -52,7 +52,7 @@ func ranOutOfTime(req resources.Request, out resources.Result, began time.Time) 
 	if req.Operation == resources.Stop {
 		slow = min(slow, slowStop)
 	}
-	return slices.Contains(repeatable, req.Operation) && (out.TimedOut || out.Code == resources.GenericError && time.Since(began) >= slow)
+	return slices.Contains(repeatable, req.Operation) && (out.TimedOut || !running(out.Code) && time.Since(began) >= slow)
 }
 
 func (e *Executor) blockedSince(operation string, began time.Time) bool {

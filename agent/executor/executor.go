@@ -55,7 +55,7 @@ type Config struct {
 	Permits string
 	// Screen answers an operation in the place of its agent, or returns nil to let it run; nil lets all run.
 	Screen func(resources.Request) *resources.Result
-	// Blocked says whether an operation may be hanging because the lock manager waits for the cluster, and when that last ended; it may be nil.
+	// Blocked says whether an operation may be hanging because the lock manager or an agent waits for the cluster, and when that last ended; it may be nil.
 	Blocked func(operation string) (now bool, last time.Time)
 	// Migrator may be nil.
 	Migrator Migrator

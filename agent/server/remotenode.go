@@ -23,7 +23,11 @@ import (
 
 // forwardToMember runs on a remote node.
 func (s *handler) forwardToMember(ctx context.Context, q *request) error {
-	resp, err := s.send(ctx, Route{Coordinator: "the cluster", Transport: s.Through}, q.who, q.Method, q.URL.RequestURI(), q.body)
+	route := Route{Coordinator: "the cluster", Transport: s.Through}
+	if q.isRepeatable() {
+		return s.forwardCall(ctx, q, route)
+	}
+	resp, err := s.send(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {
 		return api.Errorf(api.CodeUnreachable, "", "reach the cluster: %s", broken(err)).
 			WithHint("a remote node sends requests through the cluster node that is connected to it; `paceline status` on a cluster node shows which one")

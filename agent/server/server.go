@@ -33,6 +33,8 @@ type Config struct {
 	Metrics http.Handler
 	// Through carries requests to a member, for a remote node, which has nothing to answer with; nil: this node is none.
 	Through http.RoundTripper
+	// Calls is needed with Through.
+	Calls *AgentCalls
 	// Arbitrator answers for a machine that belongs to no cluster what it has to do with sites; nil: nothing does.
 	Arbitrator Sites
 	// Machine checks the setup of this machine for `paceline doctor`; nil: nothing does.
