@@ -139,11 +139,12 @@ var (
 )
 
 // MachineIn returns a node's Machine. Each field that another node has too, as in a multi-node chassis, is repeated with the prefix "shared-".
+// Guests do not count: a container reports the identity of its host.
 func MachineIn(c *cib.CIB, st *cib.NodeState) string {
 	text := Machine.Of(st)
 	for field := range strings.SplitSeq(text, "&") {
 		if field != "" && slices.ContainsFunc(c.Status.Nodes, func(other *cib.NodeState) bool {
-			return other.ID != st.ID && strings.Contains(Machine.Of(other)+"&", field+"&")
+			return other.ID != st.ID && !Container.Has(other) && strings.Contains(Machine.Of(other)+"&", field+"&")
 		}) {
 			text += "&shared-" + field
 		}
