@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"slices"
 	"strings"
 
 	"paceline/agent/cib"
@@ -81,8 +82,9 @@ func (s *Settings) NodeTrue(n *cib.Node, st *cib.NodeState, name string) bool {
 }
 
 // Unmanaged returns the IDs of the primitives that must not be started or stopped on a node, in document order: the cluster, the node, the
-// resource or an ancestor is in maintenance or unmanaged. It is never nil. With an empty node, node maintenance is ignored. The containers
-// and addresses of bundles follow, and in cluster or node maintenance, the renamed or deleted resources in the node's history.
+// member that connects it, the resource or an ancestor is in maintenance or unmanaged. It is never nil. With an empty node, node maintenance
+// is ignored. The containers and addresses of bundles follow, then the connections to the guests in any of these, and in
+// cluster or node maintenance, the renamed or deleted resources in the node's history.
 func Unmanaged(c *cib.CIB, node string) []string {
 	ids, _ := unmanaged(c, node)
 	return ids
@@ -92,9 +94,11 @@ func Unmanaged(c *cib.CIB, node string) []string {
 func unmanaged(c *cib.CIB, node string) (ids []string, complete bool) {
 	s, out := Of(&c.Configuration), []string{}
 	configured := map[string]bool{}
-	all := s.Maintenance()
-	if node != "" {
-		all = all || s.NodeTrue(c.NodeByName(node), c.NodeState(node), "maintenance")
+	inMaintenance := func(name string) bool { return s.NodeTrue(c.NodeByName(name), c.NodeState(name), "maintenance") }
+	all := s.Maintenance() || node != "" && inMaintenance(node)
+	if n := c.NodeByName(node); !all && node != "" && (n == nil || !n.IsMember()) {
+		remote, _ := RemoteNodeByName(c, node)
+		all = slices.ContainsFunc(remote.Via, inMaintenance)
 	}
 	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
 		if configured[r.ID] = true; all || !s.Managed(r, ancestors) {
@@ -108,7 +112,13 @@ func unmanaged(c *cib.CIB, node string) (ids []string, complete bool) {
 			}
 		}
 	}
-	complete = len(out) == len(configured)
+	if complete = len(out) == len(configured); len(out) > 0 {
+		for _, r := range RemoteNodes(c) {
+			if r.Guest != nil && slices.Contains(out, r.Guest.Container) {
+				out = append(out, r.Name)
+			}
+		}
+	}
 	if st := c.NodeState(node); all && st != nil {
 		for _, h := range st.Resources {
 			if id := cib.BaseID(h.ID); !configured[id] && h.Agent != RemoteAgent {
