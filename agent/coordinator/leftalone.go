@@ -21,7 +21,7 @@ type policies struct {
 	number uint64            // of the newest Inform
 	since  uint64            // its revision
 	config uint64            // its configuration revision
-	modes  string            // its status inputs: access tokens, transient maintenance, watchdog releases, graces and automatic tickets
+	modes  string            // its status inputs: access tokens, transient or inherited maintenance, watchdog releases, graces and automatic tickets
 	alone  map[string]string // by node: the resources that it leaves alone
 }
 
@@ -39,6 +39,11 @@ func (c *Core) broadcastPolicy() {
 		}
 		if grace := settings.GraceOf(st).Granted; grace > 0 {
 			modes += fmt.Sprintf("%s+%v ", st.Uname, grace)
+		}
+	}
+	for _, r := range c.remoteNodes() {
+		if s.AnyInMaintenance(c.snap.CIB, r.Via...) {
+			modes += r.Name + "< "
 		}
 	}
 	for _, t := range c.snap.CIB.Status.Tickets {

@@ -2,11 +2,16 @@ package daemon
 
 import (
 	"context"
+	"fmt"
+	"net/http"
+	"slices"
 	"testing"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
+	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
 	"paceline/agent/server/status"
 )
@@ -114,5 +119,43 @@ func TestRemoteNodeThatJoinedLateSurvivesItsMember(t *testing.T) {
 		if failures := status.Failures(w.coordinator().current().State()); len(failures) > 0 {
 			w.violate("members cannot take the connection over: %+v", failures)
 		}
+	})
+}
+
+// A remote node is in maintenance for as long as a member in maintenance connects it, which can end without a change of the configuration.
+func TestRemoteNodeLeavesTheMaintenanceOfALostMember(t *testing.T) {
+	tell(t, 3, 1, func(w *whole) {
+		far := w.remote("far")
+		far.on()
+		w.connect(far, "web")
+		if !w.must(20*time.Second, "run web on the remote node", w.runsOn("web", "far")) {
+			return
+		}
+		recorded := func(want bool) func() string {
+			return func() string {
+				if d := w.coordinator(); d == nil || facts.LeftAlone.Has(d.current().State().NodeState("far")) != want {
+					return "the record is outdated"
+				}
+				return ""
+			}
+		}
+		r, _ := settings.RemoteNodeByName(w.coordinator().current().State(), "far")
+		others, _ := w.followers()
+		member := others[0]
+		w.apply("move the connection", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: r.Via[0], Name: "standby", Value: new(fmt.Sprint(r.Via[0] != member.name))}})
+		time.Sleep(10 * time.Second)
+		r, _ = settings.RemoteNodeByName(w.coordinator().current().State(), "far")
+		member = w.nodes[slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return n.name == r.Via[0] })]
+		w.apply("maintenance", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: member.name, Name: "maintenance", Value: new("true")}})
+		if !w.must(10*time.Second, "record the inherited maintenance", recorded(true)) {
+			return
+		}
+		w.expectFencing()
+		w.kill(member)
+		time.Sleep(5 * time.Second)
+		if err := w.callAPI(http.MethodPost, "/v1/nodes/"+member.name+"/fence", api.FenceRequest{Confirmed: true}, &api.FenceReply{}); err != nil {
+			w.say("confirm: %v", err)
+		}
+		w.must(time.Minute, "record its end", recorded(false))
 	})
 }

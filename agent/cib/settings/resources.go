@@ -81,6 +81,11 @@ func (s *Settings) NodeTrue(n *cib.Node, st *cib.NodeState, name string) bool {
 	return True(v, false)
 }
 
+// AnyInMaintenance reports whether one of the nodes has the attribute maintenance.
+func (s *Settings) AnyInMaintenance(c *cib.CIB, nodes ...string) bool {
+	return slices.ContainsFunc(nodes, func(name string) bool { return s.NodeTrue(c.NodeByName(name), c.NodeState(name), "maintenance") })
+}
+
 // Unmanaged returns the IDs of the primitives that must not be started or stopped on a node, in document order: the cluster, the node, the
 // member that connects it, the resource or an ancestor is in maintenance or unmanaged. It is never nil. With an empty node, node maintenance
 // is ignored. The containers and addresses of bundles follow, then the connections to the guests in any of these, and in
@@ -94,11 +99,10 @@ func Unmanaged(c *cib.CIB, node string) []string {
 func unmanaged(c *cib.CIB, node string) (ids []string, complete bool) {
 	s, out := Of(&c.Configuration), []string{}
 	configured := map[string]bool{}
-	inMaintenance := func(name string) bool { return s.NodeTrue(c.NodeByName(name), c.NodeState(name), "maintenance") }
-	all := s.Maintenance() || node != "" && inMaintenance(node)
+	all := s.Maintenance() || node != "" && s.AnyInMaintenance(c, node)
 	if n := c.NodeByName(node); !all && node != "" && (n == nil || !n.IsMember()) {
 		remote, _ := RemoteNodeByName(c, node)
-		all = slices.ContainsFunc(remote.Via, inMaintenance)
+		all = s.AnyInMaintenance(c, remote.Via...)
 	}
 	s.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {
 		if configured[r.ID] = true; all || !s.Managed(r, ancestors) {
