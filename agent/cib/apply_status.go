@@ -43,9 +43,7 @@ func (c draft) nodeStatus(ch *NodeStatus) error {
 			*field = ""
 		}
 	}
-	if ch.Since != 0 {
-		next.Since = ch.Since
-	}
+	next.Since = cmp.Or(ch.Since, next.Since)
 	c.Status.Nodes = with(c.Status.Nodes, at, &next)
 	return nil
 }
@@ -74,9 +72,7 @@ func (c draft) recordOp(ch *RecordOp) error {
 		if at >= 0 {
 			next = *n.Resources[at]
 		}
-		if ch.Agent != (Agent{}) {
-			next.Agent = ch.Agent
-		}
+		next.Agent = cmp.Or(ch.Agent, next.Agent)
 		record := ch.Record
 		next.Ops = without(next.Ops, func(r *OpRecord) bool { return slices.Contains(ch.Drop, r.ID) && r.ID != record.ID })
 		same := slices.IndexFunc(next.Ops, func(r *OpRecord) bool { return r.ID == record.ID })

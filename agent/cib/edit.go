@@ -43,16 +43,13 @@ func (c *Configuration) WithOperationValue(resource, operation, interval, name s
 			want, err := ParseMilliseconds(interval)
 			return o.Name == operation && (interval == "" || err == nil && have == want)
 		})
-		op := &Op{Name: operation, Interval: interval}
+		op := &Op{Name: operation, Interval: cmp.Or(interval, "0")}
 		switch {
 		case at >= 0:
 			*op = *r.Operations.Ops[at]
 		case value == nil:
 			return nil
-		case interval == "":
-			op.Interval = "0"
-		}
-		if at < 0 {
+		default:
 			op.ID = FitID(r.ID + "-" + operation + "-" + op.Interval)
 		}
 		if err := c.editPair(&op.Params, op.ID+"-instance_attributes", name, value); err != nil {
