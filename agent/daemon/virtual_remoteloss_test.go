@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -124,7 +122,7 @@ func TestRemoteNodeThatJoinedLateSurvivesItsMember(t *testing.T) {
 
 // A remote node is in maintenance for as long as a member in maintenance connects it, which can end without a change of the configuration.
 func TestRemoteNodeLeavesTheMaintenanceOfALostMember(t *testing.T) {
-	tell(t, 3, 1, func(w *whole) {
+	tell(t, 5, 1, func(w *whole) {
 		far := w.remote("far")
 		far.on()
 		w.connect(far, "web")
@@ -139,23 +137,17 @@ func TestRemoteNodeLeavesTheMaintenanceOfALostMember(t *testing.T) {
 				return ""
 			}
 		}
-		r, _ := settings.RemoteNodeByName(w.coordinator().current().State(), "far")
-		others, _ := w.followers()
-		member := others[0]
-		w.apply("move the connection", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: r.Via[0], Name: "standby", Value: new(fmt.Sprint(r.Via[0] != member.name))}})
+		_, coordinator := w.followers() // an election would send the policy anyway
+		w.apply("standby", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: coordinator.name, Name: "standby", Value: new("true")}})
 		time.Sleep(10 * time.Second)
-		r, _ = settings.RemoteNodeByName(w.coordinator().current().State(), "far")
-		member = w.nodes[slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return n.name == r.Via[0] })]
+		r, _ := settings.RemoteNodeByName(w.coordinator().current().State(), "far")
+		member := w.nodes[slices.IndexFunc(w.nodes, func(n *wholeNode) bool { return n.name == r.Via[0] })]
 		w.apply("maintenance", cib.Change{SetNodeAttr: &cib.SetNodeAttr{Node: member.name, Name: "maintenance", Value: new("true")}})
 		if !w.must(10*time.Second, "record the inherited maintenance", recorded(true)) {
 			return
 		}
 		w.expectFencing()
 		w.kill(member)
-		time.Sleep(5 * time.Second)
-		if err := w.callAPI(http.MethodPost, "/v1/nodes/"+member.name+"/fence", api.FenceRequest{Confirmed: true}, &api.FenceReply{}); err != nil {
-			w.say("confirm: %v", err)
-		}
 		w.must(time.Minute, "record its end", recorded(false))
 	})
 }
