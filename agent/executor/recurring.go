@@ -279,7 +279,7 @@ func (e *Executor) runRecurring(r *resource, j *job) {
 		res.ExitReason = res.Event // the monitor only knows that it is gone, the event how
 	}
 	e.mu.Lock()
-	told := !m.gone && j.ctx.Err() == nil
+	told := j.ctx.Err() == nil // dropMonitor cancels it too
 	report := told && (m.rc != res.RC || m.status != res.Status || m.otherReason(res) || !failed && m.changedSpeed(res))
 	if report {
 		m.remember(res)

@@ -55,7 +55,7 @@ type Cluster struct {
 	Sites       Sites
 	SiteAudit   SiteAudit
 
-	// CannotWait reports whether the node is isolated, and its agents must go on without a coordinator. It may be nil.
+	// CannotWait reports whether the node is isolated, and its agents must go on without a coordinator.
 	CannotWait func() bool
 
 	local     State // this node's own copy; set by the server, which replaces State with currentState

@@ -58,10 +58,9 @@ func (s *handler) forwardCall(ctx context.Context, q *request, route Route) erro
 		}
 		cancel()
 	}()
-	uri := q.URL.RequestURI()
 	insist := func(ctx context.Context) (*http.Response, error) {
 		for {
-			resp, err := s.sendChecked(ctx, route, q.who, q.Method, uri, q.body)
+			resp, err := s.sendChecked(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
 			if err == nil || !isPassing(err) || !clock.Sleep(ctx, callPause) {
 				return resp, err
 			}

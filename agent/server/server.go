@@ -214,7 +214,7 @@ func (s *handler) run(ctx context.Context, e endpoint, q *request) error {
 		ctx, cancel = context.WithTimeout(ctx, cmp.Or(e.limit, api.RequestMax)+q.wait())
 		defer cancel()
 	}
-	if q.Method == http.MethodGet && q.who.Super && q.occasion().Has(api.ByAgent) && s.Cluster != nil && s.CannotWait != nil && s.CannotWait() {
+	if q.Method == http.MethodGet && q.who.Super && q.occasion().Has(api.ByAgent) && s.Cluster != nil && s.CannotWait() {
 		s.useLastKnown(ctx)
 	}
 	if e.where == here || s.Cluster == nil || e.where == hereIfOwn && s.own(ctx, q) || e.where == hereIfState && s.hasState(ctx) {

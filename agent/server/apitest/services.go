@@ -18,6 +18,7 @@ func (c *Cluster) Services() *server.Cluster {
 	return &server.Cluster{
 		State: c, Peers: c, Membership: c, Fencing: c, Keys: c, Secrets: c, Files: c, Agents: c, Attributes: c, Past: c, Diagnostics: c, Software: c,
 		Names: c, Jobs: c, Logs: c, Consoles: c, Migrations: c, Alerts: c, Sites: c, SiteAudit: c,
+		CannotWait: func() bool { return false },
 	}
 }
 
