@@ -6,7 +6,7 @@ import (
 	"paceline/agent/coordinator/lifecycle"
 )
 
-// Blocked says that a node will repeat an operation when its lock manager has stopped waiting. It comes with each lease renewal until then.
+// Blocked says that a node will repeat an operation that waited for the cluster (see executor.Config.Blocked). It comes with each lease renewal until then.
 type Blocked struct{ Node string }
 
 func (Blocked) event() {}

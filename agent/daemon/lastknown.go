@@ -8,8 +8,8 @@ import (
 	"paceline/resources/host/clock"
 )
 
-// fetchPause times the square of the number of nodes passes between two fetches of a node, so that the coordinator's share of this work
-// falls as the cluster grows.
+// fetchPause is multiplied by the square of the number of nodes to give the pause after a fetch, so that the coordinator serves fewer
+// fetches per second as the cluster grows.
 const fetchPause = 10 * time.Millisecond
 
 // CannotWait reports whether this node's agents must go on without a coordinator: it is isolated and only stops resources, or acts alone as

@@ -106,7 +106,7 @@ type Renew struct {
 type RenewAck struct {
 	Seq   uint64     `json:"seq"`
 	Stock *Inventory `json:"stock,omitempty"`
-	// Blocked says that an operation has outlasted its timeout because the node's lock manager waits. Earlier releases ignore it.
+	// Blocked says that an operation has outlasted its timeout because it waited for the cluster (see Config.Blocked). Earlier releases ignore it.
 	Blocked bool `json:"blocked,omitempty"`
 }
 

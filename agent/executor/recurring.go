@@ -59,8 +59,8 @@ func (e *Executor) due(r *resource) *monitor {
 	return best
 }
 
-// suspendMonitors cancels the recurring monitors while the lease is overdue, and repeats them when it is renewed. Nobody could act on their
-// results meanwhile, and an agent that queries the cluster would only wait. Probes end with the lease. e.mu is held.
+// suspendMonitors cancels the recurring monitors while the lease is overdue, and repeats them when it is renewed. No coordinator could
+// act on their results meanwhile, and an agent that queries the cluster would only wait. Probes are canceled when the lease expires. e.mu is held.
 func (e *Executor) suspendMonitors() {
 	was, expired := e.overdue, e.lease.frozen || e.lease.acted != ""
 	if e.overdue = e.lease.isOverdue(e.lease.ticked); !was && !e.overdue {

@@ -7,8 +7,8 @@ import (
 	"paceline/agent/server/status"
 )
 
-// An isolated node must be able to stop its resources, and many agents read the cluster's state when they stop. They alone get a copy that
-// may be outdated.
+// An isolated node must be able to stop its resources, and many agents read the cluster's state when they stop. While the node cannot wait,
+// root's requests with the occasion api.ByAgent therefore get a copy that may be outdated.
 
 // LastKnown returns the state in this node's log, or the one that it fetched last if the log is behind. Its revision is 0 if there is neither.
 func (s *Server) LastKnown(own status.Snapshot) status.Snapshot {

@@ -8,7 +8,7 @@ import (
 	"paceline/agent/server/status"
 )
 
-// Only voters receive commits. Any other member fetches the state from the coordinator when a request needs it.
+// Only voters receive commits. Any other member fetches the state from the coordinator when a request needs it, or for LastKnown.
 
 // currentState is the State of all handlers. Its snapshot is Behind only if no coordinator responds.
 type currentState struct {

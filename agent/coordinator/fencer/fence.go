@@ -31,7 +31,7 @@ type Status struct {
 	Detail                 string // why the last attempt failed
 	Blocked                string // why no attempt can succeed
 	Running                bool
-	SelfFenced             time.Time // when the target's watchdog will have reset it; zero if it does not count
+	SelfFenced             time.Time // when the target's watchdog will have reset it; zero if no attempt has counted on it
 }
 
 // Event returns the history's entry for the end of an attempt.

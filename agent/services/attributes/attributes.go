@@ -146,7 +146,7 @@ func (k *Manager) Outdates(revision uint64) bool {
 	return k.queue.hasLate() || k.late.Load() > revision
 }
 
-// Seen returns the newest revision that this node's agents have read or written.
+// Seen returns the revision of the coordinator's last reply to a query or a change; 0 with release 852a561.
 func (k *Manager) Seen() uint64 { return k.seen.Load() }
 
 func (k *Manager) nodeOf(scope, name string) string {
