@@ -56,9 +56,3 @@ func ParseSoftware(text string) Software {
 	}
 	return s
 }
-
-// Software returns what the node last reported.
-func (st *NodeState) Software() Software {
-	text, _ := st.Transient(SoftwareAttribute)
-	return ParseSoftware(text)
-}

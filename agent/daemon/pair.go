@@ -8,7 +8,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
 	"paceline/agent/server/status"
 	"paceline/agent/services/pair"
 	"paceline/agent/services/reach"
@@ -26,7 +26,7 @@ func (n *node) newPair() *pair.Pair {
 			return err == nil && n.exec.Status().Connected
 		},
 		Publish: func(ctx context.Context, value string) error {
-			change := api.AttributeChange{Scope: api.ScopeTransient, Name: settings.NetworkAttribute}
+			change := api.AttributeChange{Scope: api.ScopeTransient, Name: facts.Network.Name}
 			return n.attributes.SetForAgent(ctx, change, value, new(api.Duration(time.Millisecond)))
 		},
 		Claimed: func(ctx context.Context, resource string) { n.pair.Claimed(ctx, resource) },

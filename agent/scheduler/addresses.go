@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -18,7 +19,7 @@ func avoidOutages(plan *Result) *Result {
 	w := plan.world
 	var confirmed []string
 	for _, n := range w.nodes {
-		for _, r := range settings.ParseLinkReports(n.attrs[settings.NetworkAttribute]) {
+		for _, r := range settings.ParseLinkReports(n.attrs[facts.Network.Name]) {
 			if n.usable() {
 				confirmed = append(confirmed, r.Confirms...)
 			}
@@ -30,7 +31,7 @@ func avoidOutages(plan *Result) *Result {
 	byResource := map[string]map[[2]string]string{}
 	all := map[[2]string]string{}
 	for _, n := range w.nodes {
-		for _, r := range settings.ParseLinkReports(n.attrs[settings.NetworkAttribute]) {
+		for _, r := range settings.ParseLinkReports(n.attrs[facts.Network.Name]) {
 			for _, id := range r.Resources {
 				if key := [2]string{id, n.name}; slices.Contains(confirmed, r.Outage) {
 					if byResource[id] == nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/settings"
+	"paceline/agent/cib/facts"
 )
 
 // expectA plans, commits the plan's attributes, and compares where a is placed.
@@ -55,10 +55,10 @@ location never b rule -inf: x eq never`)}
 func TestOutages(t *testing.T) {
 	for more, want := range map[string]string{"": "n1", "location only b rule -inf: #uname ne n2": "n2"} {
 		s := &story{now: propertyTime, c: settledCluster(t, "group g a b\nlocation next g 10: n1\n"+more)}
-		s.transient("n2", settings.NetworkAttribute, `[{"name":"eth0","resources":["a"],"outage":"new"}]`)
-		s.transient("n1", settings.NetworkAttribute, `[{"confirms":["old"]}]`)
+		s.transient("n2", facts.Network.Name, `[{"name":"eth0","resources":["a"],"outage":"new"}]`)
+		s.transient("n1", facts.Network.Name, `[{"confirms":["old"]}]`)
 		s.expectA(t, "unconfirmed", "n2")
-		s.transient("n1", settings.NetworkAttribute, `[{"confirms":["new"]}]`)
+		s.transient("n1", facts.Network.Name, `[{"confirms":["new"]}]`)
 		s.expectA(t, "confirmed "+more, want)
 	}
 }

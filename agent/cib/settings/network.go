@@ -8,9 +8,6 @@ import (
 	"paceline/agent/cib/facts"
 )
 
-// NetworkAttribute is the transient attribute in which a node publishes its LinkReports, as JSON.
-const NetworkAttribute = "#network"
-
 // LinkReport is what a node has found on an interface for virtual IPs.
 type LinkReport struct {
 	Name      string     `json:"name"`
@@ -26,7 +23,7 @@ type LinkReport struct {
 	Confirms []string `json:"confirms,omitempty"`
 }
 
-// ParseLinkReports parses NetworkAttribute. A malformed value has no reports.
+// ParseLinkReports parses facts.Network. A malformed value has no reports.
 func ParseLinkReports(text string) (out []LinkReport) {
 	if text == "" || json.Unmarshal([]byte(text), &out) != nil {
 		return nil
@@ -36,7 +33,7 @@ func ParseLinkReports(text string) (out []LinkReport) {
 
 // LinkReports returns what a node has published.
 func LinkReports(st *cib.NodeState) []LinkReport {
-	return ParseLinkReports(facts.Text(NetworkAttribute).Of(st))
+	return ParseLinkReports(facts.Network.Of(st))
 }
 
 // HoldsAddress reports whether a primitive adds the virtual IP in its parameter ip when it starts.

@@ -46,7 +46,7 @@ type Config struct {
 	Segment cluster.Segment // nil if this node has no agent for addresses
 	// Voter reports whether Store follows the commits, and Connected whether this node has a coordinator.
 	Voter, Connected func() bool
-	// Publish sets settings.NetworkAttribute without waiting.
+	// Publish sets facts.Network without waiting.
 	Publish func(ctx context.Context, value string) error
 	// Claimed is called when a peer announces the address of a resource that is on this node.
 	Claimed func(ctx context.Context, resource string)
@@ -205,7 +205,7 @@ func (s *Service) test(ctx context.Context, c *cib.CIB, all []settings.LinkRepor
 	if len(reports) > 0 {
 		text, _ = json.Marshal(reports) // cannot fail for this type
 	}
-	if s.published = len(reports) > 0; string(text) != facts.Text(settings.NetworkAttribute).Of(c.NodeState(s.c.ID)) && s.c.Connected() {
+	if s.published = len(reports) > 0; string(text) != facts.Network.Of(c.NodeState(s.c.ID)) && s.c.Connected() {
 		_ = s.c.Publish(ctx, string(text)) // the next round repeats it
 	}
 }
