@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -212,6 +213,11 @@ func (c *Core) take(now time.Time, ev Event) {
 	case Committed:
 		c.committed(now, e)
 	case Changed:
+		if e.Private { // an agent may set them in the transition that waits for it
+			c.adopt(e.Snapshot)
+			c.dirty = cmp.Or(c.dirty, e.Why)
+			break
+		}
 		if !c.isOwnEffect(e) {
 			c.afresh()
 		}

@@ -133,6 +133,7 @@ type Changed struct {
 	Snapshot Snapshot
 	Why      string
 	Node     string // where the agent or script runs that made the change; empty if none did
+	Private  bool   // only private attributes have changed
 }
 
 // FenceRehearsed is a person's wish to know whether a node could be fenced.

@@ -85,8 +85,8 @@ func (s *Server) attributesFor(node string) http.Handler {
 	return mux
 }
 
-// scopeToRemoteNode rewrites a request so that "this node" is the remote node, and checks its changes. Only members store private
-// attributes, so a remote node's become transient. host returns the one other node whose attributes it may set, if any.
+// scopeToRemoteNode rewrites a request so that "this node" is the remote node, and checks its changes. A remote node's private
+// attributes are stored as transient ones. host returns the one other node whose attributes it may set, if any.
 func scopeToRemoteNode(q *request, node string, host func() attributeHost) error {
 	v := q.URL.Query()
 	if v.Get("node") == "" && v.Get("scope") != api.ScopeOption {
@@ -108,9 +108,6 @@ func scopeToRemoteNode(q *request, node string, host func() attributeHost) error
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		c.Node = cmp.Or(c.Node, node)
-		if c.Scope == api.ScopePrivate {
-			c.Scope = api.ScopeTransient
-		}
 		if isControlAttribute(c.Name) && (c.Node != node || !strings.HasPrefix(c.Name, "#health")) {
 			return q.forbidden("%s is a remote node and may not change %s, which controls how the cluster treats a node", node, c.Name).
 				WithHint("run the command on a full cluster node")

@@ -78,6 +78,8 @@ type Command struct {
 	// Term, if not 0, is the term that the command was decided in: a leader of another term refuses it as not the leader. A
 	// coordinator that lost its leadership, and does not know it yet, commits nothing in the name of the next.
 	Term uint64
+	// Private marks a change of private attributes, which aborts no transition. It is not stored.
+	Private bool
 }
 
 // Open opens the store in cfg.Dir and takes part in the cluster that it knows; it does not wait for a leader. A data

@@ -152,5 +152,5 @@ func (m *Monitor) holdRecords(ctx context.Context) (release func(), err error) {
 func (m *Monitor) notify(ctx context.Context, cmd store.Command) {
 	why := cmp.Or(cmd.Message, "a change by "+cmd.User)
 	_, node, _ := strings.Cut(cmd.User, " on ") // see api.ProgramOn
-	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why, Node: node})
+	m.Post(ctx, coordinator.Changed{Snapshot: m.snapshot(), Why: why, Node: node, Private: cmd.Private})
 }

@@ -1,7 +1,8 @@
 // Package attributes manages node attributes for the resource agents on this node.
 //
 // Transient and permanent attributes and options are in the CIB: a node sends them to the coordinator in batches, and retries while there
-// is none. Private attributes are stored on their node and never committed.
+// is none. Private attributes are stored on their node and never committed, except those of a remote node: they are
+// committed as transient ones, but abort no transition.
 //
 // Guarantee: a query returns the coordinator's state, and when Set succeeds, a change without a delay is committed. The exception is a node
 // that cannot wait (Node.CannotWait): it reads its last known state, and only queues the changes of its own transient attributes. Those are

@@ -23,11 +23,12 @@ const noNonce = "none"
 
 // commit sends one batch to the coordinator and notifies the waiters. It reports whether the coordinator processed the batch.
 func (k *Manager) commit(list []*pendingChange) bool {
-	q := request{}
+	q := request{Private: true}
 	for _, a := range list {
 		q.Changes = append(q.Changes, a.change)
 		q.Origins = append(q.Origins, a.origin)
 		q.Remotes = append(q.Remotes, a.remote)
+		q.Private = q.Private && a.private
 	}
 	if slices.ContainsFunc(q.Changes, adds) { // it cannot be repeated, so first see whether the coordinator responds
 		k.nonce = ""
@@ -78,6 +79,7 @@ type request struct {
 	Changes []api.AttributeChange `json:"changes,omitempty"`
 	Origins []string              `json:"origins,omitempty"` // the program that requested each change
 	Remotes []string              `json:"remotes,omitempty"` // the remote node that requested it; empty for the sender
+	Private bool                  `json:"private,omitempty"` // see store.Command.Private; release 852a561 ignores it
 	Want    *api.Attribute        `json:"want,omitempty"`
 	Nonce   string                `json:"nonce,omitempty"` // release 852a561 neither sends nor checks it
 }
@@ -98,6 +100,9 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 	if q.Want != nil {
 		now := k.node.Snapshot()
 		return reply{Attributes: inCIB(now.CIB, *q.Want), Revision: now.Revision}, nil
+	}
+	if min(len(q.Origins), len(q.Remotes)) < len(q.Changes) {
+		return reply{}, errors.New("the request lacks the origin of a change")
 	}
 	// Serialize commits: an increment must see the last committed value.
 	k.committing <- struct{}{}
@@ -124,7 +129,7 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 			if len(batch) == 0 {
 				continue
 			}
-			_, err := k.node.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, User: who, Message: "attributes set by " + who})
+			_, err := k.node.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, User: who, Message: "attributes set by " + who, Private: q.Private})
 			if err != nil {
 				return reply{}, err
 			}

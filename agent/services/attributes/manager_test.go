@@ -25,6 +25,7 @@ type commits struct {
 	number  uint64 // of c
 	term    uint64
 	authors []string
+	private bool // of the last command
 }
 
 // member is a node of a cluster in memory.
@@ -54,6 +55,7 @@ func (m *member) Commit(_ context.Context, cmd store.Command) (store.Applied, er
 	}
 	next, err := cib.Apply(m.c, cmd.Change)
 	if err == nil {
+		m.private = cmd.Private
 		m.c, m.number, m.authors = next, m.number+1, append(m.authors, cmd.User)
 	}
 	return store.Applied{}, err

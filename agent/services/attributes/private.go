@@ -113,11 +113,11 @@ type privateRequest struct {
 }
 
 // splitPrivate removes and returns a request's private changes, including transient ones to an attribute that is already private. A deleted
-// attribute takes the scope of its next change.
+// attribute takes the scope of its next change. A remote node stores none, so its changes stay in the request.
 func (k *Manager) splitPrivate(r *api.AttributesRequest) (own []api.AttributeChange) {
 	rest := r.Changes[:0:0]
 	for _, c := range r.Changes {
-		if c.Scope == api.ScopePrivate || c.Scope == api.ScopeTransient && c.Node == k.name && k.privates.has(c.Name) {
+		if c.Scope == api.ScopePrivate && r.RemoteNode == "" || c.Scope == api.ScopeTransient && c.Node == k.name && k.privates.has(c.Name) {
 			own = append(own, c)
 			continue
 		}

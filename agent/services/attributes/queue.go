@@ -34,6 +34,7 @@ type pendingChange struct {
 	change  api.AttributeChange
 	origin  string
 	remote  string // the requesting remote node; empty for this node's agents
+	private bool   // a remote node asked for a private attribute, which is stored as a transient one
 	due     time.Time
 	until   time.Time  // deadline for retries, unless it is own
 	own     bool       // it sets a transient attribute of this node, and is retried until it is committed or replaced
@@ -59,13 +60,17 @@ func (q *queue) add(r api.AttributesRequest, now time.Time, within time.Duration
 	defer q.mu.Unlock()
 	var wait []*pendingChange
 	for _, c := range r.Changes {
+		private := c.Scope == api.ScopePrivate
+		if private {
+			c.Scope = api.ScopeTransient
+		}
 		k := keyOf(c)
 		if r.Delay != nil && c.Scope == api.ScopeTransient {
 			if _, known := q.delays[k]; !known || r.NewDelay {
 				q.delays[k] = time.Duration(*r.Delay)
 			}
 		}
-		a := &pendingChange{change: c, origin: r.Origin, remote: r.RemoteNode, due: now, until: now.Add(within), done: make(chan error, 1)}
+		a := &pendingChange{change: c, origin: r.Origin, remote: r.RemoteNode, private: private, due: now, until: now.Add(within), done: make(chan error, 1)}
 		a.own = c.Scope == api.ScopeTransient && c.Node == q.node && !adds(c)
 		delay := q.delays[k]
 		if delay <= 0 {

@@ -96,3 +96,16 @@ func TestQuotasOfAttributes(t *testing.T) {
 		}
 	})
 }
+
+func TestPrivateAttributesOfARemoteNodeAreCommittedAsSuch(t *testing.T) {
+	withRemoteNode(t, func(t *testing.T, log *commits, set func(scope, name string, value *string) error) {
+		for _, scope := range []string{api.ScopePrivate, api.ScopeTransient} {
+			if err := set(scope, "lsn", &scope); err != nil {
+				t.Fatal(err)
+			}
+			if got, _ := log.c.NodeState("far").Transient("lsn"); got != scope || log.private != (scope == api.ScopePrivate) {
+				t.Errorf("a %s change stored %q, with Private=%v", scope, got, log.private)
+			}
+		}
+	})
+}
