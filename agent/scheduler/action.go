@@ -152,7 +152,7 @@ func (w *world) judgeRunnable(a *action) {
 	switch {
 	case n == nil:
 		a.block("there is no node to run it on")
-	case (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && !n.remote() && !n.online && r.isRunningOn(n) && raises(a.task):
+	case (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && (!n.remote() || n.holdsLease()) && !n.online && r.isRunningOn(n) && raises(a.task):
 		// It was left running, so it needs neither, and its dependents can stay.
 	case !n.online:
 		a.block(n.name + " is offline")
