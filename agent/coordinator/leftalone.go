@@ -21,11 +21,12 @@ type policies struct {
 	number uint64            // of the newest Inform
 	since  uint64            // its revision
 	config uint64            // its configuration revision
-	modes  string            // its status inputs: access tokens, transient or inherited maintenance, watchdog releases, graces and automatic tickets
+	modes  string            // its status inputs: access tokens, transient or inherited maintenance, containers of guests, watchdog releases, graces and automatic tickets
 	alone  map[string]string // by node: the resources that it leaves alone
 }
 
-// broadcastPolicy sends the current policy to all sessions if it has changed.
+// broadcastPolicy sends the current policy to all sessions if it has changed. Computing each node's policy in every step would take too long
+// in a large cluster, so it compares the inputs. The explorer checks that they cover what a node leaves alone.
 func (c *Core) broadcastPolicy() {
 	_, modes := settings.RemoteAccess(c.snap.CIB)
 	s, selfFences := settings.Of(&c.snap.CIB.Configuration), settings.SelfFencing(c.snap.CIB)
@@ -44,6 +45,9 @@ func (c *Core) broadcastPolicy() {
 	for _, r := range c.remoteNodes() {
 		if s.AnyInMaintenance(c.snap.CIB, r.Via...) {
 			modes += r.Name + "< "
+		}
+		if r.Guest != nil {
+			modes += r.Name + "@" + r.Guest.Container + " "
 		}
 	}
 	for _, t := range c.snap.CIB.Status.Tickets {

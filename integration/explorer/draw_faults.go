@@ -206,6 +206,11 @@ func (s subject) power() {
 		s.do(words("slow", other, op, "18s"), "restart "+s.ids[other], words("await", op, other), "poweroff on:"+s.service, "settle", "poweron same")
 		return
 	}
+	if slices.Contains(s.nodes, remoteNode) && s.oneIn(4) { // a member may take its maintenance, and a connection, with it
+		member := s.member()
+		s.do("maintenance "+member, "settle", "reset "+member, "settle", "ready "+member)
+		return
+	}
 	if s.oneIn(5) { // two at once
 		s.do("reset " + s.member())
 	}

@@ -3,6 +3,8 @@ package explorer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"paceline/agent/executor"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -21,7 +24,11 @@ import (
 const dialTimeout = 2 * time.Second
 
 // session is the coordinator's end of a session with an executor.
-type session struct{ *executor.Session }
+type session struct {
+	*executor.Session
+
+	unmanaged []string // by the last policy that was sent after its Hello; nil: none was
+}
 
 // heartbeats tell a session when its node last answered Raft, which saves most lease renewals.
 type heartbeats struct{ stoppedAt atomic.Pointer[time.Time] }
@@ -69,7 +76,7 @@ func (t *term) dial(m *machine, address string) {
 			w.post(name, func() { t.notify(coordinator.SessionDown{Node: m.name, Why: err.Error()}) })
 			return
 		}
-		s, up := &session{opened}, sessionUp(&welcome)
+		s, up := &session{Session: opened}, sessionUp(&welcome)
 		if isRemote {
 			up.ID = remote.ID
 		}
@@ -133,8 +140,27 @@ func (t *term) inform(s *executor.Session, node string, e coordinator.Inform) er
 	if n := e.CIB.NodeByName(node); n != nil {
 		policy.Grace = settings.GraceOf(e.CIB.NodeState(n.ID)).Granted
 	}
+	t.sessions[node].unmanaged = policy.Unmanaged
 	s.SetEpoch(e.CIB.Header.Epoch)
 	return s.SetPolicy(policy, e.Number)
+}
+
+// checkPolicies demands that each node has been sent what the committed state leaves alone there, once the core has seen that state.
+func (t *term) checkPolicies() {
+	c := t.w.state()
+	if len(t.inbox) > 0 || t.checked == c {
+		return
+	}
+	t.checked = c
+	for _, m := range t.w.machines {
+		if s := t.sessions[m.name]; s != nil && s.unmanaged != nil {
+			want := settings.Unmanaged(c, m.name)
+			cleaned := func(id string) bool { return c.Configuration.Resource(id) == nil && !slices.Contains(want, id) } // deleted, with its history
+			if !maps.Equal(lists.Set(lists.WithoutFunc(s.unmanaged, cleaned)), lists.Set(want)) {
+				t.w.violate(RuleStalePolicy, c, "%s was told to leave %v alone, instead of %v", m.name, s.unmanaged, want)
+			}
+		}
+	}
 }
 
 // policies tell nodes what to do when they are isolated. The stop order is computed once for each configuration.

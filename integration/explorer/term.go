@@ -26,6 +26,7 @@ type term struct {
 	core     *coordinator.Core
 	sessions map[string]*session
 	policies policies
+	checked  *cib.CIB // the last state with which the policies were compared
 
 	inbox   []coordinator.Event
 	commits []coordinator.Commit
@@ -101,6 +102,7 @@ func (t *term) step() {
 	for _, e := range t.core.Step(time.Now(), events...) {
 		t.carryOut(e)
 	}
+	t.checkPolicies()
 	t.w.changed.Notify()
 }
 

@@ -55,6 +55,9 @@ const (
 	RuleMovesTwice Rule = "moves-twice" // one step moves nothing twice
 	RuleRestarted  Rule = "restarted"   // a successful start is not followed by a restart without a new cause
 
+	// session.go
+	RuleStalePolicy Rule = "stale-policy" // what a node would leave alone in a partition follows the committed state
+
 	// settle.go
 	RuleEndless       Rule = "endless"        // no operation repeats more than repeatMax times without a new cause
 	RuleStuck         Rule = "stuck"          // the coordinator becomes idle
