@@ -82,12 +82,12 @@ var accessTokenCommand = command{
 		"or its scope until it expires. `create` prints the token once; the cluster stores only a hash. On the client, save it in\n" +
 		"a file with mode 0600 (PACELINE_TOKEN_FILE, default ~/.config/paceline/token), and put --host HOST before the command or\n" +
 		"set PACELINE_HOST. A token cannot create other tokens, or add or remove nodes.",
-	args: []arg{{name: "ACTION", kind: argChoice, values: []string{"create", "list", "revoke"}}, {name: "ID", kind: argText, optional: true}},
+	args: []arg{choiceArg("ACTION", "create", "list", "revoke"), optionalArg("ID")},
 	flags: []flag{
-		{name: "user", kind: flagText, usage: "user `NAME` recorded in the history when the token is used"},
-		{name: "role", kind: flagList, usage: "comma-separated `ROLES` from the configuration to grant"},
-		{name: "scope", kind: flagText, usage: "instead of roles: `read` (everything), write (everything) or metrics (read metrics only)"},
-		{name: "expires", kind: flagDuration, def: "8h", usage: "`TIME` until the token expires"},
+		textFlag("user", "", "user `NAME` recorded in the history when the token is used"),
+		listFlag("role", "comma-separated `ROLES` from the configuration to grant"),
+		textFlag("scope", "", "instead of roles: `read` (everything), write (everything) or metrics (read metrics only)"),
+		durationFlag("expires", "8h", "`TIME` until the token expires"),
 		flagJSON,
 	},
 	examples: []string{

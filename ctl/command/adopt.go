@@ -15,10 +15,10 @@ var clusterAdoptCommand = command{
 		"token for each other node ('-' reads a token from standard input). --take-over and --give-back must then run on all\n" +
 		"nodes at the same time: each waits for the others. After an interruption, repeat the command; the opposite flag cancels.\n" +
 		"With --dry-run, exit status 3 means that something blocks the hand-over.",
-	args: []arg{{name: "TOKEN", optional: true}},
+	args: []arg{optionalArg("TOKEN")},
 	flags: []flag{
-		{name: "take-over", usage: "verify paceline's probes and plan, stop and mask Pacemaker and Corosync, and manage the resources"},
-		{name: "give-back", usage: "hand the configuration and the resources back to Pacemaker, and disable pacelined"},
+		boolFlag("take-over", "verify paceline's probes and plan, stop and mask Pacemaker and Corosync, and manage the resources"),
+		boolFlag("give-back", "hand the configuration and the resources back to Pacemaker, and disable pacelined"),
 		{name: "dry-run", alias: "n", usage: "report what carries over, needs a decision or blocks, and replay Pacemaker's saved decisions"},
 		{name: "yes", alias: "y", usage: "accept what the dry run lists as needing a decision"},
 		flagJSON,

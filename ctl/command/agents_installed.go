@@ -12,7 +12,7 @@ import (
 )
 
 // flagUnknownAgent lets agents in that this node does not have.
-var flagUnknownAgent = flag{name: "allow-unknown-agent", usage: "continue even if a newly configured agent is not installed on this node"}
+var flagUnknownAgent = boolFlag("allow-unknown-agent", "continue even if a newly configured agent is not installed on this node")
 
 // knownAgents refuses a configuration whose new or changed primitives have agents that this node does not have: mostly a slip of the
 // pen, which would be a failed start on every node. Of a class of which the node names no agent at all nothing is known.

@@ -42,7 +42,7 @@ func namesPair(sets []cib.NVSet, name string) bool {
 	})
 }
 
-var flagReplaceState = flag{name: "replace-state", usage: "also replace the operator state: standby, maintenance, stops, moves and bans"}
+var flagReplaceState = boolFlag("replace-state", "also replace the operator state: standby, maintenance, stops, moves and bans")
 
 // stateComment marks operator state that `configure save` has found, as opposed to a setting that the file's author wants.
 func stateComment(state string) string { return "# operator state when saved: " + strconv.Quote(state) }

@@ -23,7 +23,7 @@ var cibNewCommand = command{
 	long: "Until 'cib commit' or 'cib use live', configure commands change the shadow copy and do not affect the cluster. Shadow\n" +
 		"copies are private to your user (stored under XDG_STATE_HOME or ~/.local/state). The limit is 50.",
 	args:     []arg{nameArg},
-	flags:    []flag{{name: "empty", usage: "start from an empty configuration, which replaces the whole configuration on commit"}},
+	flags:    []flag{boolFlag("empty", "start from an empty configuration, which replaces the whole configuration on commit")},
 	examples: []string{"paceline cib new winter"},
 }
 

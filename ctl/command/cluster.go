@@ -17,24 +17,24 @@ var clusterInitCommand = command{
 	long: "Creates the cluster key and the initial configuration, and prints a join token for the next node. All flags are\n" +
 		"optional: the node name defaults to the host name, and the address to the source address of the default route.",
 	flags: append([]flag{
-		{name: "name", kind: flagText, def: "paceline", usage: "`CLUSTER` name"},
-		{name: "nodes", kind: flagNumber, def: "2", usage: "planned `NUMBER` of nodes; prints a join command for each of the others"},
-	}, memberFlags(flag{name: "profile", kind: flagText, def: "lan, with node-timeout=3s", usage: "timing `PROFILE`: lan, fast or wan"})...),
+		textFlag("name", "paceline", "`CLUSTER` name"),
+		numberFlag("nodes", "2", "planned `NUMBER` of nodes; prints a join command for each of the others"),
+	}, memberFlags(textFlag("profile", "lan, with node-timeout=3s", "timing `PROFILE`: lan, fast or wan"))...),
 	examples: []string{"paceline cluster init --name shop --address 10.0.0.1", "paceline cluster init --address 10.0.0.1 --link 10.1.0.1"},
 }
 
 // memberFlags returns the flags that 'cluster init' and 'cluster join' share, around one that only one of them has.
 func memberFlags(own flag) []flag {
 	return []flag{
-		{name: "node", kind: flagText, def: "the host name", usage: "`NAME` of this node"},
-		{name: "address", kind: flagText, def: "source address of the default route", usage: "`ADDRESS` at which other nodes reach this node"},
-		{name: "link", kind: flagList, usage: "`ADDRESS` of this node on an additional network; list networks in the same order on all nodes"},
+		textFlag("node", "the host name", "`NAME` of this node"),
+		textFlag("address", "source address of the default route", "`ADDRESS` at which other nodes reach this node"),
+		listFlag("link", "`ADDRESS` of this node on an additional network; list networks in the same order on all nodes"),
 		own,
-		{name: "gossip-port", kind: flagNumber, def: "7946", usage: "gossip `PORT` (UDP and TCP)"},
-		{name: "peer-port", kind: flagNumber, def: "7947", usage: "`PORT` for all other cluster traffic (TCP)"},
-		{name: "watchdog", kind: flagText, usage: "watchdog `DEVICE` that resets this node if the daemon hangs, such as /dev/watchdog"},
-		{name: "watchdog-timeout", kind: flagNumber, def: "5", usage: "watchdog timeout in `SECONDS`"},
-		{name: "sbd", kind: flagList, usage: "shared disk `DEVICE` for SBD poison pills; repeat for up to three disks"},
+		numberFlag("gossip-port", "7946", "gossip `PORT` (UDP and TCP)"),
+		numberFlag("peer-port", "7947", "`PORT` for all other cluster traffic (TCP)"),
+		textFlag("watchdog", "", "watchdog `DEVICE` that resets this node if the daemon hangs, such as /dev/watchdog"),
+		numberFlag("watchdog-timeout", "5", "watchdog timeout in `SECONDS`"),
+		listFlag("sbd", "shared disk `DEVICE` for SBD poison pills; repeat for up to three disks"),
 		flagJSON,
 	}
 }
@@ -94,7 +94,7 @@ var clusterRotateKeyCommand = command{
 		"sessions are not interrupted. While a node is offline, the old key remains accepted so that the node can fetch the new\n" +
 		"one when it returns. Run the command again then, or after any interruption. Rotation invalidates all existing join\n" +
 		"tokens and access tokens.",
-	flags:    []flag{{name: "without-absent", usage: "drop the old key even if nodes are offline; they will need a token to rejoin"}, flagJSON},
+	flags:    []flag{boolFlag("without-absent", "drop the old key even if nodes are offline; they will need a token to rejoin"), flagJSON},
 	examples: []string{"paceline cluster rotate-key"},
 }
 
@@ -134,7 +134,7 @@ var clusterJoinCommand = command{
 		"from `paceline node token NAME`, the machine joins as a remote node instead. A remote node is not a cluster member, and\n" +
 		"the options below do not apply to it.",
 	args:     []arg{{name: "TOKEN"}},
-	flags:    memberFlags(flag{name: "witness", usage: "join as a witness, which votes but runs no resources"}),
+	flags:    memberFlags(boolFlag("witness", "join as a witness, which votes but runs no resources")),
 	examples: []string{"paceline cluster join paceline1.eyJ0...", "ssh node1 paceline cluster token | paceline cluster join -"},
 }
 
@@ -216,7 +216,7 @@ var clusterStatusCommand = command{
 var corosyncStatusCommand = command{
 	path: "corosync status", short: "show cluster membership, votes and connections (same as 'cluster status')", run: runClusterStatus,
 	long:  "paceline does not use corosync: membership and quorum are built into the daemon.",
-	args:  []arg{{name: "TOPIC", kind: argChoice, values: []string{"ring", "quorum", "qdevice", "qnetd", "cpg"}, optional: true}},
+	args:  []arg{optionalChoice("TOPIC", "ring", "quorum", "qdevice", "qnetd", "cpg")},
 	flags: onlyJSON, examples: []string{"paceline corosync status"},
 }
 
@@ -242,4 +242,4 @@ func runClusterStatus(in *invocation) error {
 	return w.Flush()
 }
 
-var flagExpires = flag{name: "expires", kind: flagDuration, def: "24h", usage: "`TIME` until the token expires"}
+var flagExpires = durationFlag("expires", "24h", "`TIME` until the token expires")

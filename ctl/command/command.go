@@ -52,9 +52,19 @@ var (
 	fileArg             = arg{name: "FILE", kind: argFile}
 	optionalFileArg     = arg{name: "FILE", kind: argFile, optional: true}
 	nameArg             = arg{name: "NAME"}
-	optionalNameArg     = arg{name: "NAME", optional: true}
+	optionalNameArg     = optionalArg("NAME")
 	onlyJSON            = []flag{flagJSON}
 )
+
+func optionalArg(name string) arg { return arg{name: name, optional: true} }
+
+func choiceArg(name string, values ...string) arg {
+	return arg{name: name, kind: argChoice, values: values}
+}
+
+func optionalChoice(name string, values ...string) arg {
+	return arg{name: name, kind: argChoice, values: values, optional: true}
+}
 
 // argKind says what an argument names, for completion.
 type argKind int
@@ -80,6 +90,24 @@ type flag struct {
 	def         string // shown as the default; for duration it is the default
 	usage       string
 	others      []string // further names, as other shells have them
+}
+
+// The constructors of flags take the name, the default and the usage, as those of package flag do.
+
+func boolFlag(name, usage string) flag { return flag{name: name, usage: usage} }
+
+func listFlag(name, usage string) flag { return flag{name: name, kind: flagList, usage: usage} }
+
+func textFlag(name, def, usage string) flag {
+	return flag{name: name, kind: flagText, def: def, usage: usage}
+}
+
+func numberFlag(name, def, usage string) flag {
+	return flag{name: name, kind: flagNumber, def: def, usage: usage}
+}
+
+func durationFlag(name, def, usage string) flag {
+	return flag{name: name, kind: flagDuration, def: def, usage: usage}
 }
 
 type flagKind int

@@ -21,7 +21,7 @@ import (
 var configureCommitCommand = command{
 	path: "configure commit", short: "commit the edits of the current session", run: runCommit,
 	long: "Changes committed by others since the session began are merged. On a conflict, both versions are shown, nothing is\ncommitted, and your edits are kept.",
-	args: []arg{{name: "WORD", optional: true}}, flags: writes,
+	args: []arg{optionalArg("WORD")}, flags: writes,
 }
 
 // runCommit commits the session of the shell.
@@ -152,7 +152,7 @@ var configureApplyCommand = command{
 		"With --dry-run, exit status 2 means that changes are pending. With --base, the file is treated as an edited copy of that\n" +
 		"revision, and changes committed by others since then are kept. On a conflict, both versions are shown and nothing is\n" +
 		"committed.",
-	args: []arg{fileArg}, flags: append([]flag{{name: "base", kind: flagNumber, usage: "`REVISION` that the file is based on"}, flagReplaceState}, writes...),
+	args: []arg{fileArg}, flags: append([]flag{numberFlag("base", "", "`REVISION` that the file is based on"), flagReplaceState}, writes...),
 	examples: []string{"paceline configure apply cluster.crm --dry-run", "paceline configure apply cluster.crm -m 'from the repository' --wait"},
 }
 
@@ -212,7 +212,7 @@ func (in *invocation) applyOn(revision int, file string, text []byte, message st
 var configureUndoCommand = command{
 	path: "configure undo", short: "revert the last commit, or the last N commits", run: runUndo,
 	long: "Commits the earlier configuration as a new revision. In the shell or a shadow copy, reverts the last edits instead.",
-	args: []arg{{name: "N", optional: true}}, flags: writes,
+	args: []arg{optionalArg("N")}, flags: writes,
 	examples: []string{"paceline configure undo --dry-run", "paceline configure undo 2"},
 }
 
@@ -337,9 +337,9 @@ var configureDiffCommand = command{
 		"--from and --to, shows the changes between two revisions.",
 	args: []arg{optionalFileArg},
 	flags: []flag{
-		{name: "from", kind: flagNumber, def: "the current revision", usage: "the earlier `REVISION`"},
-		{name: "to", kind: flagNumber, def: "the current revision", usage: "the later `REVISION`"},
-		{name: "semantic", usage: "compare values instead of text"}, flagJSON,
+		numberFlag("from", "the current revision", "the earlier `REVISION`"),
+		numberFlag("to", "the current revision", "the later `REVISION`"),
+		boolFlag("semantic", "compare values instead of text"), flagJSON,
 	},
 	examples: []string{"paceline configure diff web.crm", "paceline configure diff --from 41"},
 }

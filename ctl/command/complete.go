@@ -51,7 +51,7 @@ complete -c paceline -n '__fish_seen_subcommand_from load apply save import conv
 
 var completionCommand = command{
 	path: "completion", short: "print a shell completion script", run: runCompletion,
-	args:     []arg{{name: "SHELL", kind: argChoice, values: []string{"bash", "fish", "zsh"}}},
+	args:     []arg{choiceArg("SHELL", "bash", "fish", "zsh")},
 	examples: []string{"paceline completion bash > /etc/bash_completion.d/paceline", "paceline completion fish | source"},
 }
 

@@ -21,7 +21,7 @@ var configureLoadCommand = command{
 	long: "The file can be in the crm language, or a CIB in XML or JSON; the format is detected automatically. 'update' (the\n" +
 		"default) adds new objects and replaces those with the same ID. 'replace' makes the configuration match the file exactly,\n" +
 		"but never removes a cluster node; 'push' is an alias for it. The change is atomic: a file with an error changes nothing.",
-	args: []arg{{name: "METHOD", kind: argChoice, values: []string{"update", "replace", "push"}, optional: true}, fileArg}, flags: writes,
+	args: []arg{optionalChoice("METHOD", "update", "replace", "push"), fileArg}, flags: writes,
 	examples: []string{
 		"paceline configure load update web.crm", "paceline configure load replace cib.xml --dry-run",
 		"echo 'property maintenance-mode=true' | paceline configure load update -",
@@ -86,7 +86,7 @@ var configureShowCommand = command{
 	path: "configure show", short: "print the configuration in the crm language", run: runShow,
 	long:  selectors + "\n'obscure:PATTERN' hides the values of matching names. --json prints the typed configuration.",
 	args:  []arg{argSelection},
-	flags: []flag{{name: "revision", kind: flagNumber, def: "the current revision", usage: "show the configuration at this `REVISION`"}, flagJSON},
+	flags: []flag{numberFlag("revision", "the current revision", "show the configuration at this `REVISION`"), flagJSON},
 	examples: []string{
 		"paceline configure show", "paceline configure show web", "paceline configure show type:location and related:web",
 		"paceline configure show xml", "paceline configure show --revision 12",
@@ -157,7 +157,7 @@ func runGetProperty(in *invocation) error {
 
 var configureCommitHistoryCommand = command{
 	path: "configure commit-history", aliases: []string{"history"}, short: "list configuration commits: who changed what, and when", run: runHistory,
-	flags:    []flag{{name: "number", kind: flagNumber, def: "20", usage: "number of `COMMITS` to show"}, flagJSON},
+	flags:    []flag{numberFlag("number", "20", "number of `COMMITS` to show"), flagJSON},
 	examples: []string{"paceline configure commit-history --number 5"},
 }
 

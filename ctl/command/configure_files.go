@@ -79,8 +79,8 @@ func runSave(in *invocation) error {
 var configureFmtCommand = command{
 	path: "configure fmt", short: "format files written in the crm language", run: runFmt,
 	long:     "Comments are preserved. Without FILE, reads standard input and writes to standard output. Does not need a cluster.",
-	args:     []arg{{name: "FILE", kind: argFile, optional: true, repeat: true}},
-	flags:    []flag{{name: "check", usage: "list unformatted files without changing them; exit with status 1 if there are any"}},
+	args:     anyFiles,
+	flags:    []flag{boolFlag("check", "list unformatted files without changing them; exit with status 1 if there are any")},
 	examples: []string{"paceline configure fmt web.crm", "paceline configure fmt --check web.crm"},
 }
 
@@ -143,10 +143,13 @@ func (in *invocation) files() []string {
 	return in.args
 }
 
+// anyFiles are the arguments that files reads.
+var anyFiles = []arg{{name: "FILE", kind: argFile, optional: true, repeat: true}}
+
 var configureLintCommand = command{
 	path: "configure lint", short: "check configuration files offline", run: runLint,
 	long: "Reports errors by line and column, and warns about questionable settings. Exits with status 1 on errors, but not on warnings.",
-	args: []arg{{name: "FILE", kind: argFile, optional: true, repeat: true}}, flags: onlyJSON,
+	args: anyFiles, flags: onlyJSON,
 	examples: []string{"paceline configure lint web.crm"},
 }
 

@@ -14,7 +14,7 @@ import (
 // Commands of the configure level work on one of three things: the editing session of the shell, a shadow copy, or, with
 // neither, the cluster, where each change is a commit.
 
-var flagShadow = flag{name: "shadow", kind: flagText, usage: "apply to shadow copy `NAME` instead of the live cluster"}
+var flagShadow = textFlag("shadow", "", "apply to shadow copy `NAME` instead of the live cluster")
 
 // liveCopy is what the cluster itself is called where a shadow copy could be named.
 const liveCopy = "live"

@@ -12,7 +12,7 @@ var configureConvertCommand = command{
 	long: "Reads a configuration from a file or standard input, detects its format, and prints it in the requested format. Does not\n" +
 		"need or change a cluster. XML content that paceline cannot represent is reported on standard error.",
 	args:     []arg{optionalFileArg},
-	flags:    []flag{{name: "to", kind: flagText, usage: "output `FORMAT`: xml, crm or json (required)"}},
+	flags:    []flag{textFlag("to", "", "output `FORMAT`: xml, crm or json (required)")},
 	examples: []string{"paceline configure convert --to xml web.crm", "cibadmin -Q | paceline configure convert --to crm"},
 }
 

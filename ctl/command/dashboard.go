@@ -24,8 +24,8 @@ var dashboardCommand = command{
 		"is opened on the cluster network, and the server stops with the command (Ctrl-C). For a node without a browser, connect\n" +
 		"with ssh -L 8642:127.0.0.1:8642 NODE and run the command there with --port 8642.",
 	flags: []flag{
-		{name: "port", kind: flagNumber, def: "any free port", usage: "loopback `PORT` to listen on"},
-		{name: "no-browser", usage: "print the link without opening a browser"},
+		numberFlag("port", "any free port", "loopback `PORT` to listen on"),
+		boolFlag("no-browser", "print the link without opening a browser"),
 	},
 	examples: []string{"paceline dashboard", "paceline dashboard --port 8642 --no-browser"},
 }

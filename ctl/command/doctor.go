@@ -23,7 +23,7 @@ var doctorCommand = command{
 		"agents, versions, failures, resources that were deliberately stopped or unmanaged, the configuration and the daemons.\n" +
 		"Exits with status 1 if it finds an error, or with --strict if it finds anything.",
 	args:     []arg{{name: "CHECK", kind: argChoice, values: checkNames, optional: true, repeat: true}},
-	flags:    []flag{{name: "strict", usage: "exit with status 1 on warnings too"}, flagJSON},
+	flags:    []flag{boolFlag("strict", "exit with status 1 on warnings too"), flagJSON},
 	examples: []string{"paceline doctor", "paceline doctor fencing timeouts", "paceline doctor --strict --json"},
 }
 

@@ -17,15 +17,15 @@ var fenceSbdCommand = command{
 		"disks; reset and off fence it without consulting the cluster. `clear NODE` cancels the messages for a node. The local\n" +
 		"daemon does the work, so no network is needed.",
 	args: []arg{
-		{name: "ACTION", kind: argChoice, values: []string{api.DisksCreate, api.DisksList, api.DisksMessage, api.DisksClear}},
+		choiceArg("ACTION", api.DisksCreate, api.DisksList, api.DisksMessage, api.DisksClear),
 		{name: "DEVICE|NODE", optional: true, repeat: true},
 	},
 	flags: []flag{
-		{name: "device", kind: flagList, usage: "`DEVICE` to use instead of the disks in the daemon's configuration; can be repeated"},
-		{name: "watchdog-timeout", kind: flagNumber, def: "5", usage: "create: the longest watchdog timeout of any node, in `SECONDS`"},
-		{name: "profile", kind: flagText, def: "lan", usage: "create: timing `PROFILE` of the cluster: lan, fast or wan"},
-		{name: "message-wait", kind: flagDuration, usage: "create: `TIME` after which a poison pill is assumed to have taken effect; defaults to the safe minimum"},
-		{name: "overwrite", usage: "create: overwrite existing data on the devices"},
+		listFlag("device", "`DEVICE` to use instead of the disks in the daemon's configuration; can be repeated"),
+		numberFlag("watchdog-timeout", "5", "create: the longest watchdog timeout of any node, in `SECONDS`"),
+		textFlag("profile", "lan", "create: timing `PROFILE` of the cluster: lan, fast or wan"),
+		durationFlag("message-wait", "", "create: `TIME` after which a poison pill is assumed to have taken effect; defaults to the safe minimum"),
+		boolFlag("overwrite", "create: overwrite existing data on the devices"),
 		flagYes, flagJSON,
 	},
 	examples: []string{

@@ -14,7 +14,7 @@ var fenceTestCommand = command{
 		"the cluster history: `status` shows the age of the last test, and `doctor` warns when one is due.",
 	args: []arg{nodeArg},
 	flags: []flag{
-		{name: "for-real", usage: "actually fence the node (cuts its power)"},
+		boolFlag("for-real", "actually fence the node (cuts its power)"),
 		flagWaiting, flagDryRun, flagYes, flagJSON,
 	},
 	examples: []string{"paceline fence test node2", "paceline fence test node2 --for-real --wait"},

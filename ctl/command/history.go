@@ -26,13 +26,13 @@ var historyCommand = command{
 		"from them. 'resource NAME' and 'node NAME' filter the timeline, 'transitions' lists only transitions, and 'latest' shows\n" +
 		"the last one.",
 	args: []arg{
-		{name: "ACT", kind: argChoice, optional: true, values: historyActs},
-		{name: "TRANSITION|NAME", optional: true},
+		optionalChoice("ACT", historyActs...),
+		optionalArg("TRANSITION|NAME"),
 	},
 	flags: []flag{
-		{name: "last", kind: flagNumber, def: "50", usage: "show the last `N` events"},
-		{name: "node", kind: flagText, usage: "show only events for `NODE`"},
-		{name: "resource", kind: flagText, usage: "show only events for `RESOURCE`"},
+		numberFlag("last", "50", "show the last `N` events"),
+		textFlag("node", "", "show only events for `NODE`"),
+		textFlag("resource", "", "show only events for `RESOURCE`"),
 		flagJSON,
 	},
 	examples: []string{"paceline history", "paceline history --resource web --last 20", "paceline history show 12.3", "paceline simulate --cib history:12.3"},

@@ -206,8 +206,8 @@ func valuesCommand(path, object string, kind argKind, what string, run func(*inv
 	return command{
 		path: path, short: "show, set or delete " + what, run: run,
 		long: "Actions: show [NAME], set NAME VALUE, delete NAME.",
-		args: []arg{{name: object, kind: kind}, {name: "ACTION", kind: argChoice, values: []string{"show", "set", "delete"}, optional: true},
-			optionalNameArg, {name: "VALUE", optional: true}},
+		args: []arg{{name: object, kind: kind}, optionalChoice("ACTION", "show", "set", "delete"),
+			optionalNameArg, optionalArg("VALUE")},
 		flags: writes, loose: true,
 		examples: []string{"paceline " + path + " " + example},
 	}

@@ -12,7 +12,7 @@ var nodeClearstateCommand = command{
 	path: "node clearstate", short: "confirm that a node is powered off, so that its resources can be recovered", run: runClearState,
 	long: "The crm shell's name for 'node fence --confirmed'. If the node is still running, services run twice and data is lost, so\n" +
 		"the command asks for confirmation unless you pass --yes.",
-	args: []arg{nodeArg}, flags: []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
+	args: []arg{nodeArg}, flags: unrecorded,
 	examples: []string{"paceline node clearstate node3"},
 }
 

@@ -14,7 +14,7 @@ func nodeCommand(mode, short, long string) command {
 	return command{
 		path: "node " + mode, short: short, run: runNodeMode(mode), long: long,
 		args:     []arg{anyNodesArg},
-		flags:    append([]flag{{name: "all", usage: "apply to all nodes"}}, writes...),
+		flags:    append([]flag{boolFlag("all", "apply to all nodes")}, writes...),
 		examples: []string{"paceline node " + mode + " node2 --wait"},
 	}
 }
@@ -50,8 +50,8 @@ var nodeFenceCommand = command{
 		"is powered off, and recovery of its resources begins. If it is still running, data may be lost.",
 	args: []arg{nodeArg},
 	flags: []flag{
-		{name: "confirmed", usage: "confirm that you have verified that the node is powered off"},
-		{name: "action", kind: flagText, def: "the cluster's fencing-action", usage: "fencing `ACTION`: off, reboot or on"},
+		boolFlag("confirmed", "confirm that you have verified that the node is powered off"),
+		textFlag("action", "the cluster's fencing-action", "fencing `ACTION`: off, reboot or on"),
 		flagWaiting, flagDryRun, flagYes, flagJSON,
 	},
 	examples: []string{"paceline node fence node2", "paceline node fence node2 --dry-run", "paceline node fence --confirmed node2"},

@@ -20,9 +20,9 @@ import (
 const patchStepMax = 30 * time.Minute
 
 var patchFlags = []flag{
-	{name: "exec", kind: flagText, usage: "shell `COMMAND` to run on this machine for each drained node, whose name is in $PACELINE_NODE"},
-	{name: "reboot", usage: "after --exec, wait until the node has rebooted; required if the command reboots it"},
-	{name: "degraded", usage: "continue even if other nodes are not online or the cluster is not protected"},
+	textFlag("exec", "", "shell `COMMAND` to run on this machine for each drained node, whose name is in $PACELINE_NODE"),
+	boolFlag("reboot", "after --exec, wait until the node has rebooted; required if the command reboots it"),
+	boolFlag("degraded", "continue even if other nodes are not online or the cluster is not protected"),
 	{name: "wait", kind: flagWait, def: "5m", usage: "wait up to `TIME` for each step, instead of 30m"},
 	flagDryRun, flagYes, flagMessage, flagJSON,
 }
@@ -44,8 +44,8 @@ var clusterPatchCommand = command{
 		"--reboot, its exit status 255 (ssh lost the connection) is not a failure, if the node goes down within a minute.",
 	args: []arg{anyNodesArg},
 	flags: append([]flag{
-		{name: "resume", usage: "continue the unfinished run; pass the same --exec again"},
-		{name: "abort", usage: "end the unfinished run; a drained node remains in standby"},
+		boolFlag("resume", "continue the unfinished run; pass the same --exec again"),
+		boolFlag("abort", "end the unfinished run; a drained node remains in standby"),
 	}, patchFlags...),
 	examples: []string{
 		"paceline cluster patch --reboot --exec 'ssh $PACELINE_NODE \"apt-get -y upgrade && systemctl reboot\"'",

@@ -69,7 +69,7 @@ func runClasses(in *invocation) error {
 
 var raListCommand = command{
 	path: "ra list", short: "list the agents of a class or provider", run: runAgents,
-	args:  []arg{{name: "CLASS", kind: argClass}, {name: "PROVIDER", optional: true}},
+	args:  []arg{{name: "CLASS", kind: argClass}, optionalArg("PROVIDER")},
 	flags: onlyJSON, examples: []string{"paceline ra list ocf heartbeat", "paceline ra list stonith"},
 }
 

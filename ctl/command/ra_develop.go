@@ -22,8 +22,8 @@ func agentFile(root, name string) string {
 }
 
 var agentTestFlags = []flag{
-	{name: "timeout", kind: flagDuration, def: "0s", usage: "`TIME` limit for each operation; 0 uses the agent's recommended timeouts"},
-	{name: "verbose", usage: "also list the checks that passed"}, flagJSON,
+	durationFlag("timeout", "0s", "`TIME` limit for each operation; 0 uses the agent's recommended timeouts"),
+	boolFlag("verbose", "also list the checks that passed"), flagJSON,
 }
 
 var raTestCommand = command{
@@ -85,7 +85,7 @@ var raNewCommand = command{
 	long: "For Go, creates a directory NAME with a program that builds offline into one static executable. For shell, creates a\n" +
 		"file NAME. Both work unmodified and pass `ra test`. See docs/tutorials/writing-agents.md for what to change.",
 	args:     []arg{nameArg},
-	flags:    []flag{{name: "lang", kind: flagText, def: "go", usage: "`LANGUAGE` of the agent: go or sh"}},
+	flags:    []flag{textFlag("lang", "go", "`LANGUAGE` of the agent: go or sh")},
 	examples: []string{"paceline ra new shop", "paceline ra new shop --lang sh"},
 }
 

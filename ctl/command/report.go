@@ -37,7 +37,7 @@ var reportCommand = command{
 	flags: []flag{
 		{name: "from", alias: "f", kind: flagText, def: "12h", usage: "start `TIME`: \"2031-03-04 18:00\", 18:00, or 2h (ago)"},
 		{name: "to", alias: "t", kind: flagText, def: "now", usage: "end `TIME`"},
-		{name: "nodes", kind: flagText, def: "all", usage: "comma-separated `LIST` of nodes to include"},
+		textFlag("nodes", "all", "comma-separated `LIST` of nodes to include"),
 		flagJSON,
 	},
 	examples: []string{"paceline report", "paceline report --from 18:00 --to 19:30 /tmp/incident"},

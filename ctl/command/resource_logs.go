@@ -18,8 +18,8 @@ var resourceLogsCommand = command{
 	args: []arg{resourceArg},
 	flags: []flag{
 		{name: "follow", alias: "f", usage: "keep printing new lines until interrupted; with --json, one object per line"},
-		{name: "node", kind: flagText, usage: "read the log on `NODE`"},
-		{name: "lines", kind: flagNumber, def: "100", usage: "print the last `N` lines, at most 1000"},
+		textFlag("node", "", "read the log on `NODE`"),
+		numberFlag("lines", "100", "print the last `N` lines, at most 1000"),
 		flagJSON,
 	},
 	examples: []string{"paceline resource logs web", "paceline resource logs web -f", "paceline resource logs web --node node2 --lines 20"},

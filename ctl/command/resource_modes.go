@@ -88,7 +88,7 @@ var resourceBanCommand = command{
 	long: "NODE defaults to the node where the resource is running. The constraint remains until 'resource clear', or until\n" +
 		"LIFETIME expires (PT30M, 2h, \"2031-03-04 18:00\"). It is shown in 'status'.",
 	args:     placementArgs,
-	flags:    append([]flag{{name: "until", kind: flagDuration, usage: "lift the ban after this `TIME`"}}, writes...),
+	flags:    append([]flag{durationFlag("until", "", "lift the ban after this `TIME`")}, writes...),
 	examples: []string{"paceline resource ban web node2 --until 2h", "paceline resource ban web node2 PT30M"},
 }
 
@@ -107,7 +107,7 @@ func runBan(in *invocation) error {
 
 var resourceMaintenanceCommand = command{
 	path: "resource maintenance", short: "put a resource in maintenance mode: no monitoring or recovery", run: runMaintenance,
-	args:     []arg{resourceArg, {name: "STATE", kind: argChoice, values: []string{"on", "off"}, optional: true}},
+	args:     []arg{resourceArg, optionalChoice("STATE", "on", "off")},
 	flags:    writes,
 	examples: []string{"paceline resource maintenance web", "paceline resource maintenance web off"},
 }
@@ -141,7 +141,7 @@ var maintenanceOnCommand = command{
 	path: "maintenance on", short: "put a resource or the whole cluster in maintenance mode", run: runMaintenanceAll("on"),
 	long:     "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
 	args:     []arg{optionalResourceArg},
-	flags:    append([]flag{{name: "network", usage: "also suspend self-fencing, and wait until a network outage resets no node"}}, writes...),
+	flags:    append([]flag{boolFlag("network", "also suspend self-fencing, and wait until a network outage resets no node")}, writes...),
 	examples: []string{"paceline maintenance on", "paceline maintenance on --network", "paceline maintenance on web"},
 }
 
@@ -210,7 +210,7 @@ var resourceRefreshCommand = command{
 	path: "resource refresh", aliases: []string{"reprobe"}, short: "clear failures and probe resources again", run: runRefresh,
 	long:     "Unlike 'cleanup', this also probes resources that have not failed. No resource is stopped for the probe.",
 	args:     reprobeArgs,
-	flags:    []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
+	flags:    unrecorded,
 	examples: []string{"paceline resource refresh", "paceline resource refresh web node2 --wait"},
 }
 

@@ -193,8 +193,8 @@ func failcountsOf(c *cib.CIB, resources []string, node string) []failcount {
 var resourceFailcountCommand = command{
 	path: "resource failcount", short: "show, set or delete the fail counts of a resource", run: runFailcount,
 	long: "Usage: failcount RESOURCE show [NODE], set NODE VALUE [OPERATION [INTERVAL]], or delete [NODE [OPERATION]].",
-	args: []arg{resourceArg, {name: "ACTION", kind: argChoice, values: []string{"show", "set", "delete"}, optional: true},
-		optionalNodeArg, {name: "VALUE", optional: true}, {name: "OPERATION", optional: true}, {name: "INTERVAL", optional: true}},
+	args: []arg{resourceArg, optionalChoice("ACTION", "show", "set", "delete"),
+		optionalNodeArg, optionalArg("VALUE"), optionalArg("OPERATION"), optionalArg("INTERVAL")},
 	flags:    writes,
 	examples: []string{"paceline resource failcount web show node2", "paceline resource failcount web delete node2", "paceline resource failcount web set node2 3"},
 }

@@ -176,8 +176,8 @@ var resourceMoveCommand = command{
 		"it expires. Moving a virtual machine back to its source cancels its live migration.",
 	args: placementArgs,
 	flags: append([]flag{
-		{name: "stay", usage: "keep the constraint until 'resource clear'"},
-		{name: "until", kind: flagDuration, usage: "keep the constraint for this `TIME`"},
+		boolFlag("stay", "keep the constraint until 'resource clear'"),
+		durationFlag("until", "", "keep the constraint for this `TIME`"),
 	}, writes...),
 	examples: []string{"paceline resource move web node2", "paceline resource move web", "paceline resource move web node2 --until 2h"},
 }
@@ -201,15 +201,15 @@ func runMove(in *invocation) error {
 
 // The arguments of move and ban, and those of cleanup and refresh.
 var (
-	forceArg      = arg{name: "force", kind: argChoice, values: []string{"force"}, optional: true}
-	placementArgs = []arg{resourceArg, optionalNodeArg, {name: "LIFETIME", optional: true}, forceArg}
+	forceArg      = optionalChoice("force", "force")
+	placementArgs = []arg{resourceArg, optionalNodeArg, optionalArg("LIFETIME"), forceArg}
 	reprobeArgs   = []arg{optionalResourceArg, optionalNodeArg, forceArg}
 )
 
 var resourceCleanupCommand = command{
 	path: "resource cleanup", short: "clear failures, probe the resources again and retry", run: runCleanup,
 	args:     reprobeArgs,
-	flags:    []flag{flagWaiting, flagDryRun, flagYes, flagJSON},
+	flags:    unrecorded,
 	examples: []string{"paceline resource cleanup", "paceline resource cleanup web node2 --wait"},
 }
 

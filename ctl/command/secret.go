@@ -23,7 +23,7 @@ var secretCommands = []command{
 			"16384 bytes. The cluster encrypts it with the cluster key, and never shows it. Refer to it in a parameter as\n" +
 			"secret:cluster:NAME. A new value applies from each resource's next operation, and restarts nothing.\n" +
 			"After the first secret is set, nodes cannot be downgraded to a release without this command.",
-		args:     []arg{{name: "NAME", kind: argText}},
+		args:     []arg{nameArg},
 		examples: []string{"paceline secret set ipmi", "paceline secret set tsig < tsig.key"},
 	},
 	{
@@ -31,7 +31,7 @@ var secretCommands = []command{
 		examples: []string{"paceline secret list"},
 	},
 	{
-		path: "secret remove", short: "remove a secret that nothing uses", run: runSecretRemove, args: []arg{{name: "NAME", kind: argText}},
+		path: "secret remove", short: "remove a secret that nothing uses", run: runSecretRemove, args: []arg{nameArg},
 		examples: []string{"paceline secret remove ipmi"},
 	},
 }

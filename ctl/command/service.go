@@ -157,7 +157,7 @@ func strandedVMs(list []api.Resource, node string, planned []api.Action) (ids []
 
 var clusterWaitForStartupCommand = command{
 	path: "cluster wait_for_startup", aliases: []string{"wait-for-startup"}, short: "wait until this node has joined the cluster and the cluster has settled", run: runWaitForStartup,
-	args: []arg{{name: "SECONDS", optional: true}}, flags: onlyJSON, examples: []string{"paceline cluster wait_for_startup 60"},
+	args: []arg{optionalArg("SECONDS")}, flags: onlyJSON, examples: []string{"paceline cluster wait_for_startup 60"},
 }
 
 // runWaitForStartup waits for this node, SECONDS long or as long as waits are by themselves.

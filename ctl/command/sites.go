@@ -135,8 +135,8 @@ var siteJoinCommand = command{
 		"standard input. Tickets that the sites already manage automatically are revoked here if they were granted manually.",
 	args: []arg{nameArg, {name: "TOKEN"}},
 	flags: []flag{
-		{name: "arbitrator", usage: "join as an arbitrator: a machine outside any cluster that only votes on tickets"},
-		{name: "port", kind: flagNumber, def: "7947", usage: "TCP `PORT` of the arbitrator"},
+		boolFlag("arbitrator", "join as an arbitrator: a machine outside any cluster that only votes on tickets"),
+		numberFlag("port", "7947", "TCP `PORT` of the arbitrator"),
 		flagSiteAddress, flagJSON,
 	},
 	examples: []string{"ssh east1 paceline site token | paceline site join west -", "ssh east1 paceline site token | paceline site join north - --arbitrator"},

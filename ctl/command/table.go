@@ -8,12 +8,14 @@ import (
 
 // Flags that many commands share.
 var (
-	flagJSON    = flag{name: "json", usage: "print the result as JSON"}
+	flagJSON    = boolFlag("json", "print the result as JSON")
 	flagYes     = flag{name: "yes", alias: "y", usage: "continue even if the last instance of a resource stops or the cluster loses fencing"}
 	flagDryRun  = flag{name: "dry-run", alias: "n", usage: "show what would happen without changing anything"}
 	flagWaiting = flag{name: "wait", kind: flagWait, def: "5m", usage: "wait up to `TIME` until the result is in effect"}
 	flagMessage = flag{name: "message", alias: "m", kind: flagText, usage: "`TEXT` to record in the history as the reason"}
 	writes      = []flag{flagWaiting, flagDryRun, flagYes, flagMessage, flagJSON}
+	// unrecorded are the flags of a change that takes no message for the history.
+	unrecorded = []flag{flagWaiting, flagDryRun, flagYes, flagJSON}
 )
 
 // level is a command that only holds others; in the shell, a place to be.
@@ -109,7 +111,7 @@ var nodeCommands = []command{
 	nodeCommand("ready", "end maintenance mode for a node", "NODE defaults to this node."),
 	nodePatchCommand, nodeFenceCommand, nodeTokenCommand, nodeClearstateCommand, nodeDeleteCommand,
 	withFlags(valuesCommand("node attribute", "NODE", argNode, "node attributes", runNodeValues("", false), "node2 set rack 7"),
-		flag{name: "until-reboot", usage: "keep the attribute only until the node leaves the cluster or reboots"}),
+		boolFlag("until-reboot", "keep the attribute only until the node leaves the cluster or reboots")),
 	valuesCommand("node status-attr", "NODE", argNode, "transient node attributes, which last until the node leaves or reboots", runNodeValues("", true), "node2 show"),
 	valuesCommand("node utilization", "NODE", argNode, "the capacity of a node", runNodeValues("utilization", false), "node2 set memory 16384"),
 	nodeServerCommand,

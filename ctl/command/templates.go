@@ -15,7 +15,7 @@ import (
 )
 
 var templateFlags = []flag{
-	{name: "print", usage: "print the crm text instead of committing it"},
+	boolFlag("print", "print the crm text instead of committing it"),
 	flagWaiting, flagDryRun, flagYes, flagMessage, flagJSON,
 }
 
@@ -54,7 +54,7 @@ var fenceAddCommand = func() command {
 		}
 	}
 	c.long += checksNodes + "\nThe password is read from the terminal or from standard input. With --wait, each new BMC is tested without switching\nthe power."
-	c.args = []arg{{name: "METHOD", kind: argChoice, values: methods}, {name: "NODE=ADDRESS", optional: true, repeat: true}}
+	c.args = []arg{choiceArg("METHOD", methods...), {name: "NODE=ADDRESS", optional: true, repeat: true}}
 	c.flags = slices.Concat(fieldFlags(all...), templateFlags)
 	c.examples = []string{"paceline fence add ipmi node1=10.0.1.1 node2=10.0.1.2 node3=10.0.1.3 --username admin --wait", "paceline fence add watchdog --print"}
 	c.run = func(in *invocation) error {

@@ -135,8 +135,8 @@ func ticketCommand(verb, short, long string) command {
 
 // Flags of tickets that sites give each other.
 var (
-	flagAuto         = flag{name: "auto", usage: "let the sites manage the ticket automatically from now on"}
-	flagConfirmedOff = flag{name: "confirmed-off", kind: flagText, usage: "with --auto: confirm that you have verified that `SITE`, the ticket holder, is powered off"}
+	flagAuto         = boolFlag("auto", "let the sites manage the ticket automatically from now on")
+	flagConfirmedOff = textFlag("confirmed-off", "", "with --auto: confirm that you have verified that `SITE`, the ticket holder, is powered off")
 )
 
 func withFlags(c command, flags ...flag) command {
@@ -192,7 +192,7 @@ func (in *invocation) ticket(verb, id string) error {
 
 var siteTicketCommand = command{
 	path: "site ticket", short: "grant, revoke, standby, activate, show or delete a ticket, or show when it was granted", run: runSiteTicket,
-	args: []arg{{name: "ACTION", kind: argChoice, values: []string{"grant", "revoke", "standby", "activate", "show", "time", "delete"}},
+	args: []arg{choiceArg("ACTION", "grant", "revoke", "standby", "activate", "show", "time", "delete"),
 		{name: "TICKET", kind: argTicket, optional: true}},
 	flags: writes, examples: []string{"paceline site ticket grant siteA"},
 }

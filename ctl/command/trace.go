@@ -14,13 +14,13 @@ var resourceTraceCommand = command{
 		"standard shell agent, is saved on its node in /var/lib/paceline/trace/RESOURCE. Each run writes one file of up to 1 MiB,\n" +
 		"and the last 50 are kept. With DIRECTORY, the agent writes its trace there itself. Tracing a monitor is not disruptive.\n" +
 		"Tracing all operations of a running resource restarts it, so the command asks for confirmation.",
-	args: []arg{resourceArg, {name: "OPERATION", optional: true}, {name: "INTERVAL", optional: true}, {name: "DIRECTORY", optional: true}}, flags: writes,
+	args: []arg{resourceArg, optionalArg("OPERATION"), optionalArg("INTERVAL"), optionalArg("DIRECTORY")}, flags: writes,
 	examples: []string{"paceline resource trace web monitor", "paceline resource trace web monitor 10s /var/tmp/trace"},
 }
 
 var resourceUntraceCommand = command{
 	path: "resource untrace", short: "disable tracing of a resource's agent", run: runTrace(false),
-	args: []arg{resourceArg, {name: "OPERATION", optional: true}, {name: "INTERVAL", optional: true}}, flags: writes,
+	args: []arg{resourceArg, optionalArg("OPERATION"), optionalArg("INTERVAL")}, flags: writes,
 	examples: []string{"paceline resource untrace web monitor"},
 }
 

@@ -14,7 +14,7 @@ import (
 var resourceTracesCommand = command{
 	path: "resource traces", short: "list or print the saved traces of a resource", run: runTraces,
 	long: "Lists the files saved by 'resource trace', oldest first, with the node, file name, operation and result. With FILE, or\n'last' for the newest, prints that trace.",
-	args: []arg{resourceArg, {name: "FILE", optional: true}}, flags: onlyJSON,
+	args: []arg{resourceArg, optionalArg("FILE")}, flags: onlyJSON,
 	examples: []string{"paceline resource traces web", "paceline resource traces web last"},
 }
 

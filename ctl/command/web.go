@@ -20,9 +20,9 @@ var clusterWebCommand = command{
 		"(CA) issues one; --authority prints the CA certificate for browsers to trust. Without flags, prints the address of the\n" +
 		"web UI.",
 	flags: append([]flag{
-		{name: "listen", kind: flagList, usage: "`ADDRESS:PORT` to listen on"},
-		{name: "off", usage: "disable the web UI"},
-		{name: "authority", usage: "print the cluster's CA certificate for browsers"},
+		listFlag("listen", "`ADDRESS:PORT` to listen on"),
+		boolFlag("off", "disable the web UI"),
+		boolFlag("authority", "print the cluster's CA certificate for browsers"),
 	}, writes...),
 	examples: []string{"paceline cluster web --listen :8443", "paceline cluster web --off"},
 }
