@@ -63,7 +63,7 @@ func (s Streams) tokenFile(path string) (string, error) {
 	defer f.Close()
 	info, err := f.Stat()
 	if err == nil && info.Mode().Perm()&0o077 != 0 {
-		return "", api.Errorf(api.CodeRefused, what, "file mode %04o lets other users read it", info.Mode().Perm()).
+		return "", refusedf(what, "file mode %04o lets other users read it", info.Mode().Perm()).
 			WithHint("chmod 600 %s; if the token may have leaked, revoke it: paceline access token revoke", path)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, tokenFileMax))

@@ -50,7 +50,7 @@ func (in *invocation) knownAgents(s *draft.Session) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	e := api.Errorf(api.CodeRefused, "change the configuration", "not installed on %s: %s", reply.Node, strings.Join(missing, "; "))
+	e := refusedf("change the configuration", "not installed on %s: %s", reply.Node, strings.Join(missing, "; "))
 	if len(instead) > 0 {
 		return e.WithHint("cluster-glue plugins are not supported; %s. Use --allow-unknown-agent to continue anyway", strings.Join(instead, ". "))
 	}

@@ -33,7 +33,7 @@ func (d shadows) checkUnused(name string) error {
 	if _, missing := os.Lstat(file); err != nil || errors.Is(missing, fs.ErrNotExist) {
 		return err
 	}
-	return api.Errorf(api.CodeRefused, "create shadow copy "+name, "it already exists").
+	return refusedf("create shadow copy "+name, "it already exists").
 		WithHint("reset it with `paceline cib reset %s`, or delete it with `paceline cib delete %s`", name, name)
 }
 
@@ -138,7 +138,7 @@ func runCIBUse(in *invocation) error {
 		return err
 	}
 	if in.desk.uncommitted() {
-		return api.Errorf(api.CodeRefused, "use shadow copy "+name, "the session has uncommitted edits").WithHint("`commit` or `refresh` first")
+		return refusedf("use shadow copy "+name, "the session has uncommitted edits").WithHint("`commit` or `refresh` first")
 	}
 	if err := d.use(name); err != nil {
 		return err

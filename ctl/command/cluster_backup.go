@@ -43,7 +43,7 @@ func runClusterBackup(in *invocation) error {
 		return usagef("paceline cluster backup: FILE must be the name of a file")
 	}
 	if _, err := os.Lstat(file); err == nil {
-		return api.Errorf(api.CodeRefused, "back up the cluster", "%s already exists", file).WithHint("choose another name")
+		return refusedf("back up the cluster", "%s already exists", file).WithHint("choose another name")
 	}
 	phrase, err := readSecret(in, "Passphrase for the backup")
 	if err != nil {

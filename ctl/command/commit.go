@@ -35,7 +35,7 @@ func runCommit(in *invocation) error {
 		return usagef("paceline configure commit: unexpected argument %q", word)
 	}
 	if name := in.shadow(); name != "" {
-		return api.Errorf(api.CodeRefused, "commit", "you are using shadow copy %s, where every change is saved immediately", name).
+		return refusedf("commit", "you are using shadow copy %s, where every change is saved immediately", name).
 			WithHint("run `paceline cib commit %s` to commit it to the cluster", name)
 	}
 	s, err := in.editing()
@@ -98,7 +98,7 @@ func (in *invocation) conflicted(from, revision uint64, list []draft.Conflict) e
 	if len(whose) > 0 {
 		text += " with commits by " + strings.Join(whose, " and ")
 	}
-	e := api.Errorf(api.CodeRefused, "commit", "%s", text)
+	e := refusedf("commit", "%s", text)
 	if in.c.Int("base") != 0 {
 		return e.WithHint("nothing was committed; reapply your change to the configuration at revision %d", revision)
 	}
@@ -231,7 +231,7 @@ func runUndo(in *invocation) error {
 	}
 	if !commit {
 		if err := s.Undo(n); err != nil {
-			return api.Errorf(api.CodeRefused, "", "%v", err).WithHint("`refresh` discards all edits; to revert commits, run `paceline configure undo` outside the shell")
+			return refusedf("", "%v", err).WithHint("`refresh` discards all edits; to revert commits, run `paceline configure undo` outside the shell")
 		}
 		return keep()
 	}
@@ -283,7 +283,7 @@ func (in *invocation) beforePersons(s *draft.Session, n int) (uint64, *cib.Confi
 		}
 		conf = older.Configuration
 	}
-	return 0, nil, api.Errorf(api.CodeRefused, fmt.Sprintf("undo %d", n), "only %s can be undone", render.Plural(found, "commit")).
+	return 0, nil, refusedf(fmt.Sprintf("undo %d", n), "only %s can be undone", render.Plural(found, "commit")).
 		WithHint("run `paceline configure commit-history` to list commits")
 }
 

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/ctl/crm"
@@ -164,7 +163,7 @@ func (in *invocation) openEditor(name string) error {
 	editor := cmp.Or(in.Getenv("VISUAL"), in.Getenv("EDITOR"))
 	if editor == "" {
 		if !in.Terminal {
-			return api.Errorf(api.CodeRefused, "edit", "there is no terminal, and neither VISUAL nor EDITOR is set")
+			return refusedf("edit", "there is no terminal, and neither VISUAL nor EDITOR is set")
 		}
 		editor = "vi"
 	}
@@ -172,7 +171,7 @@ func (in *invocation) openEditor(name string) error {
 	cmd := exec.CommandContext(in.ctx, words[0], words[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in.In, raw(in.Out), raw(in.Err)
 	if err := cmd.Run(); err != nil {
-		return api.Errorf(api.CodeFailed, "run the editor "+editor, "%v", err).WithHint("nothing was changed; set EDITOR to use another editor")
+		return failedf("run the editor "+editor, "%v", err).WithHint("nothing was changed; set EDITOR to use another editor")
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 		}
 		for _, p := range st.Fencing.Pending {
 			if p.Target == req.Node && p.Action != "on" && (p.Blocked != "" || p.Attempt > 1) {
-				return nil, api.Errorf(api.CodeFailed, "fence "+req.Node, "%s", cmp.Or(p.Blocked, p.Detail)).WithHint("`paceline status` shows how to unblock the failover")
+				return nil, failedf("fence "+req.Node, "%s", cmp.Or(p.Blocked, p.Detail)).WithHint("`paceline status` shows how to unblock the failover")
 			}
 		}
 	}

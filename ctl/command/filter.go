@@ -43,7 +43,7 @@ func runFilter(in *invocation) error {
 	var out bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(text), &out, in.Err
 	if err := cmd.Run(); err != nil {
-		return api.Errorf(api.CodeFailed, "filter through "+in.arg(0), "%v", err).WithHint("nothing was changed")
+		return failedf("filter through "+in.arg(0), "%v", err).WithHint("nothing was changed")
 	}
 	if out.Len() > configurationMax {
 		return api.Errorf(api.CodeInvalid, "filter through "+in.arg(0), "the output exceeds %d MiB", configurationMax>>20).WithHint("nothing was changed")

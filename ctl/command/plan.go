@@ -87,7 +87,7 @@ func runPlan(in *invocation) error {
 func planFor(live *api.CIBReply, next *cib.Configuration, r *api.ChangeReply, now time.Time) (*planned, error) {
 	run, err := whatif.Play(whatif.With(live.CIB, next), now, nil)
 	if err != nil {
-		return nil, api.Errorf(api.CodeFailed, "plan", "%v", err).WithHint("this is a bug in paceline: please report it and include the configuration")
+		return nil, failedf("plan", "%v", err).WithHint("this is a bug in paceline: please report it and include the configuration")
 	}
 	p := &planned{
 		Schema: api.Schema, Revision: live.ConfigRevision, Changes: r.Changes, Actions: []api.Action{}, Effects: []planEffect{},

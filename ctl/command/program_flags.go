@@ -58,7 +58,7 @@ func isYes(word string) bool {
 func (p *program) refuseRedirection() {
 	for _, variable := range []string{"CIB_file", "CIB_shadow"} {
 		if p.Getenv(variable) != "" {
-			p.as = api.NewFailingClient(api.Errorf(api.CodeRefused, "use "+variable, "crm would work on the live cluster instead, so nothing was done").
+			p.as = api.NewFailingClient(refusedf("use "+variable, "crm would work on the live cluster instead, so nothing was done").
 				WithHint("use a shadow copy: `paceline cib new NAME`, then `paceline --cib NAME configure ...`"))
 		}
 	}

@@ -57,7 +57,7 @@ func (in *invocation) testAgent(name string, params map[string]string) error {
 		Path: agentFile(root, name), Params: params, OCFRoot: root, Timeout: in.c.Duration("timeout"),
 	})
 	if err != nil {
-		return api.Errorf(api.CodeRefused, "test "+name, "%v", err)
+		return refusedf("test "+name, "%v", err)
 	}
 	reply := struct {
 		Schema int  `json:"schema"`
@@ -100,7 +100,7 @@ func runAgentNew(in *invocation) error {
 		_, err = scaffold.New(filepath.Join(here, dir), name, language)
 	}
 	if err != nil {
-		return api.Errorf(api.CodeRefused, "create agent "+name, "%v", err)
+		return refusedf("create agent "+name, "%v", err)
 	}
 	if language == "go" {
 		in.printf("created %s: edit main.go, then run\n  cd %s && CGO_ENABLED=0 go build -o %s && paceline ra test ./%s\n", dir, name, name, name)

@@ -58,7 +58,7 @@ func runRehearse(in *invocation) error {
 		Writable: strings.FieldsFunc(in.c.String("writable"), func(c rune) bool { return c == ',' }),
 	})
 	if err != nil {
-		return api.Errorf(api.CodeFailed, "restore test", "%v", err)
+		return failedf("restore test", "%v", err)
 	}
 	out := rehearsalReply{Schema: api.Schema, Bytes: r.Bytes, Restore: api.Duration(r.Restore), Read: api.Duration(r.Read), Newest: r.Newest}
 	text := fmt.Sprintf("restored %s in %v, read in %v", render.Bytes(r.Bytes), extension.Spent(r.Restore), extension.Spent(r.Read))
@@ -67,7 +67,7 @@ func runRehearse(in *invocation) error {
 		text += ", newest data " + render.Moment(r.Newest)
 	}
 	if oldest > 0 && time.Duration(out.Age) > oldest {
-		return api.Errorf(api.CodeFailed, "restore test", "the newest data is from %s: %v old, but the limit is %v", render.Moment(r.Newest), time.Duration(out.Age), oldest)
+		return failedf("restore test", "the newest data is from %s: %v old, but the limit is %v", render.Moment(r.Newest), time.Duration(out.Age), oldest)
 	}
 	return in.conclude(out, nil, func() { in.printf("%s\n", text) })
 }

@@ -165,7 +165,7 @@ func writeBundle(file, folder string, files []reportFile, now time.Time) error {
 	what := "write " + file
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		e := api.Errorf(api.CodeFailed, what, "%v", err)
+		e := failedf(what, "%v", err)
 		if os.IsExist(err) {
 			return e.WithHint("choose another file name")
 		}
@@ -173,7 +173,7 @@ func writeBundle(file, folder string, files []reportFile, now time.Time) error {
 	}
 	if err := cmp.Or(bundle(f, folder, files, now), f.Close()); err != nil {
 		os.Remove(file)
-		return api.Errorf(api.CodeFailed, what, "%v", err)
+		return failedf(what, "%v", err)
 	}
 	return nil
 }

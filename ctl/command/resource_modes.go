@@ -193,11 +193,11 @@ func (in *invocation) confirmNetworkSafe() error {
 	}
 	for _, p := range st.Problems {
 		if p.Name == "self-fencing" || p.Name == "versions-differ" { // an older coordinator ignores the option
-			return api.Errorf(api.CodeFailed, "suspend self-fencing", "maintenance mode is on, but %s", p.What).WithHint("%s", p.Hint)
+			return failedf("suspend self-fencing", "maintenance mode is on, but %s", p.What).WithHint("%s", p.Hint)
 		}
 	}
 	if !st.NetworkMaintenance || st.Stale {
-		return api.Errorf(api.CodeFailed, "suspend self-fencing", "no coordinator confirms it, so a network outage may still reset the nodes").
+		return failedf("suspend self-fencing", "no coordinator confirms it, so a network outage may still reset the nodes").
 			WithHint("check `paceline status`; if the daemons run an older release, upgrade all of them first")
 	}
 	if !in.json() {

@@ -122,14 +122,14 @@ func (in *invocation) arrived(id, verb string) error {
 				why += "; " + render.FailureText(f)
 			}
 		}
-		return api.Errorf(api.CodeFailed, what, "%s", why).WithHint("run `paceline explain %s` for details", id)
+		return failedf(what, "%s", why).WithHint("run `paceline explain %s` for details", id)
 	}
 	return nil
 }
 
 // goalMissed is the error for a resource that has not reached the requested state.
 func goalMissed(id, what, format string, args ...any) error {
-	return api.Errorf(api.CodeFailed, what, format, args...).WithHint("run `paceline explain %s` to see why", id)
+	return failedf(what, format, args...).WithHint("run `paceline explain %s` to see why", id)
 }
 
 // active reports whether a resource runs, and where. The nodes that the user may not read are missing from the status.

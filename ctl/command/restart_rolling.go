@@ -124,7 +124,7 @@ func (in *invocation) restartRolling(id string) error {
 			return api.Errorf(api.CodeForbidden, what, "it is running on %s", where).
 				WithHint("a rolling restart needs read permission for the nodes of all instances")
 		}
-		return api.Errorf(api.CodeRefused, what, "it is not running").WithHint("run `paceline explain %s` to see why", id)
+		return refusedf(what, "it is not running").WithHint("run `paceline explain %s` to see why", id)
 	}
 	total := &api.ChangeReply{Changes: []api.Change{}}
 	restart := func(nodes []string) error {
@@ -181,7 +181,7 @@ func (in *invocation) restartOn(what string, before cloneView, node string) (*ap
 		}
 		switch missing := now.missing(before); {
 		case len(r.Failures) > 0:
-			return nil, api.Errorf(api.CodeFailed, what, "%s; no further instance was restarted", render.FailureText(r.Failures[0])).
+			return nil, failedf(what, "%s; no further instance was restarted", render.FailureText(r.Failures[0])).
 				WithHint("run `paceline explain %s` for details", before.ID)
 		case missing == "" && r.Settled:
 			return r, nil

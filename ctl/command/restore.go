@@ -90,7 +90,7 @@ func runRestore(in *invocation) error {
 	}
 	r, err := restore.Prepare(in.ctx, o)
 	if err != nil {
-		return api.Errorf(api.CodeRefused, j.what, "%v; nothing was changed", err)
+		return refusedf(j.what, "%v; nothing was changed", err)
 	}
 	// The user's roles may allow the stop and not the recovery, which comes after the data is replaced.
 	trial := j.acceptLoss()
@@ -117,10 +117,10 @@ func runRestore(in *invocation) error {
 	kept, err := r.Run(in.ctx)
 	switch {
 	case err != nil && o.InPlace:
-		return api.Errorf(api.CodeFailed, j.what, "%v", err).
+		return failedf(j.what, "%v", err).
 			WithHint("the database is stopped, and the data on %s may be incomplete; fix the cause and restore again", j.node)
 	case err != nil:
-		return api.Errorf(api.CodeFailed, j.what, "%v", err).
+		return failedf(j.what, "%v", err).
 			WithHint("restore again, or start the database with its previous data: `paceline resource start %s`", j.cloneID)
 	}
 	printEach(in.Out, "the previous data is kept in %s; delete it when you no longer need it\n", kept)
@@ -157,10 +157,10 @@ func (j *restoreJob) locate(o *restore.Options) error {
 		return api.Errorf(api.CodeNotFound, j.what, "%s is not a promotable clone of ocf:paceline:postgres", j.arg(0)).
 			WithHint("run `paceline status` to list resources")
 	case j.as != nil || j.remote() != nil:
-		return api.Errorf(api.CodeRefused, j.what, "the restore writes to the local disk of the machine where you run it").
+		return refusedf(j.what, "the restore writes to the local disk of the machine where you run it").
 			WithHint("run it on one of the database nodes")
 	case !online || !v.Managed || st.Maintenance:
-		return api.Errorf(api.CodeRefused, j.what, "%s must be online, and %s must be managed", j.node, j.cloneID).
+		return refusedf(j.what, "%s must be online, and %s must be managed", j.node, j.cloneID).
 			WithHint("run `paceline status` to check for standby and maintenance mode")
 	}
 	return nil
@@ -241,7 +241,7 @@ func (j *restoreJob) awaitRecovery(datadir string) error {
 		here := v.copyOn(j.node)
 		switch {
 		case strings.HasPrefix(here.Note, cluster.RestoreFailed):
-			return api.Errorf(api.CodeFailed, j.what, "%s", here.Note)
+			return failedf(j.what, "%s", here.Note)
 		case here.Note == cluster.RestoreRuns:
 			active = time.Now()
 		case os.IsNotExist(signal) && here.State != "" && here.Note != cluster.RestoreWaits:
@@ -253,7 +253,7 @@ func (j *restoreJob) awaitRecovery(datadir string) error {
 					why += "; " + render.FailureText(f)
 				}
 			}
-			return api.Errorf(api.CodeFailed, j.what, "%s", why)
+			return failedf(j.what, "%s", why)
 		}
 	}
 }

@@ -154,6 +154,16 @@ func usagef(format string, args ...any) *usageError {
 	return &usageError{text: fmt.Sprintf(format, args...)}
 }
 
+// refusedf says why the command does not do what was asked.
+func refusedf(what, format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeRefused, what, format, args...)
+}
+
+// failedf says why the command has failed at what was asked.
+func failedf(what, format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeFailed, what, format, args...)
+}
+
 // report prints an error for people and returns the exit status it deserves.
 func report(s Streams, err error) int {
 	if err == nil {

@@ -89,7 +89,7 @@ func runService(verb string) func(*invocation) error {
 func (in *invocation) onlyHere(verb, here string) error {
 	for _, n := range in.args {
 		if n != here || here == "" {
-			return api.Errorf(api.CodeRefused, verb+" the daemon on "+n, "this is %s: a daemon can only be controlled from its own node",
+			return refusedf(verb+" the daemon on "+n, "this is %s: a daemon can only be controlled from its own node",
 				cmp.Or(here, "a different machine, or its daemon is not running")).WithHint("ssh %s paceline cluster %s", n, verb)
 		}
 	}
@@ -213,7 +213,7 @@ func (in *invocation) systemctl(verb string) error {
 	what := verb + " the daemon"
 	path, err := exec.LookPath("systemctl")
 	if err != nil {
-		return api.Errorf(api.CodeFailed, what, "systemctl is not installed").WithHint("start and stop pacelined with this machine's service manager")
+		return failedf(what, "systemctl is not installed").WithHint("start and stop pacelined with this machine's service manager")
 	}
 	ctx, cancel := context.WithTimeout(in.ctx, serviceWait)
 	defer cancel()
@@ -222,7 +222,7 @@ func (in *invocation) systemctl(verb string) error {
 		return api.Errorf(api.CodeTimeout, what, "timed out after %v", serviceWait).WithHint("systemctl status %s", serviceUnit)
 	}
 	if err != nil {
-		return api.Errorf(api.CodeFailed, what, "%s", cmp.Or(strings.TrimSpace(string(out)), err.Error())).
+		return failedf(what, "%s", cmp.Or(strings.TrimSpace(string(out)), err.Error())).
 			WithHint("systemctl status %s", serviceUnit)
 	}
 	return nil

@@ -85,7 +85,7 @@ func (d shadows) read(name string) (*shadow, error) {
 	defer f.Close()
 	out := &shadow{}
 	if err := json.NewDecoder(io.LimitReader(f, shadowBytesMax)).Decode(out); err != nil {
-		return nil, api.Errorf(api.CodeFailed, "read shadow copy "+name, "%v", err).WithHint("the file is corrupt; delete it with `paceline cib delete %s`", name)
+		return nil, failedf("read shadow copy "+name, "%v", err).WithHint("the file is corrupt; delete it with `paceline cib delete %s`", name)
 	}
 	return out, nil
 }
@@ -100,7 +100,7 @@ func (d shadows) write(name string, s *draft.Session) error {
 		return err
 	}
 	if !slices.Contains(names, name) && len(names) >= shadowsMax {
-		return api.Errorf(api.CodeRefused, "create shadow copy "+name, "the limit of %d shadow copies is reached", len(names)).WithHint("delete one with `paceline cib delete NAME`")
+		return refusedf("create shadow copy "+name, "the limit of %d shadow copies is reached", len(names)).WithHint("delete one with `paceline cib delete NAME`")
 	}
 	copied := shadow{Schema: api.Schema, Changed: time.Now().UTC(), Saved: s.Save()}
 	text, err := json.Marshal(copied)

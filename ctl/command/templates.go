@@ -104,7 +104,7 @@ func (in *invocation) fieldValues(argField string, args []string, list ...*templ
 func (in *invocation) applyTemplate(t *templates.Template, v templates.Values) error {
 	preview := in.c.Bool("print") || in.isDryRun()
 	if name := in.shadow(); name != "" && !in.c.Bool("print") {
-		return api.Errorf(api.CodeRefused, t.Command, "you are using shadow copy %s, but templates change the live cluster", name).
+		return refusedf(t.Command, "you are using shadow copy %s, but templates change the live cluster", name).
 			WithHint("add --print and pipe the text into `paceline configure load update -`, or run `paceline cib use live`")
 	}
 	needsPassword := v["secret"] == "" && slices.ContainsFunc(t.Fields, func(f api.AgentParameter) bool { return f.Type == templates.TypePassword })

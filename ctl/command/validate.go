@@ -3,7 +3,6 @@ package command
 import (
 	"slices"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/settings"
@@ -65,7 +64,7 @@ func runResourceTest(in *invocation) error {
 		case extension.FindNode(st.Nodes, word) == nil:
 			ids = append(ids, word)
 		case word != st.Node:
-			return api.Errorf(api.CodeRefused, "test on "+word, "agents can only be tested on the local node, which is %s", st.Node).
+			return refusedf("test on "+word, "agents can only be tested on the local node, which is %s", st.Node).
 				WithHint("ssh %s paceline configure rsctest ...", word)
 		}
 	}
@@ -77,11 +76,11 @@ func runResourceTest(in *invocation) error {
 		}
 		name := agentOf(c, r)
 		if class, _, _ := agentName(name); class != "ocf" {
-			return api.Errorf(api.CodeRefused, what, "only OCF agents can be tested outside the cluster, and this is %s", name).
+			return refusedf(what, "only OCF agents can be tested outside the cluster, and this is %s", name).
 				WithHint("paceline configure validate-all %s", id)
 		}
 		if r := extension.FindResource(st.Resources, id); r != nil && len(r.Nodes) > 0 {
-			return api.Errorf(api.CodeRefused, what, "it is running on %s, and a second instance could cause damage", r.Nodes[0]).
+			return refusedf(what, "it is running on %s, and a second instance could cause damage", r.Nodes[0]).
 				WithHint("paceline resource stop %s --wait", id)
 		}
 		if err := in.checkTicketsHeld(what, c, id); err != nil {
@@ -111,7 +110,7 @@ func (in *invocation) checkTicketsHeld(what string, edited *cib.Configuration, i
 	}
 	for _, d := range slices.Concat(settings.Covered(state.CIB), settings.Covered(&cib.CIB{Configuration: *edited})) {
 		if d.Resource == id && !settings.True(settings.Ticket(state.CIB, d.Ticket).Granted, false) {
-			return api.Errorf(api.CodeRefused, what, "this site does not hold ticket %s, so another site could be running it", d.Ticket).
+			return refusedf(what, "this site does not hold ticket %s, so another site could be running it", d.Ticket).
 				WithHint("stop and test it at the site that holds the ticket")
 		}
 	}
@@ -125,7 +124,7 @@ var configureSchemaCommand = command{
 
 func runSchema(in *invocation) error {
 	if name := in.arg(0); name != "" && name != cibxml.SchemaName {
-		return api.Errorf(api.CodeRefused, "choose schema "+name, "the only supported schema is %s, and the configuration always uses it", cibxml.SchemaName).
+		return refusedf("choose schema "+name, "the only supported schema is %s, and the configuration always uses it", cibxml.SchemaName).
 			WithHint("run `paceline configure xml` to print the configuration in that schema")
 	}
 	in.printf("%s\n", cibxml.SchemaName)
