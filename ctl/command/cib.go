@@ -207,10 +207,7 @@ func (in *invocation) chosenShadow() (string, shadows, *draft.Session, error) {
 	if err != nil {
 		return "", d, nil, err
 	}
-	name := in.arg(0)
-	if name == "" {
-		name = in.shadow()
-	}
+	name := cmp.Or(in.arg(0), in.shadow())
 	if name == "" {
 		return "", d, nil, usagef("no shadow copy was specified, and none is in use").
 			withHint("run `paceline cib list` to list shadow copies")

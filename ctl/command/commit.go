@@ -95,9 +95,7 @@ func (in *invocation) conflicted(from, revision uint64, list []draft.Conflict) e
 		}
 	}
 	text := "the same objects were changed concurrently: " + render.Plural(len(list), "conflict")
-	if len(whose) > 0 {
-		text += " with commits by " + strings.Join(whose, " and ")
-	}
+	text += render.Prefixed(" with commits by ", strings.Join(whose, " and "))
 	e := refusedf("commit", "%s", text)
 	if in.c.Int("base") != 0 {
 		return e.WithHint("nothing was committed; reapply your change to the configuration at revision %d", revision)
@@ -135,14 +133,10 @@ func showVersion(w io.Writer, name, text string) {
 func summary(list []draft.ObjectChange) string {
 	const most = 4
 	var words []string
-	for i, c := range list {
-		if i == most {
-			words = append(words, fmt.Sprintf("and %d more", len(list)-most))
-			break
-		}
+	for _, c := range list {
 		words = append(words, c.Kind()+" "+c.Key)
 	}
-	return "edit: " + strings.Join(words, ", ")
+	return "edit: " + strings.Join(render.AtMost(words, most, "and %d more"), ", ")
 }
 
 var configureApplyCommand = command{
@@ -324,11 +318,9 @@ func runBlame(in *invocation) error {
 		}
 		return api.Errorf(api.CodeNotFound, "blame "+id, "no retained commit has changed it").WithHint("run `paceline configure commit-history` to list retained commits")
 	}
-	if in.json() {
-		return in.writeJSON(out)
-	}
-	in.folding(func(w io.Writer) { writeCommits(w, out.Commits, listedMax) })
-	return nil
+	return in.conclude(out, nil, func() {
+		in.folding(func(w io.Writer) { writeCommits(w, out.Commits, listedMax) })
+	})
 }
 
 var configureDiffCommand = command{

@@ -166,10 +166,8 @@ func (l *languageLine) agents() []shell.Candidate {
 func (l *languageLine) agent() *api.Agent {
 	name := l.args[1]
 	if id, ok := strings.CutPrefix(name, "@"); ok {
-		for _, t := range l.k.configuration(l.ctx).Templates {
-			if t.ID == id {
-				name = t.Agent.String()
-			}
+		if t := l.k.configuration(l.ctx).Template(id); t != nil {
+			name = t.Agent.String()
 		}
 	}
 	return l.k.agent(l.ctx, name)

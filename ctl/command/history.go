@@ -90,12 +90,10 @@ func (in *invocation) showTimeline(n int, node, resource string, keep func(api.T
 	if keep != nil {
 		t.Events = lists.Filter(t.Events, keep)
 	}
-	if in.json() {
-		return in.writeJSON(t)
-	}
-	in.folding(func(w io.Writer) { writeTimeline(w, t.Events) })
-	in.printNotes(t.Notes)
-	return nil
+	return in.conclude(t, nil, func() {
+		in.folding(func(w io.Writer) { writeTimeline(w, t.Events) })
+		in.printNotes(t.Notes)
+	})
 }
 
 func writeTimeline(w io.Writer, events []api.TimelineEvent) {
@@ -113,10 +111,7 @@ func writeTimeline(w io.Writer, events []api.TimelineEvent) {
 const listedMax = 8
 
 func firstFew(list []string) []string {
-	if len(list) <= listedMax {
-		return list
-	}
-	return append(list[:listedMax:listedMax], fmt.Sprintf("... and %d more", len(list)-listedMax))
+	return render.AtMost(list, listedMax, "... and %d more")
 }
 
 // eventText says what happened, in one line.

@@ -72,11 +72,7 @@ func runPlan(in *invocation) error {
 		return err
 	}
 	p.Notes = append(notes, r.Notes...)
-	if in.json() {
-		err = in.writeJSON(p)
-	} else {
-		in.printPlan(p)
-	}
+	err = in.conclude(p, nil, func() { in.printPlan(p) })
 	if err == nil && len(p.Changes) > 0 && in.desk == nil { // in a session they are what it is for
 		return &exitStatus{exitUsage}
 	}

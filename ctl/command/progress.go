@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/ctl/render"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/parallel"
 )
@@ -67,13 +68,10 @@ func progressText(st *api.Status) string {
 		}
 	}
 	const most = 3
-	switch {
-	case len(busy) == 0:
+	if len(busy) == 0 {
 		return "the cluster has not settled yet"
-	case len(busy) > most:
-		busy = append(busy[:most], fmt.Sprintf("%d more", len(busy)-most))
 	}
-	text := strings.Join(busy, ", ")
+	text := strings.Join(render.AtMost(busy, most, "%d more"), ", ")
 	if t := st.Transition; t.Running && t.Total > 0 {
 		text += fmt.Sprintf(" (%d of %d actions done)", t.Done, t.Total)
 	}

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/ctl/restore"
 	"paceline/resources/cluster"
@@ -43,7 +44,7 @@ func (in *invocation) restoreOptions() (o restore.Options, err error) {
 		Stanza: in.c.String("pgbackrest"), BaseBackup: in.c.String("base-backup"), Command: in.c.String("command"), Archive: in.c.String("archive"),
 		InPlace: in.c.Bool("in-place"), Output: in.Err,
 	}
-	if len(slices.DeleteFunc([]string{o.Stanza, o.BaseBackup, o.Command}, func(s string) bool { return s == "" })) != 1 {
+	if len(lists.Without([]string{o.Stanza, o.BaseBackup, o.Command}, "")) != 1 {
 		return o, usagef("paceline resource restore: specify exactly one of --pgbackrest, --base-backup and --command")
 	}
 	for _, dir := range []*string{&o.BaseBackup, &o.Archive} {

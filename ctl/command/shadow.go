@@ -16,6 +16,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/sys/durable"
 	"paceline/ctl/crm/draft"
+	"paceline/resources/host/statefile"
 )
 
 // A shadow copy is an editing session kept in a file of the user's own state folder. Files are replaced whole, so that a reader
@@ -136,18 +137,14 @@ func (d shadows) remove(name string) error {
 
 // used returns the name that 'cib use' has chosen, or "".
 func (d shadows) used() string {
-	text, err := os.ReadFile(filepath.Join(d.dir, "shadow-in-use"))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(text))
+	return statefile.Text(filepath.Join(d.dir, "shadow-in-use"))
 }
 
 // use chooses the copy that commands work on; "" is the cluster itself.
 func (d shadows) use(name string) error {
 	file := filepath.Join(d.dir, "shadow-in-use")
 	if name == "" {
-		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := statefile.Remove(file); err != nil {
 			return fmt.Errorf("switch back to the live cluster: %w", err)
 		}
 		return nil

@@ -240,15 +240,12 @@ func levelNames() []string {
 func here(level string) []shell.Candidate {
 	var out candidates
 	for _, l := range levels {
-		if level == "" && l.name != "" {
+		if l.name == level {
+			for _, c := range l.commands {
+				out.add(strings.TrimPrefix(c.path, level+" "), c.short)
+			}
+		} else if level == "" {
 			out.add(l.name, l.short)
-			continue
-		}
-		if l.name != level {
-			continue
-		}
-		for _, c := range l.commands {
-			out.add(strings.TrimPrefix(c.path, level+" "), c.short)
 		}
 	}
 	return out

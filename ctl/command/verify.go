@@ -121,10 +121,8 @@ func agentOf(c *cib.Configuration, r *cib.Resource) string {
 		return ""
 	}
 	if r.Template != "" && r.Agent.Type == "" {
-		for _, t := range c.Templates {
-			if t.ID == r.Template {
-				return t.Agent.String()
-			}
+		if t := c.Template(r.Template); t != nil {
+			return t.Agent.String()
 		}
 		if t := c.Resource(r.Template); t != nil { // invalid: it names a resource
 			return t.Agent.String()

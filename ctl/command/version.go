@@ -29,9 +29,5 @@ func runVersion(in *invocation) error {
 			}
 		}
 	}
-	if in.json() {
-		return in.writeJSON(v)
-	}
-	in.printf("paceline %s (API %d, %s)\n", v.Version, v.API, v.Go)
-	return nil
+	return in.conclude(v, nil, func() { in.printf("paceline %s (API %d, %s)\n", v.Version, v.API, v.Go) })
 }

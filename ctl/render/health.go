@@ -96,11 +96,7 @@ func (v View) health(w io.Writer, st *api.Status) {
 		paint = v.Paint.Bad
 	}
 	_, _ = fmt.Fprintf(w, "  * Health: %s,%s\n", paint(state), rest)
-	causes := HealthCauses(st)
-	if more := len(causes) - shownCauses; more > 0 {
-		causes = append(causes[:shownCauses], fmt.Sprintf("... and %d more (--json lists all)", more))
-	}
-	for _, line := range causes {
+	for _, line := range AtMost(HealthCauses(st), shownCauses, "... and %d more (--json lists all)") {
 		_, _ = fmt.Fprintf(w, "      - %s\n", line)
 	}
 }

@@ -314,10 +314,7 @@ func (v View) fencing(w io.Writer, st *api.Status) {
 		} else {
 			text += v.Paint.Bad("FAILED")
 		}
-		text += " at " + Moment(when)
-		text += Prefixed(" by ", e.Device)
-		text += Prefixed(", requested by ", e.Origin)
-		text += Prefixed(": ", e.Detail)
+		text += " at " + Moment(when) + Prefixed(" by ", e.Device) + Prefixed(", requested by ", e.Origin) + Prefixed(": ", e.Detail)
 		fmt.Fprintf(w, "  * %s\n", text)
 	}
 }

@@ -106,3 +106,11 @@ func PrefixedMoment(prefix string, t time.Time) string {
 	}
 	return prefix + Moment(t)
 }
+
+// AtMost cuts a list to a length. A last item then counts the rest, with the format more.
+func AtMost(list []string, most int, more string) []string {
+	if len(list) <= most {
+		return list
+	}
+	return append(list[:most:most], fmt.Sprintf(more, len(list)-most))
+}
