@@ -366,10 +366,8 @@ func (a *attributeCall) configured(c *call, o *options) error {
 	switch {
 	case a.utilization:
 		where, sets = section[api.ScopePermanent], nil
-		for _, n := range conf.Configuration.Nodes {
-			if n.Uname == node {
-				sets = n.Utilization
-			}
+		if n := conf.Configuration.NodeByName(node); n != nil {
+			sets = n.Utilization
 		}
 	case a.kind == "op_defaults":
 		sets = conf.Configuration.OpDefaults

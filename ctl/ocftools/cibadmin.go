@@ -38,15 +38,10 @@ func cibAdmin(c *call) error {
 	var node string
 	a.interrupted = c.ctx.Err
 	o := commonOptions(c)
-	o.command(&a.command, "query", "Q")
-	o.command(&a.command, "create", "C")
-	o.command(&a.command, "modify", "M")
-	o.command(&a.command, "replace", "R")
-	o.command(&a.command, "delete", "D")
-	o.command(&a.command, "delete-all", "d")
-	o.command(&a.command, "bump", "B")
-	o.command(&a.command, "upgrade", "u")
-	o.command(&a.command, "empty", "a")
+	o.commands(&a.command, [][]string{
+		{"query", "Q"}, {"create", "C"}, {"modify", "M"}, {"replace", "R"}, {"delete", "D"},
+		{"delete-all", "d"}, {"bump", "B"}, {"upgrade", "u"}, {"empty", "a"},
+	})
 	o.refused("use `paceline configure erase`, which keeps the erased configuration in the history", "erase", "E")
 	o.command(&a.command, "patch", "P")
 	o.refused("the cluster compares revisions, not document digests", "md5-sum", "5", "md5-sum-versioned", "6")

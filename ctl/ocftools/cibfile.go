@@ -191,10 +191,8 @@ func (f *cibFile) Health(ctx context.Context) (*api.Health, error) {
 func statusOf(state *cib.CIB) *api.Status {
 	live := status.Live{Version: featureVersion}
 	live.Quorum.Quorate, _ = cib.ParseBool(state.Header.HaveQuorum) // missing means no
-	for _, n := range state.Configuration.Nodes {
-		if n.ID == state.Header.DCUUID {
-			live.Coordinator = n.Uname
-		}
+	if n := state.NodeByID(state.Header.DCUUID); n != nil {
+		live.Coordinator = n.Uname
 	}
 	now := time.Now()
 	return status.Summarize(status.Snapshot{CIB: state}, live, status.PlanBySchedule(state, now), now)

@@ -1,6 +1,8 @@
 package ocftools
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/beevik/etree"
@@ -136,10 +138,7 @@ func compareElements(patch, a, b *etree.Element) {
 	}
 	old, next := positioned(a), positioned(b)
 	origin, reordered := matchChildren(old, next)
-	kept := map[int]bool{}
-	for _, i := range origin {
-		kept[i] = true
-	}
+	kept := lists.Set(slices.Collect(maps.Values(origin)))
 	for i, t := range old {
 		if kept[i] {
 			continue

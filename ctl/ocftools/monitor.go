@@ -197,11 +197,9 @@ func (m *monCall) summary(s *api.Status, c *cib.CIB) *etree.Element {
 	}
 	if m.show["dc"] {
 		dc := element("current_dc", "present", s.Coordinator != "")
-		for _, n := range s.Nodes {
-			if n.Name == s.Coordinator && n.Name != "" {
-				dc = element("current_dc", "present", "true", "version", cmp.Or(n.Version, s.Version), "name", n.Name, "id", n.ID,
-					"with_quorum", s.Quorum.Quorate, "mixed_version", "false")
-			}
+		if n := extension.FindNode(s.Nodes, s.Coordinator); n != nil && n.Name != "" {
+			dc = element("current_dc", "present", "true", "version", cmp.Or(n.Version, s.Version), "name", n.Name, "id", n.ID,
+				"with_quorum", s.Quorum.Quorate, "mixed_version", "false")
 		}
 		e.AddChild(dc)
 	}

@@ -67,12 +67,7 @@ func (m *monCall) member(r api.Resource, s *api.Status, c *cib.CIB, unique map[s
 	default:
 		runtime, image := "unknown", ""
 		if b := c.Resource(r.ID); b != nil && b.Bundle != nil {
-			runtime = b.Bundle.Runtime
-			for _, o := range b.Bundle.Options {
-				if o.Name == "image" {
-					image = o.Value
-				}
-			}
+			runtime, image = b.Bundle.Runtime, settings.ByName(b.Bundle.Options)["image"]
 		}
 		e = element("bundle", "id", r.ID, "type", runtime, "image", image, "unique", "false", "managed", r.Managed, "failed", r.Failed)
 		for i, k := range r.Children {

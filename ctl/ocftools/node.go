@@ -14,11 +14,7 @@ import (
 func crmNode(c *call) error {
 	var command, id string
 	o := commonOptions(c)
-	o.command(&command, "cluster-id", "i")
-	o.command(&command, "list", "l")
-	o.command(&command, "name", "n")
-	o.command(&command, "partition", "p")
-	o.command(&command, "quorum", "q")
+	o.commands(&command, [][]string{{"cluster-id", "i"}, {"list", "l"}, {"name", "n"}, {"partition", "p"}, {"quorum", "q"}})
 	o.commandWith(&command, &id, "name-for-id", "N")
 	o.refused("use `paceline cluster remove NODE` to remove a node permanently", "remove", "R")
 	o.accept(noValue, "force", "f")

@@ -76,6 +76,13 @@ func (o *options) command(to *string, names ...string) {
 	o.add(noValue, func(string) { *to = names[0] }, names...)
 }
 
+// commands declares one command for each row of names.
+func (o *options) commands(to *string, rows [][]string) {
+	for _, names := range rows {
+		o.command(to, names...)
+	}
+}
+
 // commandWith adds a command that has a value.
 func (o *options) commandWith(to, value *string, names ...string) {
 	o.add(needsValue, func(s string) { *to, *value = names[0], s }, names...)

@@ -33,13 +33,11 @@ type resourceCall struct {
 func crmResource(c *call) error {
 	r := resourceCall{command: "list"}
 	o := commonOptions(c)
-	for _, names := range [][]string{
+	o.commands(&r.command, [][]string{
 		{"list", "L"}, {"list-raw", "l"}, {"list-operations", "O"}, {"list-all-operations", "o"}, {"list-standards"}, {"list-ocf-providers"},
 		{"query-xml", "q"}, {"query-xml-raw", "w"}, {"locate", "W"}, {"constraints", "a"}, {"stack", "A"}, {"why", "Y"},
 		{"cleanup", "C"}, {"refresh", "R"}, {"move", "M"}, {"ban", "B"}, {"clear", "U"}, {"restart"}, {"wait"}, {"delete", "D"},
-	} {
-		o.command(&r.command, names...)
-	}
+	})
 	for _, names := range [][]string{
 		{"list-agents"}, {"list-ocf-alternatives"}, {"get-parameter", "g"}, {"set-parameter", "p"}, {"delete-parameter", "d"}, {"show-metadata"}, {"list-options"},
 	} {

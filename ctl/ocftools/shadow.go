@@ -27,9 +27,7 @@ func crmShadow(c *call) error {
 	var command, name string
 	var force bool
 	o := commonOptions(c)
-	for _, names := range [][]string{{"which", "w"}, {"display", "p"}, {"diff", "d"}, {"file", "F"}} {
-		o.command(&command, names...)
-	}
+	o.commands(&command, [][]string{{"which", "w"}, {"display", "p"}, {"diff", "d"}, {"file", "F"}})
 	for _, names := range [][]string{{"create", "c"}, {"create-empty", "e"}, {"commit", "C"}, {"delete", "D"}, {"reset", "r"}, {"switch", "s"}} {
 		o.commandWith(&command, &name, names...)
 	}

@@ -11,9 +11,7 @@ func stonithAdmin(c *call) error {
 	var parameters []string
 	o := commonOptions(c)
 	o.commandWith(&command, &node, "history", "H")
-	o.command(&command, "list-installed", "I")
-	o.command(&command, "metadata", "M")
-	o.command(&command, "validate", "K")
+	o.commands(&command, [][]string{{"list-installed", "I"}, {"metadata", "M"}, {"validate", "K"}})
 	o.list(&parameters, "option", "o")
 	o.text(&agent, "agent", "a")
 	o.accept(needsValue, "timeout", "t")

@@ -21,12 +21,10 @@ type ticketCall struct {
 func crmTicket(c *call) error {
 	t := ticketCall{command: "info"}
 	o := commonOptions(c)
-	for _, names := range [][]string{
+	o.commands(&t.command, [][]string{
 		{"info", "l"}, {"details", "L"}, {"raw", "w"}, {"query-xml", "q"}, {"constraints", "c"},
 		{"grant", "g"}, {"revoke", "r"}, {"standby", "s"}, {"activate", "a"}, {"cleanup", "C"},
-	} {
-		o.command(&t.command, names...)
-	}
+	})
 	o.commandWith(&t.command, &t.value, "get-attr", "G")
 	o.commandWith(&t.command, &t.value, "set-attr", "S")
 	o.refused("a ticket is granted, revoked, in standby or active; custom attributes are not supported",

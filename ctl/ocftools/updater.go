@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -27,10 +28,7 @@ func attrdUpdater(c *call) error {
 	o := commonOptions(c)
 	o.commandWith(&u.command, &u.value, "update", "U", "v")
 	o.commandWith(&u.command, &u.value, "update-both", "B")
-	o.command(&u.command, "update-delay", "Y")
-	o.command(&u.command, "query", "Q")
-	o.command(&u.command, "delete", "D")
-	o.command(&u.command, "refresh", "R")
+	o.commands(&u.command, [][]string{{"update-delay", "Y"}, {"query", "Q"}, {"delete", "D"}, {"refresh", "R"}})
 	o.text(&u.name, "name", "n")
 	o.text(&u.pattern, "pattern", "P")
 	o.text(&u.delay, "delay", "d")
@@ -177,11 +175,5 @@ func delayOf(text string) (*api.Duration, error) {
 }
 
 func count(flags ...bool) int {
-	n := 0
-	for _, f := range flags {
-		if f {
-			n++
-		}
-	}
-	return n
+	return lists.Count(flags, func(f bool) bool { return f })
 }
