@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"paceline/agent/sys/lists"
 )
 
 // address is a virtual IP.
@@ -54,11 +56,11 @@ func (c *converter) convertAddresses(block *statement, nic string) []address {
 				c.add(Review, entry.Place, "dev: the network is tested on this interface if it has ARP or neighbor discovery, and not on that of the instance")
 			}
 			// Interfaces may have other names on other nodes, so they are identified by their order.
-			c.scopes[ip] = union(c.scopes[ip], []string{a.scope()})
+			c.scopes[ip] = lists.AppendNew(c.scopes[ip], a.scope())
 			a.id = c.id("vip "+ip.String()+" "+strconv.Itoa(slices.Index(c.scopes[ip], a.scope())), "vip-"+ip.String())
 			// keepalived adds an address whoever else responds for it.
 			p := params{{"ip", ip.String()}, {"cidr_netmask", strconv.Itoa(prefix.Bits())}, {"nic", a.nic}, {"dad", "no"}}
-			c.define(c.node, primitive{id: a.id, agent: "ocf:paceline:vip"}, slices.Concat(p, options, announcements))
+			c.define(primitive{id: a.id, agent: "ocf:paceline:vip"}, slices.Concat(p, options, announcements))
 			if list = append(list, a); c.full(entry.Place) {
 				return list
 			}

@@ -63,7 +63,7 @@ func (c *converter) convertHooks(o hookOwner, tracks []track) []string {
 			p = append(p, param{"type", o.kind}, param{"name", o.block.arg(0)}, param{"priority", strconv.Itoa(o.priority)})
 		}
 		p = append(p, param{"command_timeout", "1h"})
-		c.define(c.node, primitive{id: id(a), agent: "ocf:paceline:hook", cloned: true}, append(p, c.accountParams(a)...))
+		c.define(primitive{id: id(a), agent: "ocf:paceline:hook", cloned: true}, append(p, c.accountParams(a)...))
 		ids = append(ids, id(a))
 	}
 	return ids

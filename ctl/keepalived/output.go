@@ -81,16 +81,16 @@ func (o *output) id(key, wish string) string {
 
 func (o *output) cloneID(id string) string { return o.id("clone "+id, id+"-clone") }
 
-// define sets the parameters of a primitive on a node.
-func (o *output) define(node string, p primitive, values params) {
-	i := slices.IndexFunc(o.primitives, func(x *primitive) bool { return x.id == p.id })
+// define sets the parameters of a primitive on the node that is being converted.
+func (c *converter) define(p primitive, values params) {
+	i := slices.IndexFunc(c.primitives, func(x *primitive) bool { return x.id == p.id })
 	if i < 0 {
 		p.params = map[string]params{}
-		i, o.primitives = len(o.primitives), append(o.primitives, &p)
+		i, c.primitives = len(c.primitives), append(c.primitives, &p)
 	}
-	known := o.primitives[i]
-	if known.params[node] == nil {
-		known.nodes, known.params[node] = append(known.nodes, node), values
+	known := c.primitives[i]
+	if known.params[c.node] == nil {
+		known.nodes, known.params[c.node] = append(known.nodes, c.node), values
 	}
 	known.cloned = known.cloned && p.cloned
 }

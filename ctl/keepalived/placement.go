@@ -114,7 +114,7 @@ func (im *importer) groupLines(u *unit) []string {
 	before := all.hooks
 	for i, r := range u.roles {
 		for _, t := range r.tracks {
-			before = union(before, []string{t.attribute})
+			before = lists.AppendNew(before, t.attribute)
 			everywhere := !slices.ContainsFunc(u.roles, func(other *role) bool { return count(other.tracks, t) != count(r.tracks, t) })
 			if !everywhere {
 				lines = append(lines, im.location(u.id, t.attribute+"-"+r.node, t.rule(scale)+" and #uname eq "+r.node))

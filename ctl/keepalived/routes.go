@@ -26,7 +26,7 @@ func (c *converter) convertRoutes(block *statement, key string, addresses []addr
 			c.leaveOut(Lost, entry, "virtual_routes: only one route to each destination is supported")
 			continue
 		}
-		c.define(c.node, primitive{id: id, agent: "ocf:heartbeat:Route"}, p)
+		c.define(primitive{id: id, agent: "ocf:heartbeat:Route"}, p)
 		if ids = append(ids, id); c.full(entry.Place) {
 			break
 		}

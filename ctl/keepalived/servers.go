@@ -68,7 +68,7 @@ func (c *converter) convertVirtualServers(holders map[netip.Addr]*role) {
 		} else {
 			holder.balancers = append(holder.balancers, id)
 		}
-		c.define(c.node, primitive{id: id, agent: "ocf:paceline:balancer", cloned: holder == nil}, append(p, backends...))
+		c.define(primitive{id: id, agent: "ocf:paceline:balancer", cloned: holder == nil}, append(p, backends...))
 		if ids = append(ids, id); c.full(block.Place) {
 			return
 		}

@@ -91,7 +91,7 @@ func (c *converter) weighted(t track, at Place, words []string) track {
 }
 
 func (c *converter) tracker(id string, p params) string {
-	c.define(c.node, primitive{id: id, agent: "ocf:paceline:check", cloned: true}, append(p, param{"attribute", id}))
+	c.define(primitive{id: id, agent: "ocf:paceline:check", cloned: true}, append(p, param{"attribute", id}))
 	return id
 }
 

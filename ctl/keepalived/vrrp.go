@@ -189,10 +189,9 @@ func (c *converter) convertUnit(block *statement, members []*instance, holders m
 		c.convertMail(c.setting(block, "smtp_alert"), "smtp_alert_vrrp", false)
 	}
 	for _, nic := range links { // keepalived tracks the interfaces of an instance and of its addresses
-		if nic == "" {
-			continue
+		if nic != "" {
+			r.tracks = lists.AppendNew(r.tracks, track{attribute: c.linkTracker(nic)})
 		}
-		r.tracks = lists.AppendNew(r.tracks, track{attribute: c.linkTracker(nic)})
 	}
 	slices.Sort(keys)
 	key := strings.Join(keys, ", ")
