@@ -210,13 +210,8 @@ func (f *Findings) state(s *Source, instances []Instance) {
 	for _, t := range TicketChanges(s.CIB, &cib.CIB{}) {
 		f.maps("ticket %s: %s", t.Ticket, t.Action)
 	}
-	counts := 0
 	attributes := AttributeChanges(s.CIB, &cib.CIB{}, s.Names())
-	for _, a := range attributes {
-		if strings.HasPrefix(a.Name, "fail-count-") {
-			counts++
-		}
-	}
+	counts := lists.Count(attributes, func(a api.AttributeChange) bool { return strings.HasPrefix(a.Name, "fail-count-") })
 	f.maps("%d transient attributes, of which %d are fail counts", len(attributes), counts)
 }
 

@@ -215,15 +215,8 @@ func (d *document) addOther(s *statement, a *addition) *Error {
 // mergeNode adds to a node what a line says of it. Unlike other objects a node is not replaced: its attributes include what
 // commands have set (standby, maintenance), and a line about its rack must not end that.
 func mergeNode(into, line *cib.Node) {
-	if line.ID != "" {
-		into.ID = line.ID
-	}
-	if line.Type != "" {
-		into.Type = line.Type
-	}
-	if line.Description != "" {
-		into.Description = line.Description
-	}
+	into.ID, into.Type = cmp.Or(line.ID, into.ID), cmp.Or(line.Type, into.Type)
+	into.Description = cmp.Or(line.Description, into.Description)
 	into.Attributes = mergeSets(into.Attributes, line.Attributes)
 	into.Utilization = mergeSets(into.Utilization, line.Utilization)
 }

@@ -209,16 +209,16 @@ func (f *feed) version() uint64 {
 }
 
 // current returns the watch's snapshot, or fetches the status if there is none.
-func (f *feed) current(ctx context.Context) (snapshot, error) {
+func (f *feed) current(ctx context.Context) snapshot {
 	f.mu.Lock()
 	last, live := f.last, f.stop != nil && f.last.status != nil
 	f.mu.Unlock()
 	if live {
-		return last, nil
+		return last
 	}
 	st, err := f.api.Status(ctx)
 	if err != nil {
-		return snapshot{lost: err, since: time.Now(), ended: forbidden(err)}, err
+		return snapshot{lost: err, since: time.Now(), ended: forbidden(err)}
 	}
-	return snapshot{status: st, details: f.details.load(ctx, f.api, st)}, nil
+	return snapshot{status: st, details: f.details.load(ctx, f.api, st)}
 }

@@ -29,9 +29,7 @@ func (v *live) jobs(selected func(string) bool) table {
 		next, actions := cell{Text: j.Off}, cell{}
 		if j.Off == "" {
 			next.Text = render.Moment(j.Next)
-			if j.Node != "" {
-				next.Notes = notes("on " + j.Node)
-			}
+			next.Notes = notes(render.Prefixed("on ", j.Node))
 		}
 		if j.Running == nil && j.Node != "" && !v.unclean[j.Node] {
 			actions.Buttons = v.offer("job-run", j.ID)
@@ -69,9 +67,7 @@ func (v *live) runs(reply *api.JobReply) table {
 		if r.Run > 0 {
 			name.Text, output.Link = number, link{"Log of run " + number, v.linkTo("resource", reply.Job.ID).URL + "/runs/" + number}
 		}
-		if r.By != "" {
-			started.Notes = notes("by " + r.By)
-		}
+		started.Notes = notes(render.Prefixed("by ", r.By))
 		if r.Took > 0 {
 			took.Text = time.Duration(r.Took).Round(time.Millisecond).String()
 		}

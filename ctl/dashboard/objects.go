@@ -91,13 +91,12 @@ func (o *object) addActions(ctx context.Context, p *session, v *live) {
 
 // findNode fills in a node from the status, and reports whether it exists.
 func (o *object) findNode(v *live) bool {
-	found := extension.FindNode(v.Nodes, o.Name)
-	if found == nil {
+	n := extension.FindNode(v.Nodes, o.Name)
+	if n == nil {
 		return false
 	}
-	n := *found
-	state, note := stateOfNode(n)
-	o.State, o.Notes, o.Agent = state, notes(note), roleOf(n)
+	state, note := stateOfNode(*n)
+	o.State, o.Notes, o.Agent = state, notes(note), roleOf(*n)
 	o.Facts = []fact{{"Address", n.Address}, {"Version", n.Version}}
 	o.Meters = meters(v.utilization()[n.Name], v.outline.Capacity[n.Name])
 	for _, r := range v.Resources {

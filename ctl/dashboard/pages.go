@@ -95,8 +95,7 @@ func (s *Server) overview(w http.ResponseWriter, r *http.Request, p *session) {
 func (s *Server) liveView(ctx context.Context, p *session) *live {
 	ctx, cancel := context.WithTimeout(ctx, pageWait)
 	defer cancel()
-	known, _ := p.feed.current(ctx)
-	return newLive(s.Base, known)
+	return newLive(s.Base, p.feed.current(ctx))
 }
 
 // loadRights fetches the user's rights on further objects.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"paceline/agent/api"
+	"paceline/ctl/render"
 	"paceline/resources/extension"
 )
 
@@ -74,14 +75,7 @@ func modesOf(r *api.Resource) []string {
 
 // reasonsOf says why a resource is blocked or not running.
 func reasonsOf(r *api.Resource) []string {
-	var out []string
-	if r.Blocked != "" {
-		out = append(out, "blocked: "+r.Blocked)
-	}
-	if r.Why != "" {
-		out = append(out, r.Why)
-	}
-	return out
+	return notes(render.Prefixed("blocked: ", r.Blocked), r.Why)
 }
 
 // place is where instances are, with their role where it says more than the state.

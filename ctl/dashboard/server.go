@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"log/slog"
@@ -48,9 +49,7 @@ type Server struct {
 
 // New returns a server; ctx ends its watches.
 func New(ctx context.Context, c Config) *Server {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	s := &Server{Config: c, ctx: ctx, sessions: newSessions(c.Logins), streams: make(chan struct{}, streamsMax), simulating: make(chan struct{}, 1)}
 	mux := http.NewServeMux()
 	for _, f := range []struct{ name, kind string }{{"style.css", "text/css"}, {"app.js", "text/javascript"}, {"icon.svg", "image/svg+xml"}} {

@@ -3,7 +3,6 @@ package ocftools
 import (
 	"cmp"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/beevik/etree"
 
 	"paceline/agent/cib"
+	"paceline/resources/host/statefile"
 )
 
 // shadowPath returns the file of a shadow CIB.
@@ -57,10 +57,7 @@ func crmShadow(c *call) error {
 		c.say(path + "\n")
 		return nil
 	case "delete":
-		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
+		return statefile.Remove(path)
 	case "create", "create-empty", "reset":
 		if _, err := os.Stat(path); err == nil && !force && command != "reset" {
 			return fail(exitCannotCreate, "the shadow CIB %s already exists: use --force to overwrite it", name)

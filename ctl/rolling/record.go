@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/ctl/render"
 )
 
 type step string
@@ -38,9 +39,7 @@ type record struct {
 
 func (r record) String() string {
 	text := fmt.Sprintf("%s owner=%s since=%d boot=%s exec=%t reboot=%t", r.step, r.owner, r.since.Unix(), r.boot, r.exec, r.reboot)
-	if r.accepted != "" {
-		text += " accepted=" + r.accepted
-	}
+	text += render.Prefixed(" accepted=", r.accepted)
 	for _, id := range slices.Sorted(maps.Keys(r.scores)) {
 		text += fmt.Sprintf(" score=%d:%s", r.scores[id], id)
 	}

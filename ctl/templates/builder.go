@@ -1,6 +1,7 @@
 package templates
 
 import (
+	"cmp"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -66,10 +67,7 @@ func identifier(text string) string {
 
 // name returns the field "name", or else fallback, after checking that it is free, alone and with each suffix.
 func (b *builder) name(fallback string, suffixes ...string) (string, error) {
-	name := b.values["name"]
-	if name == "" {
-		name = identifier(fallback)
-	}
+	name := cmp.Or(b.values["name"], identifier(fallback))
 	if !cib.ValidID(name) || name != identifier(name) {
 		return "", invalid("name", "%q is not a valid resource name: use letters, digits, '-', '_' and '.', beginning with a letter", name)
 	}
