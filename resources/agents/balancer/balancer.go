@@ -26,7 +26,7 @@ import (
 	"paceline/resources/native"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: pool.BalancerType}
+var Agent = supervisor.Builtin(pool.BalancerType)
 
 const (
 	// linger is how long the rules keep forwarding after the address is removed, until all neighbours know the new holder.

@@ -17,7 +17,7 @@ import (
 	"paceline/resources/native"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "cache"}
+var Agent = supervisor.Builtin("cache")
 
 var meta = resources.MetaData{
 	Name: "cache", AgentVersion: "1.0",

@@ -9,7 +9,7 @@ import (
 
 // Agent is the agent's name, and Controld the name that Pacemaker's configurations use for it.
 var (
-	Agent    = resources.Agent{Class: "ocf", Provider: "paceline", Type: "dlm"}
+	Agent    = supervisor.Builtin("dlm")
 	Controld = resources.Agent{Class: "ocf", Provider: "pacemaker", Type: "controld"}
 )
 

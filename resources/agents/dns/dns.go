@@ -27,7 +27,7 @@ import (
 	"paceline/resources/native"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "dns"}
+var Agent = supervisor.Builtin("dns")
 
 // retry is the pause after a port could not be opened.
 const retry = time.Second

@@ -11,15 +11,15 @@ import (
 	"os"
 	"path/filepath"
 
-	"paceline/resources"
 	"paceline/resources/agents/health/script"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "file"}
+var Agent = supervisor.Builtin("file")
 
 type file struct {
 	Path     string `ra:"path,required" stop:"unused" short:"Absolute path of the file; its directory must exist"`

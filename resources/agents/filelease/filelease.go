@@ -37,7 +37,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "filelease"}
+var Agent = supervisor.Builtin("filelease")
 
 var meta = resources.MetaData{
 	Name: "filelease", AgentVersion: "1.0",

@@ -20,18 +20,19 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources"
 	"paceline/resources/cluster/attribute"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/resources/host/supervisor"
 )
 
 // The agents' names.
 var (
-	Load = resources.Agent{Class: "ocf", Provider: "paceline", Type: "loadmonitor"}
-	Disk = resources.Agent{Class: "ocf", Provider: "paceline", Type: "diskmonitor"}
+	Load = supervisor.Builtin("loadmonitor")
+	Disk = supervisor.Builtin("diskmonitor")
 )
 
 // easing is the part of a limit by which a value must be below it to become better again.

@@ -25,7 +25,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "hook"}
+var Agent = supervisor.Builtin("hook")
 
 const (
 	// groupTimeout and cloneTimeout are the defaults of command_timeout. Only in a group does the address wait for a command.

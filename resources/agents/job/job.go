@@ -18,7 +18,7 @@ import (
 	"paceline/resources/native"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "job"}
+var Agent = supervisor.Builtin("job")
 
 var meta = resources.MetaData{
 	Name: "job", AgentVersion: "1.0", OCFVersion: "1.1",

@@ -23,7 +23,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "mount"}
+var Agent = supervisor.Builtin("mount")
 
 var meta = resources.MetaData{
 	Name: "mount", AgentVersion: "1.0",
@@ -67,10 +67,7 @@ func read(req resources.Request) (settings, resources.Result) {
 		force: v.Select("force_unmount"), fsck: v.Bool("fsck"), access: diskaccess.OfMount(req.Params), separate: v.Bool("separate_disks"),
 	}
 	s.instances, _ = strconv.Atoi(req.Meta["clone_max"])
-	var err error
-	if s.options, err = parseOptions(v.String("options")); err != nil {
-		v.Failf("options", "%v", err)
-	}
+	s.options = supervisor.Parameter(v, "options", parseOptions)
 	if !filepath.IsAbs(s.directory) {
 		v.Failf("directory", "%q is not an absolute path", s.directory)
 	}

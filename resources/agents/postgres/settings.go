@@ -17,10 +17,11 @@ import (
 	"paceline/resources"
 	"paceline/resources/host/account"
 	"paceline/resources/host/statefile"
+	"paceline/resources/host/supervisor"
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "postgres"}
+var Agent = supervisor.Builtin("postgres")
 
 // The versions of PostgreSQL that the agent knows how to run.
 const oldest, newest = 13, 18
@@ -160,13 +161,8 @@ func parseRequest(req resources.Request) (settings, error) {
 	if v.Given("wal_keep") {
 		s.walKeep = v.Int("wal_keep", 64, 1<<30)
 	}
-	var err error
-	if s.server, err = parseSettings(v.String("settings")); err != nil {
-		v.Failf("settings", "%v", err)
-	}
-	if s.hba, err = parseHBA(v.String("hba")); err != nil {
-		v.Failf("hba", "%v", err)
-	}
+	s.server = supervisor.Parameter(v, "settings", parseSettings)
+	s.hba = supervisor.Parameter(v, "hba", parseHBA)
 	s.slots = strings.Fields(v.String("slots"))
 	for _, name := range s.slots {
 		if !slotName.MatchString(name) || strings.HasPrefix(name, "paceline_") {

@@ -19,7 +19,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "process"}
+var Agent = supervisor.Builtin("process")
 
 var meta = resources.MetaData{
 	Name: "process", AgentVersion: "1.0",
@@ -80,13 +80,8 @@ func parse(req resources.Request) (settings, resources.Result) {
 		readyFile: v.String("ready_file"), pidfile: v.String("pidfile"),
 		mixed: v.Select("kill_mode") == "mixed", killAfter: v.Duration("kill_after"),
 	}
-	var err error
-	if s.args, err = Words(v.String("args")); err != nil {
-		v.Failf("args", "%v", err)
-	}
-	if s.env, err = Variables(v.String("env")); err != nil {
-		v.Failf("env", "%v", err)
-	}
+	s.args = supervisor.Parameter(v, "args", Words)
+	s.env = supervisor.Parameter(v, "env", Variables)
 	name := "SIG" + strings.TrimPrefix(strings.ToUpper(v.String("stop_signal")), "SIG")
 	if s.signal = unix.SignalNum(name); s.signal == 0 {
 		v.Failf("stop_signal", "invalid signal %q", v.String("stop_signal"))
@@ -96,9 +91,7 @@ func parse(req resources.Request) (settings, resources.Result) {
 			v.Failf("ready_tcp", "%q is not host:port", s.readyTCP)
 		}
 	}
-	if s.limits, err = parseLimits(v.String("limits")); err != nil {
-		v.Failf("limits", "%v", err)
-	}
+	s.limits = supervisor.Parameter(v, "limits", parseLimits)
 	if s.readyHTTP != "" {
 		if u, err := url.Parse(s.readyHTTP); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 			v.Failf("ready_http", "invalid URL %q: use http or https", s.readyHTTP)

@@ -24,7 +24,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "vip"}
+var Agent = supervisor.Builtin("vip")
 
 var meta = resources.MetaData{
 	Name: "vip", AgentVersion: "1.0",

@@ -8,7 +8,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "vm"}
+var Agent = supervisor.Builtin("vm")
 
 var meta = resources.MetaData{
 	Name: "vm", AgentVersion: "1.0",

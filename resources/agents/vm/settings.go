@@ -92,10 +92,7 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 	if v.String("use_cluster_name") != "" && !v.Bool("use_cluster_name") {
 		cluster = ""
 	}
-	var err error
-	if s.memory, err = mebibytes(v.String("memory")); err != nil {
-		v.Failf("memory", "%v", err)
-	}
+	s.memory = supervisor.Parameter(v, "memory", mebibytes)
 	if len(s.disks) > partsMax {
 		v.Failf("disk", "%d disks are listed; the limit is %d", len(s.disks), partsMax)
 	}
@@ -104,9 +101,7 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 			v.Failf("disk", "%q is not an absolute path", d)
 		}
 	}
-	if s.options, err = process.Words(v.String("options")); err != nil {
-		v.Failf("options", "%v", err)
-	}
+	s.options = supervisor.Parameter(v, "options", process.Words)
 	for _, name := range []string{"machine", "cpu"} {
 		if !modelForm.MatchString(v.String(name)) {
 			v.Failf(name, "invalid QEMU model name %q", v.String(name))
@@ -126,17 +121,13 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 	if model := models[s.cpu]; model != "" {
 		s.cpu = model
 	}
-	if s.ready, err = parseReady(v.String("ready")); err != nil {
-		v.Failf("ready", "%v", err)
-	}
+	s.ready = supervisor.Parameter(v, "ready", parseReady)
 	id := sha256.Sum256([]byte(cluster + "/" + identity))
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // RFC 9562, version 8
 	s.uuid = uuid.UUID(id[:16]).String()
 	s.cards = readCards(v, cluster+"/"+identity, resource)
 	s.interfaces = readInterfaces(v, s.cards)
-	if s.slots, err = parseLayout(v.String("slots")); err != nil {
-		v.Failf("slots", "%v", err)
-	}
+	s.slots = supervisor.Parameter(v, "slots", parseLayout)
 	s.nvram = readNVRAM(v, s.disks)
 	return s, v.Err()
 }

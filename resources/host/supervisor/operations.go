@@ -107,3 +107,17 @@ func Validator[S any](read func(resources.Request) (S, resources.Result)) native
 
 // Nothing is an operation that has nothing to do.
 func Nothing(context.Context, resources.Request) resources.Result { return resources.Result{} }
+
+// Builtin returns the name of the agent ocf:paceline:TYPE.
+func Builtin(agentType string) resources.Agent {
+	return resources.Agent{Class: "ocf", Provider: "paceline", Type: agentType}
+}
+
+// Parameter reads a parameter with a parser. The parser's error becomes that of the parameter.
+func Parameter[T any](v *resources.Values, name string, parse func(string) (T, error)) T {
+	value, err := parse(v.String(name))
+	if err != nil {
+		v.Failf(name, "%v", err)
+	}
+	return value
+}

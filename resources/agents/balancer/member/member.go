@@ -30,7 +30,7 @@ import (
 	"paceline/resources/plugin"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: pool.MemberType}
+var Agent = supervisor.Builtin(pool.MemberType)
 
 const (
 	// idle is how long a connection must be inactive before a drain ignores it.

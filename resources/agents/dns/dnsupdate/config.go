@@ -13,6 +13,8 @@ import (
 	"paceline/resources/agents/dns/names"
 
 	"github.com/miekg/dns"
+
+	"paceline/resources/host/supervisor"
 )
 
 // config holds a resource's parsed parameters.
@@ -38,9 +40,7 @@ func readConfig(params map[string]string) (config, error) {
 		return c, err
 	}
 	c.zone = zone
-	if c.server, err = readServer(v.String("server")); err != nil {
-		v.Failf("server", "%v", err)
-	}
+	c.server = supervisor.Parameter(v, "server", readServer)
 	c.key = key{name: v.String("key"), algorithm: v.Select("algorithm"), secret: strings.TrimSpace(v.String("secret"))}
 	if clause, ok := readKey(c.key.secret); ok {
 		c.key = clause

@@ -25,7 +25,7 @@ import (
 	"paceline/resources/native"
 )
 
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "dns-update"}
+var Agent = supervisor.Builtin("dns-update")
 
 const (
 	// retry is the pause after a failed update.

@@ -32,7 +32,7 @@ import (
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "check"}
+var Agent = supervisor.Builtin("check")
 
 // retryPause is the wait between two attempts of one monitor.
 const retryPause = 500 * time.Millisecond

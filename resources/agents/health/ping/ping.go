@@ -29,10 +29,12 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
+
+	"paceline/resources/host/supervisor"
 )
 
 // Agent is the agent's name.
-var Agent = resources.Agent{Class: "ocf", Provider: "paceline", Type: "ping"}
+var Agent = supervisor.Builtin("ping")
 
 // hostsMax bounds the hosts: each costs a socket.
 const hostsMax = 100
