@@ -8,26 +8,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// flag is what an option does to the flags of mount(2).
-type flag struct {
-	set, clear uintptr
+// setFlags are the options that set a flag of mount(2).
+var setFlags = map[string]uintptr{
+	"ro": unix.MS_RDONLY, "nosuid": unix.MS_NOSUID, "nodev": unix.MS_NODEV, "noexec": unix.MS_NOEXEC,
+	"sync": unix.MS_SYNCHRONOUS, "dirsync": unix.MS_DIRSYNC, "noatime": unix.MS_NOATIME, "nodiratime": unix.MS_NODIRATIME,
+	"relatime": unix.MS_RELATIME, "strictatime": unix.MS_STRICTATIME, "lazytime": unix.MS_LAZYTIME, "mand": unix.MS_MANDLOCK,
+	"silent": unix.MS_SILENT, "iversion": unix.MS_I_VERSION, "nosymfollow": unix.MS_NOSYMFOLLOW, "bind": unix.MS_BIND,
+	"rbind": unix.MS_BIND | unix.MS_REC,
 }
 
-var flags = map[string]flag{
-	"defaults": {}, "rw": {clear: unix.MS_RDONLY}, "ro": {set: unix.MS_RDONLY},
-	"suid": {clear: unix.MS_NOSUID}, "nosuid": {set: unix.MS_NOSUID},
-	"dev": {clear: unix.MS_NODEV}, "nodev": {set: unix.MS_NODEV},
-	"exec": {clear: unix.MS_NOEXEC}, "noexec": {set: unix.MS_NOEXEC},
-	"async": {clear: unix.MS_SYNCHRONOUS}, "sync": {set: unix.MS_SYNCHRONOUS}, "dirsync": {set: unix.MS_DIRSYNC},
-	"atime": {clear: unix.MS_NOATIME}, "noatime": {set: unix.MS_NOATIME},
-	"diratime": {clear: unix.MS_NODIRATIME}, "nodiratime": {set: unix.MS_NODIRATIME},
-	"relatime": {set: unix.MS_RELATIME}, "norelatime": {clear: unix.MS_RELATIME},
-	"strictatime": {set: unix.MS_STRICTATIME}, "nostrictatime": {clear: unix.MS_STRICTATIME},
-	"lazytime": {set: unix.MS_LAZYTIME}, "nolazytime": {clear: unix.MS_LAZYTIME},
-	"mand": {set: unix.MS_MANDLOCK}, "nomand": {clear: unix.MS_MANDLOCK},
-	"silent": {set: unix.MS_SILENT}, "loud": {clear: unix.MS_SILENT}, "iversion": {set: unix.MS_I_VERSION}, "noiversion": {clear: unix.MS_I_VERSION},
-	"nosymfollow": {set: unix.MS_NOSYMFOLLOW}, "symfollow": {clear: unix.MS_NOSYMFOLLOW},
-	"bind": {set: unix.MS_BIND}, "rbind": {set: unix.MS_BIND | unix.MS_REC},
+// clearFlags are the options that clear one.
+var clearFlags = map[string]uintptr{
+	"defaults": 0, "rw": unix.MS_RDONLY, "suid": unix.MS_NOSUID, "dev": unix.MS_NODEV, "exec": unix.MS_NOEXEC,
+	"async": unix.MS_SYNCHRONOUS, "atime": unix.MS_NOATIME, "diratime": unix.MS_NODIRATIME, "norelatime": unix.MS_RELATIME,
+	"nostrictatime": unix.MS_STRICTATIME, "nolazytime": unix.MS_LAZYTIME, "nomand": unix.MS_MANDLOCK, "loud": unix.MS_SILENT,
+	"noiversion": unix.MS_I_VERSION, "symfollow": unix.MS_NOSYMFOLLOW,
 }
 
 // propagation flags need a mount(2) of their own, after the mount.
@@ -57,11 +52,12 @@ func parseOptions(s string) (options, error) {
 	var wrong error
 	for opt := range strings.SplitSeq(s, ",") {
 		opt = strings.TrimSpace(opt)
-		f, isFlag := flags[opt]
+		set, sets := setFlags[opt]
+		unset, unsets := clearFlags[opt]
 		p, isPropagation := propagation[opt]
 		switch {
-		case isFlag:
-			o.flags = o.flags&^f.clear | f.set
+		case sets || unsets:
+			o.flags = o.flags&^unset | set
 			tool = append(tool, opt)
 		case isPropagation:
 			o.after = append(o.after, p)
