@@ -189,12 +189,7 @@ func (t *tester) metaData(ctx context.Context) bool {
 		why = fmt.Sprintf("the meta-data names the agent %s, but the file is named %s", m.Name, filepath.Base(t.cfg.Path))
 	}
 	t.judge("meta-data has the agent's name", why, Fail)
-	var lacks []string
-	for _, op := range []string{resources.Start, resources.Stop, resources.Monitor, resources.MetaDataOp, resources.ValidateAll} {
-		if !t.has(op) {
-			lacks = append(lacks, op)
-		}
-	}
+	lacks := slices.DeleteFunc([]string{resources.Start, resources.Stop, resources.Monitor, resources.MetaDataOp, resources.ValidateAll}, t.has)
 	t.judge("all required actions are listed", lack(lacks), Fail)
 	lacks = nil
 	for _, x := range m.Actions {

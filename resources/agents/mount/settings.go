@@ -120,8 +120,7 @@ func (s settings) source() string {
 // udevEscape writes a label as udev does in its links: what is not plain becomes \xHH.
 func udevEscape(s string) string {
 	var b strings.Builder
-	for i := range len(s) {
-		c := s[i]
+	for _, c := range []byte(s) {
 		if c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || strings.IndexByte("#+-.:=@_", c) >= 0 || c >= 0x80 {
 			b.WriteByte(c)
 		} else {

@@ -118,9 +118,7 @@ func parseSettings(cluster, resource string, params map[string]string) (settings
 	if s.guestTimeout = v.Duration("guest_timeout"); s.guestTimeout != 0 && s.guestTimeout < guestTimeoutMin {
 		v.Failf("guest_timeout", "%v is below the minimum of %v: a busy guest needs longer", s.guestTimeout, guestTimeoutMin)
 	}
-	if model := models[s.cpu]; model != "" {
-		s.cpu = model
-	}
+	s.cpu = cmp.Or(models[s.cpu], s.cpu)
 	s.ready = supervisor.Parameter(v, "ready", parseReady)
 	id := sha256.Sum256([]byte(cluster + "/" + identity))
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // RFC 9562, version 8

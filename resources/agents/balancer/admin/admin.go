@@ -4,6 +4,7 @@ package admin
 import (
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/extension"
 )
@@ -49,12 +50,7 @@ var metrics = []extension.Metric{
 		Collect: func(st *api.Status, emit extension.Emit) {
 			for _, b := range st.Balancers {
 				for _, s := range []string{api.PoolServes, api.PoolDrains, api.PoolLost, api.PoolFails} {
-					n := 0
-					for _, m := range b.Members {
-						if m.State == s && !m.Sorry {
-							n++
-						}
-					}
+					n := lists.Count(b.Members, func(m api.PoolMember) bool { return m.State == s && !m.Sorry })
 					emit(float64(n), b.ID, s)
 				}
 			}

@@ -1,6 +1,7 @@
 package dnsupdate
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -93,9 +94,6 @@ func (c config) parseNsupdate(output string, err error) (reply, error) {
 			return reply{rcode: rcode}, nil
 		}
 	}
-	output = strings.Join(strings.Fields(output), " ")
-	if output == "" {
-		output = err.Error()
-	}
+	output = cmp.Or(strings.Join(strings.Fields(output), " "), err.Error())
 	return reply{}, fmt.Errorf("nsupdate -g cannot sign the update for %s with Kerberos: %s: check that %s has a principal of the realm, and that /etc/krb5.conf lists the realm", c.server, output, c.keytab)
 }

@@ -1,6 +1,7 @@
 package names
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -123,10 +124,7 @@ func ReadRecords(origin, text string) (names []Name, ports []Port, err error) {
 			if err != nil || n == 0 {
 				return nil, nil, fmt.Errorf("%s: invalid port %q", label, value)
 			}
-			if m[2] == "" {
-				m[2] = "@"
-			}
-			ports = append(ports, Port{Service: m[1], Of: m[2], Port: uint16(n)})
+			ports = append(ports, Port{Service: m[1], Of: cmp.Or(m[2], "@"), Port: uint16(n)})
 			continue
 		}
 		n, err := readName(label, value)

@@ -17,6 +17,8 @@ type JobsReply struct {
 	Jobs   []api.Job `json:"jobs"`
 }
 
+var jobArgs = []extension.Arg{{Name: "JOB", Kind: extension.ArgResource}}
+
 var jobListCommand = extension.Command{
 	Path: "job list", Short: "list scheduled jobs with their last result and next run", Run: runJobList, Before: "job rehearse",
 	JSON: true, Examples: []string{"paceline job list"},
@@ -44,7 +46,7 @@ func runJobList(in *extension.Call) error {
 var jobRunCommand = extension.Command{
 	Path: "job run", Short: "run a job now, on the node where it is started", Run: runJobRun, Before: "job rehearse",
 	Long:     "Returns once the run is committed. With --wait, returns when the run has finished, and exits with status 1 unless it\nsucceeded. The next scheduled run is not affected.",
-	Args:     []extension.Arg{{Name: "JOB", Kind: extension.ArgResource}},
+	Args:     jobArgs,
 	Flags:    []extension.Flag{{Name: "wait", Kind: extension.FlagWait, Default: "24h", Usage: "wait up to `TIME` for the run to finish"}},
 	JSON:     true,
 	Examples: []string{"paceline job run nightly", "paceline job run nightly --wait"},
@@ -107,7 +109,7 @@ func awaitRun(in *extension.Call, id string, run api.JobRun, limit time.Duration
 
 var jobHistoryCommand = extension.Command{
 	Path: "job history", Short: "list the recent and missed runs of a job", Run: runJobHistory, Before: "job rehearse",
-	Args: []extension.Arg{{Name: "JOB", Kind: extension.ArgResource}}, JSON: true, Examples: []string{"paceline job history nightly"},
+	Args: jobArgs, JSON: true, Examples: []string{"paceline job history nightly"},
 }
 
 func runJobHistory(in *extension.Call) error {
@@ -138,7 +140,7 @@ func runJobHistory(in *extension.Call) error {
 var jobLogCommand = extension.Command{
 	Path: "job log", Short: "print the output of a job run", Run: runJobLog, Before: "job rehearse",
 	Long: "Without --run, shows the latest run. Each node keeps the beginning and end of the output of its most recent runs.",
-	Args: []extension.Arg{{Name: "JOB", Kind: extension.ArgResource}}, Flags: []extension.Flag{{Name: "run", Kind: extension.FlagNumber, Usage: "run `NUMBER`, as listed by job history"}},
+	Args: jobArgs, Flags: []extension.Flag{{Name: "run", Kind: extension.FlagNumber, Usage: "run `NUMBER`, as listed by job history"}},
 	JSON:     true,
 	Examples: []string{"paceline job log nightly", "paceline job log nightly --run 17"},
 }
