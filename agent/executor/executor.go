@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,9 +138,7 @@ func New(cfg Config) (*Executor, error) {
 	if cfg.Node == "" || cfg.Incarnation == "" || cfg.Boot == "" || cfg.Registry == nil || cfg.Dir == "" {
 		return nil, errors.New("start executor: node, incarnation, boot, registry and data directory are required")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Parallel <= 0 {
 		cfg.Parallel = ParallelDefault
 	}
@@ -176,25 +175,17 @@ func New(cfg Config) (*Executor, error) {
 }
 
 // Uptime is the time since this machine's boot, with all that it was suspended.
-func Uptime() time.Duration {
-	t, _ := readClock(unix.CLOCK_BOOTTIME) // 0 after an error
-	return t
-}
+func Uptime() time.Duration { return readClock(unix.CLOCK_BOOTTIME) }
 
-func readClock(id int32) (time.Duration, error) {
+func readClock(id int32) time.Duration {
 	var t unix.Timespec
-	err := unix.ClockGettime(id, &t)
-	return time.Duration(t.Nano()), err
+	_ = unix.ClockGettime(id, &t) // every kernel has these clocks
+	return time.Duration(t.Nano())
 }
 
 // suspendTime is how long the machine has been suspended since its boot: Go's clock does not count that.
 func suspendTime() time.Duration {
-	boot, bootErr := readClock(unix.CLOCK_BOOTTIME)
-	mono, monoErr := readClock(unix.CLOCK_MONOTONIC)
-	if bootErr != nil || monoErr != nil {
-		return 0
-	}
-	return boot - mono
+	return Uptime() - readClock(unix.CLOCK_MONOTONIC)
 }
 
 // now is the time for the lease: a suspended machine was paused as much as a stopped process.
@@ -369,12 +360,10 @@ func (e *Executor) Inventory() []Item {
 				item.Last.Output = ""
 			}
 			for _, key := range r.keys() {
-				m := r.monitors[key]
-				if key.intervalMS == 0 {
-					continue
+				if m := r.monitors[key]; key.intervalMS != 0 {
+					item.Recurring = append(item.Recurring, RecurringItem{Operation: key.operation, IntervalMS: key.intervalMS,
+						RC: m.rc, Status: m.status, Digest: m.action.Digest})
 				}
-				item.Recurring = append(item.Recurring, RecurringItem{Operation: key.operation, IntervalMS: key.intervalMS,
-					RC: m.rc, Status: m.status, Digest: m.action.Digest})
 			}
 		}
 		out = append(out, item)

@@ -19,6 +19,7 @@ import (
 	"paceline/agent/sys/durable"
 	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
+	"paceline/resources/host/statefile"
 	"paceline/resources/host/watch"
 )
 
@@ -104,9 +105,8 @@ func openJournal(dir string, log *slog.Logger, open func(string) (journalFile, e
 		return nil, err
 	}
 	entries, good, err := readJournal(j.path)
-	var damage *DamageError
 	switch {
-	case errors.As(err, &damage):
+	case errors.As(err, new(*DamageError)):
 		log.Error("the operation log is damaged; keeping its intact lines", "path", j.path, "cause", err)
 	case err != nil && !errors.Is(err, os.ErrNotExist):
 		return nil, err
@@ -351,7 +351,7 @@ func (j *journal) rotate() error {
 		return fmt.Errorf("the state to carry over takes %d bytes, more than the limit of %d", len(line), journalLineMax)
 	}
 	fresh := j.path + ".new"
-	if err := os.Remove(fresh); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := statefile.Remove(fresh); err != nil {
 		return err
 	}
 	f, err := j.open(fresh)

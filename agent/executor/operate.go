@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,16 +149,14 @@ func (e *Executor) operate(r *resource, j *job, runner resources.Runner, note st
 	if res.Operation == resources.Monitor && res.IntervalMS == 0 && res.Status == cib.OpDone && out.Code == resources.NotRunning {
 		e.dropWatchers(r)
 	}
+	e.mu.Lock()
 	if role, ok := activeAs(j.action, res); ok {
-		e.mu.Lock()
 		e.onEvents(r, j.action, j.numbers, role)
-		e.mu.Unlock()
 	}
 	if j.action.Operation == resources.ReloadAgent {
-		e.mu.Lock()
 		e.tendWatch(r) // by the new parameters
-		e.mu.Unlock()
 	}
+	e.mu.Unlock()
 	if j.action.IntervalMS > 0 && res.Status != cib.OpCancelled {
 		e.recur(r, j, res)
 	}
@@ -196,13 +195,9 @@ func parametersOf(a *transition.Action) map[string]string {
 
 func (e *Executor) request(j *job) resources.Request {
 	a := j.action
-	timeout := milliseconds(a.TimeoutMS)
-	if timeout <= 0 {
-		timeout = transition.TimeoutDefault
-	}
 	return resources.Request{
 		Agent: agentOf(a), Resource: a.Resource, Operation: a.Operation,
-		Interval: milliseconds(a.IntervalMS), Timeout: timeout,
+		Interval: milliseconds(a.IntervalMS), Timeout: cmp.Or(milliseconds(max(a.TimeoutMS, 0)), transition.TimeoutDefault),
 		Params: parametersOf(a), Meta: maps.Clone(a.Meta), Node: e.cfg.Node, Revision: j.numbers.Revision,
 	}
 }
@@ -270,9 +265,7 @@ func (e *Executor) outcome(j *job, out resources.Result, began time.Time) transi
 	switch {
 	case out.TimedOut:
 		res.RC, res.Status = int(resources.GenericError), cib.OpTimeout
-		if res.ExitReason == "" {
-			res.ExitReason = fmt.Sprintf("%s timed out", j.action.Operation)
-		}
+		res.ExitReason = cmp.Or(res.ExitReason, j.action.Operation+" timed out")
 	case out.Code < 0 || out.Code > 255:
 		res.RC, res.Status = int(resources.GenericError), cib.OpError
 		res.ExitReason = joinReason(res.ExitReason, "the agent returned exit code "+strconv.Itoa(int(out.Code)))
@@ -325,10 +318,8 @@ func (e *Executor) settle(j *job, res transition.Result, began time.Time) {
 		e.addToAnswer(j.batch, &res)
 		return
 	}
-	if !began.IsZero() {
-		if r := e.resources[res.Resource]; r != nil {
-			r.last = &res
-		}
+	if r := e.resources[res.Resource]; r != nil && !began.IsZero() {
+		r.last = &res
 	}
 	if j.kind == jobProbe {
 		e.wasProbed()

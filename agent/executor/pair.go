@@ -7,6 +7,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/transition"
+	"paceline/resources/host/clock"
 )
 
 // One of two nodes without fencing runs the resources that are safe to duplicate without a coordinator (agent/services/pair). This file is
@@ -81,9 +82,7 @@ func (e *Executor) RunAlone(ctx context.Context, a *transition.Action) (transiti
 	e.enqueue(r, j)
 	e.pump(r)
 	e.mu.Unlock()
-	select {
-	case <-j.done:
-	case <-ctx.Done():
+	if !clock.Wait(ctx, j.done) {
 		return transition.Result{}, ctx.Err()
 	}
 	if j.result.Status == cib.OpCancelled {

@@ -97,13 +97,11 @@ func mayBePromoted(a Active) bool {
 
 // stopTime is how long a resource may take to stop, by the timeouts that it was started with.
 func stopTime(a Active) time.Duration {
-	timeout := func(ms int64) time.Duration {
-		return max(milliseconds(ms), transition.TimeoutDefault)
-	}
+	total := max(milliseconds(a.Action.StopTimeoutMS), transition.TimeoutDefault)
 	if a.Role == RolePromoted {
-		return timeout(a.Action.DemoteTimeoutMS) + timeout(a.Action.StopTimeoutMS)
+		total += max(milliseconds(a.Action.DemoteTimeoutMS), transition.TimeoutDefault)
 	}
-	return timeout(a.Action.StopTimeoutMS)
+	return total
 }
 
 // stopForTicket runs the self-stop for a ticket until it succeeds or ctx ends.
@@ -143,13 +141,12 @@ func (e *Executor) goalWithout(ticket string, a Active) transition.StopGoal {
 	if a.Unmanaged {
 		goal = transition.GoalUnmanaged
 	}
-	promoted := mayBePromoted(a)
 	for _, h := range e.lease.policy.Tickets {
 		switch {
-		case h.Ticket != ticket || !h.names(a.Resource) || a.Unmanaged && h.Quiet == 0 || h.Promoted && !promoted:
+		case h.Ticket != ticket || !h.covers(a) || a.Unmanaged && h.Quiet == 0:
 		case h.Loss != PolicyDemote || !promotable(a):
 			return transition.GoalStop
-		case promoted:
+		case mayBePromoted(a):
 			goal = transition.GoalDemote
 		}
 	}

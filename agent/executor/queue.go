@@ -224,9 +224,7 @@ func (e *Executor) finished(r *resource, j *job, slots *int) {
 	if slots != nil {
 		*slots--
 	}
-	if !isClosed(j.done) {
-		close(j.done)
-	}
+	close(j.done)
 	e.pump(r)
 	if slots == nil {
 		return

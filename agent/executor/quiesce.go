@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"paceline/resources/host/clock"
 )
 
-// quiescePoll is how often Quiesce polls while a fencing or a self-stop is in progress. It also bridges the gaps between their steps.
+// quiescePoll is how often Quiesce polls. It also bridges the gaps between the steps of a fencing or a self-stop.
 const quiescePoll = 100 * time.Millisecond
 
 // Quiesce waits until no operation, fencing or incoming migration is in flight; each is bounded by a timeout. From then on no ordered operation
@@ -18,14 +20,7 @@ func (e *Executor) Quiesce(ctx context.Context) error {
 		if what == "" {
 			return nil
 		}
-		var poll <-chan time.Time
-		if ended == nil {
-			poll = time.After(quiescePoll)
-		}
-		select {
-		case <-ended:
-		case <-poll:
-		case <-ctx.Done():
+		if !clock.Await(ctx, ended, quiescePoll) {
 			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
 		}
 	}
@@ -66,9 +61,7 @@ func (e *Executor) Resume() {
 	defer e.mu.Unlock()
 	e.quiescing = false
 	for _, name := range e.names() {
-		if r := e.resources[name]; r != nil {
-			e.pump(r)
-		}
+		e.pump(e.resources[name])
 	}
 }
 

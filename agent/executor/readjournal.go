@@ -40,8 +40,7 @@ func ReadJournals(dir string) ([]Entry, error) {
 			path += "." + strconv.Itoa(i)
 		}
 		entries, err := ReadJournal(path)
-		var d *DamageError
-		if errors.As(err, &d) {
+		if errors.As(err, new(*DamageError)) {
 			damage = err
 		} else if errors.Is(err, os.ErrNotExist) && i > 0 {
 			continue
@@ -49,10 +48,9 @@ func ReadJournals(dir string) ([]Entry, error) {
 			return all, err
 		}
 		for _, e := range entries {
-			if e.Kind == KindCheckpoint && len(all) > 0 {
-				continue
+			if e.Kind != KindCheckpoint || len(all) == 0 {
+				all = append(all, e)
 			}
-			all = append(all, e)
 		}
 	}
 	return all, damage

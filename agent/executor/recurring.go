@@ -175,11 +175,7 @@ func (m *monitor) gap() time.Duration {
 	if m.began.IsZero() {
 		return 0
 	}
-	gap := eventGapMin
-	if m.action.IntervalMS > 0 {
-		gap = min(gap, m.interval())
-	}
-	return gap - time.Since(m.began)
+	return min(eventGapMin, cmp.Or(m.interval(), never)) - time.Since(m.began)
 }
 
 // dropMonitor ends a recurring monitor, and its run in flight; e.mu is held.
@@ -381,21 +377,17 @@ func (e *Executor) event(r *resource, why string) {
 // tendWatch starts or ends the Watcher of a resource: there is one, for the parameters that it has now, while a monitor wants it
 // active. e.mu is held.
 func (e *Executor) tendWatch(r *resource) {
-	var m *monitor // a recurring one rather than that of events: it has the newest parameters
+	var a *transition.Action // of a recurring monitor rather than that of events: it has the newest parameters
 	for _, k := range r.keys() {
-		if r.monitors[k].watches() {
-			m = r.monitors[k]
+		if m := r.monitors[k]; m.watches() && !e.closing {
+			a = e.asStarted(m.action)
 		}
 	}
-	var a *transition.Action
-	if m != nil {
-		a = e.asStarted(m.action)
-	}
-	if r.watch != nil && (m == nil || e.closing || !maps.Equal(r.watchOf, a.Params)) {
+	if r.watch != nil && (a == nil || !maps.Equal(r.watchOf, a.Params)) {
 		r.watch()
 		r.watch = nil
 	}
-	if m == nil || e.closing || r.watch != nil {
+	if a == nil || r.watch != nil {
 		return
 	}
 	w := e.watcherOf(a)

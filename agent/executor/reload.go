@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"paceline/agent/cib"
@@ -23,24 +24,22 @@ func (e *Executor) reloading(runner resources.Runner, j *job) func(limit time.Du
 	if j.kind != jobOrdered && !completes || !takesParameters(j.action) {
 		return func(time.Duration) reloading { return noReloading }
 	}
-	answer := make(chan reloading, 1)
-	ask := func() { answer <- e.askReloading(runner, agentOf(j.action)) }
-	probe := j.action.Operation == resources.Monitor
-	if !probe { // of a probe it matters only if it finds something, which few do
-		e.wg.Go(ask)
+	var answer reloading
+	answered := make(chan struct{})
+	ask := sync.OnceFunc(func() {
+		e.wg.Go(func() {
+			answer = e.askReloading(runner, agentOf(j.action))
+			close(answered)
+		})
+	})
+	if j.action.Operation != resources.Monitor { // of a probe it matters only if it finds something, which few do
+		ask()
 	}
-	var got *reloading
 	return func(limit time.Duration) reloading {
-		if got != nil {
-			return *got
-		}
-		if probe {
-			e.wg.Go(ask)
-		}
+		ask()
 		select {
-		case x := <-answer:
-			got = &x
-			return x
+		case <-answered:
+			return answer
 		case <-time.After(limit):
 			return noReloading
 		}

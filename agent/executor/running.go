@@ -90,10 +90,8 @@ func sameArguments(a, b *transition.Action) bool {
 
 // metaAsStarted returns an order's meta attributes, with the running instance's clone identity and any attributes that the order lacks.
 func metaAsStarted(order, start map[string]string) map[string]string {
-	out := maps.Clone(order)
-	if out == nil {
-		out = map[string]string{}
-	}
+	out := map[string]string{}
+	maps.Copy(out, order)
 	for name, v := range start {
 		_, have := out[name]
 		switch {
@@ -127,8 +125,7 @@ func announcedOperation(a *transition.Action) string {
 	}
 	names, nodes := strings.Fields(a.Meta["notify_"+operation+"_resource"]), strings.Fields(a.Meta["notify_"+operation+"_uname"])
 	for i, name := range names {
-		base := cib.BaseID(name)
-		if i < len(nodes) && nodes[i] == a.Node && (name == a.Resource || base == a.Resource) {
+		if i < len(nodes) && nodes[i] == a.Node && (name == a.Resource || cib.BaseID(name) == a.Resource) {
 			return operation
 		}
 	}

@@ -161,9 +161,9 @@ func (e *Executor) beginRun(r *jobRun) {
 
 // executeRun has the agent execute a run, or wait for its end. If the daemon exits first, the next one resumes waiting.
 func (e *Executor) executeRun(r *jobRun) {
-	runner, err := e.runnerOf(r.Action)
+	runner, _ := e.runnerOf(r.Action) // a missing agent is no worker
 	worker, able := runner.(resources.Worker)
-	if err != nil || !able {
+	if !able {
 		e.finishRun(r, RunResult{Reason: fmt.Sprintf("%s cannot run jobs on %s", r.Action.Agent, e.cfg.Node)})
 		return
 	}

@@ -104,9 +104,8 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	}
 	before := Welcome{
 		Version: Version, Node: e.cfg.Node, ID: e.cfg.ID, Incarnation: e.cfg.Incarnation, Boot: e.cfg.Boot, Machine: e.cfg.Machine,
-		Works: true, Tickets: true, Batches: true, Releases: true,
+		Works: true, Tickets: true, Batches: true, Releases: true, HighestTerm: e.j.snapshot().Term,
 	}
-	before.HighestTerm = e.j.snapshot().Term
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()
 	}
@@ -212,10 +211,9 @@ func (e *Executor) leave(s *nodeSession) {
 
 // wakeSession makes the session look for something to send; e.mu is held.
 func (e *Executor) wakeSession() {
-	if e.session == nil {
-		return
+	if e.session != nil {
+		watch.Wake(e.session.wake)
 	}
-	watch.Wake(e.session.wake)
 }
 
 // send writes what there is to send until the session ends; it returns why.

@@ -62,9 +62,7 @@ type Event struct {
 // Dial opens a session over conn, which it owns from then on, also if it fails. A node that refuses the term gives a
 // *Refused. Version is filled in. The session renews the node's lease by itself, so often that Heard says something.
 func Dial(ctx context.Context, conn net.Conn, hello Hello) (*Session, Welcome, error) {
-	if hello.Version == 0 {
-		hello.Version = Version
-	}
+	hello.Version = cmp.Or(hello.Version, Version)
 	if hello.Uptime == nil {
 		hello.Uptime = Uptime
 	}
@@ -86,11 +84,11 @@ func Dial(ctx context.Context, conn net.Conn, hello Hello) (*Session, Welcome, e
 		done: make(chan struct{}), ackedAt: time.Now(),
 		permitting: permitSender{uptime: hello.Uptime},
 	}
-	var both sync.WaitGroup
-	both.Go(func() { s.end(s.writeLoop()) })
-	both.Go(func() { s.end(s.readLoop()) })
+	var writer sync.WaitGroup
+	writer.Go(func() { s.end(s.writeLoop()) })
 	go func() {
-		both.Wait()
+		s.end(s.readLoop())
+		writer.Wait()
 		s.tellLost()
 		close(s.done)
 	}()
@@ -252,10 +250,7 @@ func (s *Session) writeLoop() error {
 // renewEvery is how often a lease is renewed: with every so many heartbeats of the profile that the lease belongs to.
 func renewEvery(lease time.Duration) time.Duration {
 	every := max(lease/renewals, time.Millisecond)
-	if whole := every.Truncate(beats); whole > 0 {
-		return whole
-	}
-	return every
+	return cmp.Or(every.Truncate(beats), every)
 }
 
 // renewal makes the next Renew, which follows the policy of that number if it is not 0; s.mu is held.

@@ -68,8 +68,6 @@ func (w *wire) read(limit time.Duration) (any, error) {
 	return Decode(line)
 }
 
-var errLineTooLong = errors.New("line too long")
-
 // readLine reads up to and including the next newline, at most limit bytes. The result is valid until the next read.
 func readLine(r *bufio.Reader, limit int) ([]byte, error) {
 	part, err := r.ReadSlice('\n')
@@ -80,7 +78,7 @@ func readLine(r *bufio.Reader, limit int) ([]byte, error) {
 	for errors.Is(err, bufio.ErrBufferFull) {
 		line = append(line, part...)
 		if len(line) > limit {
-			return nil, fmt.Errorf("%w (%d bytes)", errLineTooLong, limit)
+			return nil, fmt.Errorf("line too long (%d bytes)", limit)
 		}
 		part, err = r.ReadSlice('\n')
 	}
