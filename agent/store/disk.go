@@ -260,7 +260,7 @@ func (d *disk) DeleteRange(low, high uint64) error {
 		case next.last == 0 || low > high:
 			return nil
 		case low == next.first && high == next.last:
-			next.first, next.last, next.lastTerm, next.commit = 0, 0, 0, 0
+			*next = tail{}
 		case low == next.first:
 			next.first = high + 1
 		case high == next.last:
@@ -307,7 +307,7 @@ func (d *disk) get(bucket, key []byte) (value []byte, err error) {
 		if err != nil {
 			return fmt.Errorf("read %s: %w", key, err)
 		}
-		value = append([]byte{}, stored...)
+		value = bytes.Clone(stored)
 		return nil
 	})
 	return value, err
@@ -382,15 +382,12 @@ func (d *disk) SetUint64(key []byte, value uint64) error {
 }
 
 // GetUint64 is part of raft.StableStore.
-func (d *disk) GetUint64(key []byte) (uint64, error) {
+func (d *disk) GetUint64(key []byte) (n uint64, err error) {
 	value, err := d.Get(key)
-	if err != nil {
-		return 0, err
+	if err == nil {
+		err = decodeWords(string(key), value, &n)
 	}
-	if len(value) != 8 {
-		return 0, fmt.Errorf("read %s: got %d bytes, expected 8", key, len(value))
-	}
-	return binary.BigEndian.Uint64(value), nil
+	return n, err
 }
 
 // probe tells whether the disk takes writes.

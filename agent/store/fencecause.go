@@ -27,12 +27,12 @@ func packCause(e cib.FenceEvent) cib.FenceEvent {
 
 func unpackCause(e cib.FenceEvent) cib.FenceEvent {
 	text, closed := strings.CutSuffix(e.Detail, causeClose)
-	at := strings.LastIndex(text, causeOpen)
-	if !closed || at < 0 || e.Cause != "" || e.Action == "on" {
+	before, cause, opened := strings.CutLast(text, causeOpen)
+	if !closed || !opened || e.Cause != "" || e.Action == "on" {
 		return e
 	}
-	detail, spaced := strings.CutSuffix(text[:at], " ")
-	if cause := text[at+len(causeOpen):]; cause != "" && spaced == (detail != "") {
+	detail, spaced := strings.CutSuffix(before, " ")
+	if cause != "" && spaced == (detail != "") {
 		e.Detail, e.Cause = detail, cause
 	}
 	return e

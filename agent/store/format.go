@@ -34,11 +34,7 @@ func formatOf(v reflect.Value) int {
 		if !v.IsNil() {
 			format = formatOf(v.Elem())
 		}
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			format = max(format, formatOf(v.Index(i)))
-		}
-	case reflect.Map:
+	case reflect.Slice, reflect.Array, reflect.Map:
 		for _, element := range v.Seq2() {
 			format = max(format, formatOf(element))
 		}

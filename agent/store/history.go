@@ -40,10 +40,7 @@ func (h history) with(c commit) history {
 
 // sizeOf is the length of the JSON form: the same on all nodes, unlike the size in memory.
 func sizeOf(c *cib.Configuration) int {
-	data, err := json.Marshal(c)
-	if err != nil { // plain data always has a form
-		panic(fmt.Sprintf("encode configuration: %v", err))
-	}
+	data, _ := json.Marshal(c) // plain data always has a JSON form
 	return len(data)
 }
 

@@ -180,11 +180,9 @@ func freePages(b []byte) ([]uint64, error) {
 	if count > uint64(len(numbers)/freeNumber) {
 		return nil, fmt.Errorf("invalid entry count %d", count)
 	}
-	var free []uint64
-	for i := range count {
-		free = append(free, native.Uint64(numbers[i*freeNumber:]))
-	}
-	return free, nil
+	free := make([]uint64, count)
+	_, err := binary.Decode(numbers, native, free)
+	return free, err
 }
 
 // elements returns how many elements a page of the kind has, if they fit into it.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -26,10 +27,7 @@ func (s *Store) SetPatience(limit time.Duration, lives func(id string, silent ti
 }
 
 func (s *streams) currentPatience() patience {
-	if p := s.patience.Load(); p != nil {
-		return *p
-	}
-	return patience{}
+	return *cmp.Or(s.patience.Load(), &patience{})
 }
 
 // awaitsLeader reports whether the last leader may only be late. That is ruled out if it is the candidate, which is empty for this node.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"strconv"
 	"sync"
@@ -19,16 +18,15 @@ import (
 // run is one life of raft inside the store. A store has several only when its disk failed, a quorum was forced, or
 // its log was set aside.
 type run struct {
-	cfg    *Config
-	logger *slog.Logger
-	disk   *disk
-	fsm    *fsm
-	net    *transport
-	raft   atomic.Pointer[raft.Raft] // nil while it starts
-	wake   chan struct{}             // capacity 1: leadership may have changed
-	times  leaderTimes               // what retime has set
-	quit   chan struct{}
-	wg     sync.WaitGroup
+	cfg   *Config
+	disk  *disk
+	fsm   *fsm
+	net   *transport
+	raft  atomic.Pointer[raft.Raft] // nil while it starts
+	wake  chan struct{}             // capacity 1: leadership may have changed
+	times leaderTimes               // what retime has set
+	quit  chan struct{}
+	wg    sync.WaitGroup
 
 	startedAlone atomic.Pointer[position] // where the log of an Unchallenged node ended at its start
 	offered      atomic.Pointer[offered]  // the snapshot that a leader sends just now
@@ -117,8 +115,8 @@ func (r *run) leads(term uint64) bool {
 func (s *Store) start() (*run, error) {
 	r := &run{
 		asked: map[raft.ServerID]time.Time{},
-		cfg:   &s.cfg, logger: s.cfg.Logger,
-		wake: make(chan struct{}, 1), quit: make(chan struct{}), idle: make(chan struct{}),
+		cfg:   &s.cfg,
+		wake:  make(chan struct{}, 1), quit: make(chan struct{}), idle: make(chan struct{}),
 	}
 	var err error
 	if r.disk, err = s.openInLineage(); err != nil {
@@ -135,7 +133,7 @@ func (s *Store) start() (*run, error) {
 	r.fsm.stopped, r.fsm.regrouped = r.nudge, s.groups.Publish
 	l := s.streams.newLayer()
 	r.net = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: l, MaxPool: connectionsPerPeer, MaxRPCsInFlight: 1, Timeout: s.cfg.Timings.RPC, Logger: raftLogger(r.logger),
+		Stream: l, MaxPool: connectionsPerPeer, MaxRPCsInFlight: 1, Timeout: s.cfg.Timings.RPC, Logger: raftLogger(r.cfg.Logger),
 	}), l, r)
 	if err := s.startRaft(r); err != nil {
 		if r.raft.Load() != nil {
@@ -244,7 +242,7 @@ func (r *run) stop() error {
 	select {
 	case <-r.idle:
 	case <-time.After(quiesceTimeout):
-		r.logger.Error("operations did not finish; stopping raft anyway")
+		r.cfg.Logger.Error("operations did not finish; stopping raft anyway")
 	}
 	r.net.hangUp()
 	err := r.raft.Load().Shutdown().Error()

@@ -287,8 +287,6 @@ func (s *Store) operate(ctx context.Context, what string, do func(*run, time.Dur
 // explain turns raft's errors into ours.
 func (r *run) explain(err error) error {
 	switch {
-	case err == nil:
-		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return r.notLeader()
 	case errors.Is(err, raft.ErrEnqueueTimeout):

@@ -152,10 +152,7 @@ func (s *Store) beginTakeover(r *run, peer raft.ServerID, contact uint64) (*take
 	if !r.net.bar(peer, contact) {
 		return nil, ErrMetAgain
 	}
-	data, err := json.Marshal(ghostMark{Peer: string(peer), Since: time.Now().UnixMilli()})
-	if err != nil {
-		return nil, err
-	}
+	data, _ := json.Marshal(ghostMark{Peer: string(peer), Since: time.Now().UnixMilli()}) // a string and a number always encode
 	if err := r.disk.put(bucketMeta, keyGhost, data); err != nil {
 		r.net.bar("", 0)
 		return nil, err
