@@ -50,9 +50,7 @@ func (e *environment) Views(ctx context.Context) <-chan membership.View {
 			case <-ctx.Done():
 				return
 			}
-			select {
-			case <-kick:
-			case <-ctx.Done():
+			if !clock.Wait(ctx, kick) {
 				return
 			}
 		}
@@ -136,7 +134,6 @@ func (e *environment) open(ctx context.Context, conn net.Conn, name string, hell
 	}
 	s, w, err := executor.Dial(ctx, conn, hello)
 	if err != nil {
-		conn.Close()
 		return nil, coordinator.SessionUp{}, err
 	}
 	s.RequestInventory(inventoryEvery)

@@ -25,6 +25,7 @@ import (
 	"paceline/agent/timeline"
 	"paceline/fencing/sbd"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/parallel"
 )
 
 const (
@@ -139,13 +140,11 @@ func (m *Monitor) Run() {
 func (m *Monitor) syncLeaderPatience() {
 	lives := func(id string, silent time.Duration) bool { return m.c.Timing.LeaderLives(m.c.View(), id, silent) }
 	states, groups := m.c.Store.Watch(m.ctx), m.c.Store.Groups(m.ctx)
-	for open := true; open; {
+	for open := true; open; { // both close when m.ctx ends
 		m.c.Store.SetPatience(m.c.Timing.LeaderPatience(m.snapshot().CIB, len(m.Voters())), lives)
 		select {
 		case _, open = <-states:
 		case _, open = <-groups:
-		case <-m.ctx.Done():
-			return
 		}
 	}
 }
@@ -153,13 +152,8 @@ func (m *Monitor) syncLeaderPatience() {
 // watchElections runs a coordinator while this node leads.
 func (m *Monitor) watchElections() {
 	elections := m.c.Store.Leader()
-	var leading sync.WaitGroup
 	stop := func() {}
-	end := func() {
-		stop()
-		leading.Wait()
-	}
-	defer end()
+	defer func() { stop() }()
 	for {
 		select {
 		case <-m.ctx.Done():
@@ -168,7 +162,7 @@ func (m *Monitor) watchElections() {
 			if !ok {
 				return
 			}
-			end()
+			stop()
 			m.mu.Lock()
 			m.leader = l
 			m.heard = m.heard || l.LeaderID != ""
@@ -178,12 +172,9 @@ func (m *Monitor) watchElections() {
 			m.mu.Unlock()
 			m.askTakeover(func() coordinator.Event { return m.ledBy(l) })
 			m.c.Changed()
-			if !l.Leader {
-				continue
+			if l.Leader {
+				stop = parallel.Start(m.ctx, func(ctx context.Context) { m.lead(ctx, l.Term) })
 			}
-			ctx, cancel := context.WithCancel(m.ctx)
-			stop = cancel
-			leading.Go(func() { m.lead(ctx, l.Term) })
 		}
 	}
 }

@@ -36,13 +36,8 @@ func faultOf(err error) quorum.Fault {
 // announce publishes the verdict's standing in gossip on each signal. It has its own goroutine, because it may block and the takeover loop
 // must not.
 func (m *Monitor) announce(poke <-chan struct{}) {
-	for {
-		select {
-		case <-m.ctx.Done():
-			return
-		case <-poke:
-			m.c.Announce(m.Verdict().standing.String())
-		}
+	for clock.Wait(m.ctx, poke) {
+		m.c.Announce(m.Verdict().standing.String())
 	}
 }
 

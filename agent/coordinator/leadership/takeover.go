@@ -12,6 +12,7 @@ import (
 	"paceline/agent/sys/beat"
 	"paceline/fencing"
 	"paceline/fencing/manual"
+	"paceline/resources/host/watch"
 )
 
 // Verdict is the quorum's state and the fencing of a takeover.
@@ -87,8 +88,8 @@ func (m *Monitor) takeoverLoop() {
 		news := m.verdict.standing != now.standing
 		m.verdict = now
 		m.mu.Unlock()
-		if news && len(announce) == 0 { // nothing else sends
-			announce <- struct{}{}
+		if news {
+			watch.Wake(announce)
 		}
 		if changed {
 			m.c.Changed()
