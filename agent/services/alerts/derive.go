@@ -131,7 +131,7 @@ func recorded(h *cib.ResourceHistory, resource, key string) bool {
 func operation(n *cib.NodeState, resource string, op *cib.OpRecord) (Event, bool) {
 	e := Event{
 		Kind: KindResource, Severity: SeverityInfo, Node: n.Uname, NodeID: n.ID, Resource: resource, Operation: op.Operation,
-		IntervalMS: cmp.Or(op.IntervalMS, "0"), TookMS: op.ExecTime, TargetRC: targetOf(op.TransitionKey),
+		IntervalMS: cmp.Or(op.IntervalMS, "0"), TookMS: op.ExecTime, TargetRC: targetOf(op),
 	}
 	var err error
 	if e.RC, err = strconv.Atoi(op.RC); err != nil {
@@ -159,17 +159,9 @@ func operation(n *cib.NodeState, resource string, op *cib.OpRecord) (Event, bool
 	return e, true
 }
 
-// targetOf parses the expected exit status from "action:graph:target:uuid".
-func targetOf(key string) int {
-	parts := strings.SplitN(key, ":", 4)
-	if len(parts) < 4 {
-		return 0
-	}
-	n, err := strconv.Atoi(parts[2])
-	if err != nil {
-		return 0
-	}
-	return n
+// targetOf returns the expected exit status of an operation; 0 if its record names none.
+func targetOf(op *cib.OpRecord) int {
+	return max(instance.ExpectedCode(op), 0)
 }
 
 var statusWords = map[int]string{
@@ -225,10 +217,9 @@ func fencings(before, after []*cib.FenceEvent) []Event {
 	}
 	var out []Event
 	for _, f := range after {
-		if f.State == "pending" || f.Action == "test" || known[key(f)] {
-			continue
+		if f.State != "pending" && f.Action != "test" && !known[key(f)] {
+			out = append(out, fencing(f))
 		}
-		out = append(out, fencing(f))
 	}
 	return out
 }

@@ -3,6 +3,7 @@ package alerts
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,19 +35,12 @@ func digest(events []Event) []line {
 
 // dedupKey returns what an event shares with its repetitions. Digits in the text are ignored: they are PIDs and times.
 func (e Event) dedupKey() Event {
-	e.At, e.Time, e.Since, e.TookMS, e.Text = Position{}, time.Time{}, time.Time{}, "", numberless(e.Text)
+	e.At, e.Time, e.Since, e.TookMS, e.Text = Position{}, time.Time{}, time.Time{}, "", digits.ReplaceAllString(e.Text, "")
 	e.Output = ""
 	return e
 }
 
-func numberless(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsDigit(r) {
-			return -1
-		}
-		return r
-	}, text)
-}
+var digits = regexp.MustCompile(`\p{Nd}+`)
 
 func (l line) text() string {
 	if l.Count == 1 {
@@ -57,12 +51,8 @@ func (l line) text() string {
 
 // plain reduces untrusted text to one line of printable characters.
 func plain(text string) string {
-	return strings.Join(strings.Fields(strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(text, "?"))), " ")
+	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	return strings.Join(words, " ")
 }
 
 // short truncates text to max characters.

@@ -51,7 +51,7 @@ func obsolete(open Event, c *cib.CIB) string {
 		return ""
 	}
 	failed := func(op *cib.OpRecord) bool {
-		return op.RC != strconv.Itoa(targetOf(op.TransitionKey)) || op.OpStatus != "" && op.OpStatus != strconv.Itoa(cib.OpDone)
+		return op.RC != strconv.Itoa(targetOf(op)) || op.OpStatus != "" && op.OpStatus != strconv.Itoa(cib.OpDone)
 	}
 	if h := historiesOf(node)[open.Resource]; h == nil || !slices.ContainsFunc(h.Ops, failed) {
 		return "the failure was cleared"

@@ -93,8 +93,8 @@ func (q *queue) add(receivers []Receiver, events ...Event) bool {
 			continue // already received from another node
 		}
 		var keys []string
-		for i := range receivers {
-			if r := &receivers[i]; r.Wants(e) && e.At.Compare(q.mark(r.Key)) > 0 {
+		for _, r := range receivers {
+			if r.Wants(e) && e.At.Compare(q.mark(r.Key)) > 0 {
 				keys = append(keys, r.Key)
 			}
 		}
@@ -187,8 +187,8 @@ func (q *queue) forget(drop func(at Position, key string) bool) {
 // retain forgets all other receivers.
 func (q *queue) retain(receivers []Receiver) {
 	known := map[string]bool{}
-	for i := range receivers {
-		known[receivers[i].Key] = true
+	for _, r := range receivers {
+		known[r.Key] = true
 	}
 	q.forget(func(_ Position, key string) bool { return !known[key] })
 	maps.DeleteFunc(q.Marks, func(k string, _ mark) bool { return !known[k] })

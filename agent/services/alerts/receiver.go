@@ -40,19 +40,18 @@ func (r *Receiver) IsAgent() bool { return r.Path != cib.AlertMail && r.Path != 
 func Receivers(c *cib.Configuration) []Receiver {
 	s := settings.Of(c)
 	var out []Receiver
-	for i := range c.Alerts {
-		a := &c.Alerts[i]
+	for _, a := range c.Alerts {
 		list := a.Recipients
 		if len(list) == 0 {
 			list = []cib.AlertRecipient{{}}
 		}
-		for j := range list {
-			meta := s.Values(list[j].Meta, a.Meta)
+		for _, to := range list {
+			meta := s.Values(to.Meta, a.Meta)
 			if !settings.True(meta["enabled"], true) {
 				continue
 			}
 			r := Receiver{
-				Alert: a.ID, ID: list[j].ID, Key: a.ID + "/" + list[j].ID, Path: a.Path, Recipient: list[j].Value, Params: s.Values(list[j].Params, a.Params),
+				Alert: a.ID, ID: to.ID, Key: a.ID + "/" + to.ID, Path: a.Path, Recipient: to.Value, Params: s.Values(to.Params, a.Params),
 				Timeout: timeoutDefault, Timestamp: timestampDefault, selected: a.Select,
 			}
 			if ms, err := cib.ParseMilliseconds(meta["timeout"]); err == nil && ms > 0 {

@@ -140,15 +140,13 @@ func (s *sender) deliver(ctx context.Context, to Receiver, events []Event, lost 
 	}
 	if err == nil || final {
 		when := time.Now()
-		if err != nil {
-			when = s.a.q.Marks[s.key].When
-		}
-		s.a.q.markDelivered(s.key, mark{s.tried, when})
 		if err == nil {
 			delete(s.a.q.Lost, s.key)
 		} else {
+			when = s.a.q.Marks[s.key].When
 			s.a.q.countLost(s.key, len(events))
 		}
+		s.a.q.markDelivered(s.key, mark{s.tried, when})
 		s.a.markDirty()
 		s.a.pushToAll(ctx)
 		s.retry = 0

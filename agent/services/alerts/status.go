@@ -22,8 +22,7 @@ func (a *Alerts) Receivers() []api.AlertReceiver {
 		}
 	}
 	var out []api.AlertReceiver
-	for i := range a.receivers {
-		r := &a.receivers[i]
+	for _, r := range a.receivers {
 		x := api.AlertReceiver{Alert: r.Alert, ID: r.ID, Recipient: r.displayName(), Waiting: waiting[r.Key], Delivered: a.q.Marks[r.Key].When}
 		if s := a.senders[r.Key]; s != nil {
 			x.Failure = s.failure

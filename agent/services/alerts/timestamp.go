@@ -3,6 +3,7 @@ package alerts
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -12,37 +13,23 @@ import (
 var conversions = map[byte]string{
 	'a': "Mon", 'A': "Monday", 'b': "Jan", 'h': "Jan", 'B': "January", 'c': "Mon Jan _2 15:04:05 2006", 'd': "02", 'D': "01/02/06", 'e': "_2", 'F': "2006-01-02",
 	'H': "15", 'I': "03", 'j': "002", 'm': "01", 'M': "04", 'p': "PM", 'P': "pm", 'r': "03:04:05 PM", 'R': "15:04", 'S': "05", 'T': "15:04:05", 'x': "01/02/06",
-	'X': "15:04:05", 'y': "06", 'Y': "2006", 'z': "-0700", 'Z': "MST",
+	'X': "15:04:05", 'y': "06", 'Y': "2006", 'z': "-0700", 'Z': "MST", 'n': "\n", 't': "\t", '%': "%",
 }
+
+// conversion matches a percent sign, flags and a letter.
+var conversion = regexp.MustCompile(`(?s)%[0-9_^:-]*.`)
 
 // timestamp formats a time as date(1) does. It supports the conversions above, %s, %N with an optional number of digits, %u, %w, %G, %V,
 // %n, %t and %%. Others are copied unchanged.
 func timestamp(format string, t time.Time) string {
-	var b strings.Builder
-	for i := 0; i < len(format); i++ {
-		if format[i] != '%' {
-			b.WriteByte(format[i])
-			continue
-		}
-		end := i + 1
-		for end < len(format) && strings.IndexByte("0123456789-_^:", format[end]) >= 0 {
-			end++
-		}
-		if end == len(format) {
-			b.WriteString(format[i:])
-			break
-		}
-		text, known := convert(format[end], format[i+1:end], t)
-		if !known {
-			text = format[i : end+1]
-		}
-		b.WriteString(text)
-		i = end
-	}
-	return b.String()
+	return conversion.ReplaceAllStringFunc(format, func(text string) string {
+		last := len(text) - 1
+		return cmp.Or(convert(text[last], text[1:last], t), text)
+	})
 }
 
-func convert(c byte, flags string, t time.Time) (string, bool) {
+// convert returns the text of one conversion, or "" if it is unknown.
+func convert(c byte, flags string, t time.Time) string {
 	year, week := t.ISOWeek()
 	weekday := int(t.Weekday())
 	switch c {
@@ -51,31 +38,25 @@ func convert(c byte, flags string, t time.Time) (string, bool) {
 		if n, err := strconv.Atoi(flags); err == nil && n > 0 && n < len(digits) {
 			digits = digits[:n]
 		}
-		return digits, true
+		return digits
 	case 's':
-		return strconv.FormatInt(t.Unix(), 10), true
+		return strconv.FormatInt(t.Unix(), 10)
 	case 'u':
-		return strconv.Itoa((weekday+6)%7 + 1), true
+		return strconv.Itoa((weekday+6)%7 + 1)
 	case 'w':
-		return strconv.Itoa(weekday), true
+		return strconv.Itoa(weekday)
 	case 'G':
-		return strconv.Itoa(year), true
+		return strconv.Itoa(year)
 	case 'V':
-		return fmt.Sprintf("%02d", week), true
-	case 'n':
-		return "\n", true
-	case 't':
-		return "\t", true
-	case '%':
-		return "%", true
+		return fmt.Sprintf("%02d", week)
 	}
 	layout, known := conversions[c]
 	if !known {
-		return "", false
+		return ""
 	}
 	text := t.Format(layout)
 	if strings.Contains(flags, "-") {
 		text = cmp.Or(strings.TrimLeft(text, "0 "), "0")
 	}
-	return text, true
+	return text
 }

@@ -12,8 +12,7 @@ import (
 func (a *Alerts) watchFindings(ctx context.Context) {
 	changed := a.c.Changed(ctx)
 	w := debouncer{}
-	next := time.NewTimer(checkDelay)
-	for {
+	for pause := checkDelay; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -21,13 +20,12 @@ func (a *Alerts) watchFindings(ctx context.Context) {
 			if !clock.Sleep(ctx, checkDelay) {
 				return
 			}
-		case <-next.C:
+		case <-time.After(pause):
 		}
-		pause := checkInterval
+		pause = checkInterval
 		if again := a.checkFindings(ctx, &w); !again.IsZero() {
 			pause = min(pause, max(time.Until(again), checkDelay))
 		}
-		next.Reset(pause)
 	}
 }
 
