@@ -234,10 +234,8 @@ func (k *Keyring) Fetch(ctx context.Context, gossip []string) {
 				k.Logger.Error("the cluster key was replaced while this node was offline: it cannot participate until it has the new key (run paceline cluster token on "+
 					"another node, then paceline cluster renew-key TOKEN here)", "peer", host)
 			}
-		case err == nil:
-			if k.adopt(theirs) {
-				return
-			}
+		case err == nil && k.adopt(theirs):
+			return
 		}
 	}
 }

@@ -418,8 +418,10 @@ func (p *Pair) notGateways() []netip.Addr {
 			texts = append(texts, m.Addresses()...)
 		}
 	}
-	for _, r := range lists.Filter(p.plan, func(r Resource) bool { return r.Address }) {
-		texts = append(texts, r.Params["ip"])
+	for _, r := range p.plan {
+		if r.Address {
+			texts = append(texts, r.Params["ip"])
+		}
 	}
 	var out []netip.Addr
 	for _, text := range texts {
@@ -447,8 +449,8 @@ func (p *Pair) probe(ctx context.Context, addresses []Resource, notGateways []ne
 		responds := fmt.Sprintf("%s responds for %s", owner, r.Params["ip"])
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if defended && peers[owner] == "" && !slices.Contains(p.defenders, owner) {
-			p.defenders = append(p.defenders, owner)
+		if defended && peers[owner] == "" {
+			p.defenders = lists.AppendNew(p.defenders, owner)
 		}
 		switch peer, self := state.NodeByID(peers[owner]), state.NodeByID(p.c.ID); {
 		case err != nil:

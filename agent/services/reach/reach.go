@@ -101,11 +101,7 @@ func (s *Service) Run(ctx context.Context) {
 			open = clock.Sleep(ctx, s.round-time.Since(began)) && ctx.Err() == nil
 			continue
 		}
-		select {
-		case _, open = <-commits:
-		case <-ctx.Done():
-			return
-		}
+		_, open = <-commits // it closes when ctx ends
 	}
 }
 
@@ -196,7 +192,7 @@ func (s *Service) test(ctx context.Context, c *cib.CIB, all []settings.LinkRepor
 	reports := make([]settings.LinkReport, len(s.order))
 	parallel.Each(s.order, func(i int, at cluster.Link) {
 		l := s.links[at]
-		others := lists.WithoutFunc(all, func(o settings.LinkReport) bool { return !slices.Contains(o.Resources, l.Resources[0]) })
+		others := lists.Filter(all, func(o settings.LinkReport) bool { return slices.Contains(o.Resources, l.Resources[0]) })
 		targets, mac := l.targets(others, at.Neighbors, s.except)
 		l.record(targets, at.Ask(ctx, l.Address, targets, mac, s.round*9/10), others, rand.Text()[:8])
 		reports[i] = l.LinkReport

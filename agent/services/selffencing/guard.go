@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"paceline/agent/executor"
 	"paceline/agent/services/config"
 	"paceline/fencing/sbd"
@@ -159,9 +157,5 @@ func (g *Guard) Stop() {
 
 // sinceBoot includes the time spent suspended, which Go's monotonic clock does not. Only differences are meaningful.
 func sinceBoot() time.Time {
-	var t unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
-		return time.Now()
-	}
-	return time.Unix(0, t.Nano())
+	return time.Unix(0, int64(executor.Uptime()))
 }

@@ -70,7 +70,7 @@ func readFile(path string) string {
 	if err != nil {
 		return ""
 	}
-	defer func() { _ = f.Close() }()
+	defer f.Close()
 	text, _ := io.ReadAll(io.LimitReader(f, fileMax)) // what was read before an error still counts
 	return string(text)
 }

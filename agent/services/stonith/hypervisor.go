@@ -18,12 +18,5 @@ func InHypervisor(root string) bool {
 			}
 		}
 	}
-	m := lookAtMachine(root, config.File{})
-	firmware := strings.ToLower(m.Vendor + " " + m.Product)
-	for _, h := range hypervisors {
-		if strings.Contains(firmware, h.mark) {
-			return true
-		}
-	}
-	return false
+	return lookAtMachine(root, config.File{}).hypervisor() != nil
 }

@@ -41,9 +41,7 @@ func lookAtMachine(root string, f config.File) machine {
 }
 
 // hypervisors are the machines that a firmware names, and the agent that fences them from outside.
-var hypervisors = []struct {
-	mark, name, agent, params string
-}{
+var hypervisors = []hypervisor{
 	{"vmware", "a VMware virtual machine", "fence_vmware_rest", "ip=VCENTER username=USER password=PASSWORD ssl=1"},
 	{"virtualbox", "a VirtualBox virtual machine", "fence_vbox", "ip=HOST username=USER password=PASSWORD"},
 	{"amazon ec2", "an Amazon EC2 instance", "fence_aws", "region=REGION"},
@@ -73,16 +71,12 @@ func propose(m machine) api.FencingProposal {
 				m.Node, m.Node),
 		})
 	}
-	firmware := strings.ToLower(m.Vendor + " " + m.Product)
-	for _, h := range hypervisors {
-		if strings.Contains(firmware, h.mark) {
-			p.Found = append(p.Found, fmt.Sprintf("%s (%s)", h.name, strings.TrimSpace(m.Vendor+" "+m.Product)))
-			p.Ways = append(p.Ways, api.FencingWay{
-				Text: "the hypervisor, which confirms that the VM is off. Configure one device for all nodes; pcmk_host_map maps node names to VM names",
-				CRM:  fmt.Sprintf("primitive fence-hypervisor stonith:%s params %s pcmk_host_map=\"%s:NAME\" op monitor interval=60s\n", h.agent, h.params, m.Node),
-			})
-			break
-		}
+	if h := m.hypervisor(); h != nil {
+		p.Found = append(p.Found, fmt.Sprintf("%s (%s)", h.name, strings.TrimSpace(m.Vendor+" "+m.Product)))
+		p.Ways = append(p.Ways, api.FencingWay{
+			Text: "the hypervisor, which confirms that the VM is off. Configure one device for all nodes; pcmk_host_map maps node names to VM names",
+			CRM:  fmt.Sprintf("primitive fence-hypervisor stonith:%s params %s pcmk_host_map=\"%s:NAME\" op monitor interval=60s\n", h.agent, h.params, m.Node),
+		})
 	}
 	device := len(p.Ways) > 0
 	if m.Disks {
@@ -117,4 +111,16 @@ func propose(m machine) api.FencingProposal {
 		})
 	}
 	return p
+}
+
+type hypervisor struct{ mark, name, agent, params string }
+
+// hypervisor returns the one that the firmware names, or nil.
+func (m machine) hypervisor() *hypervisor {
+	for _, h := range hypervisors {
+		if strings.Contains(strings.ToLower(m.Vendor+" "+m.Product), h.mark) {
+			return &h
+		}
+	}
+	return nil
 }

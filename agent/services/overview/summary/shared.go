@@ -47,6 +47,7 @@ func limitsDiscovery(c *cib.CIB, r *cib.Resource, ancestors []*cib.Resource) boo
 // SharedOf selects what the extensions share.
 func SharedOf(config extension.Config) Shared {
 	c := config.CIB
+	of := settings.Of(&c.Configuration)
 	var s Shared
 	s.Params, s.Attributes = map[string]map[string]map[string]string{}, map[string]map[string]string{}
 	var prefixes, named []string
@@ -67,12 +68,12 @@ func SharedOf(config extension.Config) Shared {
 	for _, name := range named {
 		s.Attributes[name] = map[string]string{} // even without a value, so that nodes without a vote keep asking
 		for _, n := range c.Configuration.Nodes {
-			if value, ok := settings.Of(&c.Configuration).Value(n.Attributes, name); ok {
+			if value, ok := of.Value(n.Attributes, name); ok {
 				put(s.Attributes, name, n.Uname, value)
 			}
 		}
 	}
-	of, paused := settings.Of(&c.Configuration), map[string]bool{}
+	paused := map[string]bool{}
 	for _, st := range c.Status.Nodes {
 		if of.NodeTrue(c.NodeByID(st.ID), st, "maintenance") {
 			for _, h := range st.Resources {
