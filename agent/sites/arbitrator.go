@@ -115,13 +115,8 @@ func (a *Arbitrator) View() *View {
 
 // Leave asks a site to remove the arbitrator, and deletes its file. With alone, it deletes the file even if no site confirms.
 func (a *Arbitrator) Leave(ctx context.Context, alone bool) error {
-	kept := a.c.File.Load()
-	err := error(nil)
-	if kept.Roster.Find(kept.Self) != nil {
-		err = requestRemoval(ctx, kept, a.link.send)
-	}
-	if err != nil && !alone {
-		return fmt.Errorf("%w: %w", errAlone, err)
+	if err := requestRemoval(ctx, a.c.File.Load(), a.link.send, alone); err != nil {
+		return err
 	}
 	return a.c.File.Remove()
 }

@@ -43,10 +43,7 @@ func storeValue(id string, what any) cib.Change {
 	if what == nil {
 		return cib.Change{SetTicket: &cib.SetTicket{ID: id}}
 	}
-	text, err := json.Marshal(what)
-	if err != nil {
-		panic(fmt.Sprintf("save %s: %v", id, err)) // strings and numbers always encode
-	}
+	text, _ := json.Marshal(what) // strings and numbers always encode
 	return cib.Change{SetTicket: &cib.SetTicket{ID: id, State: &cib.TicketState{
 		Granted: "false", Extra: []cib.Attr{{Name: stateAttribute, Value: string(text)}},
 	}}}

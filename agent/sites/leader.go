@@ -129,7 +129,7 @@ func (l *leader) maintainLease(ctx context.Context, ticket string) {
 	states := l.s.c.Watch(ctx)
 	for quick, confirming := 0, 0; ; {
 		pause := l.rules().Pause()
-		pause = pause*8/10 + time.Duration(rand.Int64N(int64(pause*4/10))) // jitter, so that competing sites do not livelock
+		pause = pause*8/10 + rand.N(pause*4/10) // jitter, so that competing sites do not livelock
 		t.acquire()
 		if quick > 0 && !l.holds(t) {
 			quick, pause = quick-1, freedAgain
@@ -146,7 +146,6 @@ func (l *leader) maintainLease(ctx context.Context, ticket string) {
 		for due := false; !due; {
 			select {
 			case <-ctx.Done():
-				next.Stop()
 				return
 			case <-t.freed:
 				quick, due = freedTries, true
@@ -164,7 +163,6 @@ func (l *leader) maintainLease(ctx context.Context, ticket string) {
 				recheck, due = nil, l.takeover(ctx, ticket, t).obstacle != offer.obstacle
 			}
 		}
-		next.Stop()
 	}
 }
 

@@ -31,17 +31,13 @@ func (s *Sites) Leave(ctx context.Context, alone bool) error {
 	if err != nil {
 		return err
 	}
-	if kept.Roster.Find(kept.Self) != nil { // otherwise the others have already removed it
-		if err := requestRemoval(ctx, kept, s.send); err != nil && !alone {
-			resume()
-			return fmt.Errorf("%w: %w", errAlone, err)
-		}
+	if err = requestRemoval(ctx, kept, s.send, alone); err == nil {
+		err = s.discardState(ctx)
 	}
-	if err := s.discardState(ctx); err != nil {
+	if err != nil {
 		resume()
-		return err
 	}
-	return nil
+	return err
 }
 
 // suspend stops requesting tickets until resume is called. It fails if the site holds one.
@@ -63,8 +59,11 @@ func (l *leader) suspend() (resume func(), err error) {
 	return func() { l.leaving.Store(false) }, nil
 }
 
-// requestRemoval asks another site to remove this member. It succeeds if there is no other site.
-func requestRemoval(ctx context.Context, kept PersistentState, ask func(context.Context, Member, Request) (Reply, error)) error {
+// requestRemoval asks another site to remove this member. It succeeds if there is no other site, and with alone in any case.
+func requestRemoval(ctx context.Context, kept PersistentState, ask func(context.Context, Member, Request) (Reply, error), alone bool) error {
+	if kept.Roster.Find(kept.Self) == nil { // the others have already removed it
+		return nil
+	}
 	var failed []error
 	for _, m := range kept.Roster.Members {
 		if m.ID == kept.Self || m.Arbitrator {
@@ -76,7 +75,10 @@ func requestRemoval(ctx context.Context, kept PersistentState, ask func(context.
 		}
 		failed = append(failed, err)
 	}
-	return joinErrors(failed)
+	if alone || failed == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errAlone, joinErrors(failed))
 }
 
 // discardState deletes the site state, and makes all automatic tickets manual and revoked.

@@ -60,16 +60,10 @@ func (l *link) send(ctx context.Context, m Member, q Request) (Reply, error) {
 	l.mu.Lock()
 	good := l.good[m.ID]
 	l.mu.Unlock()
-	addresses := slices.Clone(m.Addresses)
-	slices.SortStableFunc(addresses, func(a, b string) int {
-		switch good {
-		case a:
-			return -1
-		case b:
-			return 1
-		}
-		return 0
-	})
+	addresses := m.Addresses
+	if slices.Contains(addresses, good) {
+		addresses = append([]string{good}, lists.Without(addresses, good)...)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -133,14 +127,11 @@ func shortenError(at string, err error) error {
 	return err
 }
 
-// joinErrors joins errors into one line, without duplicates.
+// joinErrors joins one or more errors into one line, without duplicates.
 func joinErrors(list []error) error {
 	var texts []string
 	for _, err := range list {
 		texts = lists.AppendNew(texts, strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-	if len(texts) == 0 {
-		return nil
 	}
 	return errors.New(strings.Join(texts, "; "))
 }

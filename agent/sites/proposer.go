@@ -92,12 +92,10 @@ func (s *Proposer) Round(ctx context.Context, h *register.Holder, ticket, off st
 	roster := s.acceptor.storage.Load().Roster
 	q, ok := h.Begin(s.acceptor.clock(), s.acceptor.Snapshot(ticket), len(roster.Members), off)
 	for ok {
-		if q, ok = s.broadcast(ctx, h, roster, ticket, q); !ok {
-			_, won := h.Won()
-			return won
-		}
+		q, ok = s.broadcast(ctx, h, roster, ticket, q)
 	}
-	return false
+	_, won := h.Won()
+	return won
 }
 
 // broadcast sends a request to all members, and returns the next phase's request, if any.
@@ -123,7 +121,7 @@ func (s *Proposer) broadcast(ctx context.Context, h *register.Holder, roster Ros
 			refused++
 		}
 		if _, won := h.Won(); won || refused > (len(roster.Members)-1)/2 {
-			return register.Request{}, false
+			break
 		}
 	}
 	return register.Request{}, false

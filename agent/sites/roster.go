@@ -92,10 +92,7 @@ func (r Roster) Without(id string) (Roster, error) {
 
 // encode returns the roster as the value of its register.
 func (r Roster) encode() string {
-	text, err := json.Marshal(r)
-	if err != nil {
-		panic(fmt.Sprintf("encode the site list: %v", err)) // strings and numbers always encode
-	}
+	text, _ := json.Marshal(r) // strings and numbers always encode
 	return string(text)
 }
 
