@@ -5,8 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
+
+	"paceline/resources/host/statefile"
 )
 
 const (
@@ -23,8 +24,7 @@ const (
 // delayRestart waits if the daemon is in a crash loop. Call the result on a clean exit to reset the count, which is kept in dir.
 func delayRestart(dir string, log *slog.Logger, stop, leave, restart <-chan struct{}) (good func()) {
 	path := filepath.Join(dir, "failed-starts")
-	text, _ := os.ReadFile(path) // a missing or invalid file counts as 0
-	failed, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	failed, _ := strconv.Atoi(statefile.Text(path)) // a missing or invalid file counts as 0
 	if wait := restartDelay(failed); wait > 0 {
 		log.Warn("the daemon exited shortly after each of its recent starts: waiting before the next attempt", "starts", failed, "wait", wait)
 		select {

@@ -38,6 +38,7 @@ import (
 	"paceline/resources/agents/remote/guest"
 	"paceline/resources/builtin"
 	"paceline/resources/host/output"
+	"paceline/resources/host/watch"
 )
 
 // version is set by the linker (-X main.version=...), or else by main.
@@ -166,10 +167,7 @@ func serve(opt daemon.Options, stderr io.Writer, run func(ctx context.Context, o
 			case s == syscall.SIGHUP:
 				opt.Logger.Info("reload requested")
 				hangUp()
-				select {
-				case reload <- struct{}{}:
-				default: // one is pending
-				}
+				watch.Wake(reload)
 			case !leaving.Swap(true):
 				_, _ = sddaemon.SdNotify(false, sddaemon.SdNotifyStopping) // there may be no service manager
 				close(leave)

@@ -36,13 +36,12 @@ func check(opt daemon.Options) int {
 type successor struct {
 	path string
 	args []string // as in os.Args
-	opt  daemon.Options
 }
 
 // newSuccessor must be called at startup, before the program's file is replaced. It prefers the path that the daemon was started with,
 // because an upgrade may redirect a symbolic link in it.
 func newSuccessor(opt daemon.Options) successor {
-	s := successor{path: opt.Program, args: os.Args, opt: opt}
+	s := successor{path: opt.Program, args: os.Args}
 	if path, err := exec.LookPath(os.Args[0]); err == nil {
 		named, err1 := os.Stat(path)
 		running, err2 := os.Stat(opt.Program)
