@@ -10,6 +10,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/parallel"
 )
 
 const (
@@ -118,15 +119,11 @@ func (x *Logins) Find(ctx context.Context, session string) string {
 	if known || time.Since(x.asked) < fetchInterval {
 		return token
 	}
-	var wg sync.WaitGroup
-	for _, name := range x.others() {
-		wg.Go(func() {
-			if err := x.fetch(ctx, name); err != nil {
-				x.log.Debug("cannot fetch web UI sessions from a node", "node", name, "err", err)
-			}
-		})
-	}
-	wg.Wait()
+	parallel.Each(x.others(), func(_ int, name string) {
+		if err := x.fetch(ctx, name); err != nil {
+			x.log.Debug("cannot fetch web UI sessions from a node", "node", name, "err", err)
+		}
+	})
 	x.asked = time.Now()
 	token, _ = x.lookup(session)
 	return token

@@ -23,6 +23,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/network/peer"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/parallel"
 )
 
 const (
@@ -66,8 +67,6 @@ func New(c Config) *Site {
 
 // Run serves the addresses in the latest value from options until ctx ends.
 func (s *Site) Run(ctx context.Context, options <-chan string) {
-	var serving sync.WaitGroup
-	defer serving.Wait()
 	stop := func() {}
 	defer func() { stop() }()
 	for {
@@ -82,18 +81,15 @@ func (s *Site) Run(ctx context.Context, options <-chan string) {
 			return
 		}
 		stop()
-		serving.Wait()
 		s.setFailure("", "")
 		addresses, err := api.ListenAddresses(value)
 		if err != nil {
 			s.setFailure(value, err.Error())
 		}
 		s.enabled.Store(len(addresses) > 0)
-		one, cancel := context.WithCancel(ctx)
-		stop = cancel
-		for _, a := range addresses {
-			serving.Go(func() { s.serve(one, a) })
-		}
+		stop = parallel.Start(ctx, func(ctx context.Context) {
+			parallel.Each(addresses, func(_ int, a string) { s.serve(ctx, a) })
+		})
 	}
 }
 
