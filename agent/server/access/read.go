@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/cibxml"
 	"paceline/agent/cib/facts"
+	"paceline/agent/sys/lists"
 )
 
 // ReadsAll says whether the user may read everything, past and present. A deny rules that out even while it matches nothing: it may have
@@ -93,25 +94,14 @@ func (m modes) keep(e *etree.Element) bool {
 }
 
 func onlyID(list []etree.Attr) []etree.Attr {
-	for _, a := range list {
-		if a.Key == "id" && a.Space == "" {
-			return []etree.Attr{a}
-		}
-	}
-	return nil
+	return lists.Filter(list, func(a etree.Attr) bool { return a.Key == "id" && a.Space == "" })
 }
 
 // Hidden lists the names by which people know the objects of a CIB that are not in what a user may read of it: resources,
 // nodes, constraints, tickets, roles and so on. Each occurs once, in no order.
 func Hidden(full, seen *cib.CIB) []string {
 	visible := names(cibxml.Tree(seen))
-	var out []string
-	for name := range names(cibxml.Tree(full)) {
-		if !visible[name] {
-			out = append(out, name)
-		}
-	}
-	return out
+	return lists.Filter(Visible(full), func(name string) bool { return !visible[name] })
 }
 
 // Visible lists the names of the objects in what a user may read, in no order.

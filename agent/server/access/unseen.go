@@ -76,9 +76,9 @@ func countFields(counts map[field]int, step int, at field, v reflect.Value) {
 		if id := v.FieldByName("ID"); id.IsValid() {
 			at.object = id.String()
 		}
-		for i := range v.NumField() {
-			if name := v.Type().Field(i).Name; name != "Comment" && !slices.Contains(layoutFields, v.Type().Name()+"."+name) {
-				countFields(counts, step, field{object: at.object, path: at.path + "." + name}, v.Field(i))
+		for f, value := range v.Fields() {
+			if name := f.Name; name != "Comment" && !slices.Contains(layoutFields, v.Type().Name()+"."+name) {
+				countFields(counts, step, field{object: at.object, path: at.path + "." + name}, value)
 			}
 		}
 	default:
