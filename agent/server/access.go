@@ -13,6 +13,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // right is the permission that an endpoint requires, in addition to the checks in its handler.
@@ -149,11 +150,7 @@ func (c caller) withRoleHint(e *api.Error) *api.Error {
 
 // mayWrite authorizes a change by the ACLs of the state before it.
 func mayWrite(q *request, before, after *cib.CIB) error {
-	r := access.Of(&before.Configuration, q.who.User)
-	if err := r.Write(before, after); err != nil {
-		return forbidden(q, err)
-	}
-	return nil
+	return forbidden(q, access.Of(&before.Configuration, q.who.User).Write(before, after))
 }
 
 // filterReply removes from a response what the user may not read.
@@ -252,13 +249,10 @@ func (r *authorizer) hiddenMask() (*access.Mask, error) {
 		}
 		hidden, values = append(hidden, names...), append(values, more...)
 		// What was hidden and is deleted stays hidden, even if the user may read what the status still records of it.
-		configured := access.Visible(&cib.CIB{Configuration: seen.Configuration})
-		slices.Sort(configured)
+		configured, wasHidden := lists.Set(access.Visible(&cib.CIB{Configuration: seen.Configuration})), lists.Set(names)
 		resources := r.cib.Configuration.ResourcesByID()
 		visible = slices.DeleteFunc(visible, func(name string) bool {
-			_, wasHidden := slices.BinarySearch(names, name)
-			_, isConfigured := slices.BinarySearch(configured, name)
-			return wasHidden && !isConfigured && resources[name] == nil && r.cib.NodeByName(name) == nil
+			return wasHidden[name] && !configured[name] && resources[name] == nil && r.cib.NodeByName(name) == nil
 		})
 	}
 	r.mask = access.NewMask(hidden, visible, values)

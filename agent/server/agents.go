@@ -71,10 +71,7 @@ func (s *handler) mayDescribe(ctx context.Context, q *request, name string) erro
 // fullAgentName resolves an agent's short name as the crm language does: a type alone is looked up among the ocf
 // providers, heartbeat first, then in every other class; "provider:type" is of class ocf.
 func fullAgentName(list []string, short string) string {
-	if slices.Contains(list, short) {
-		return short
-	}
-	for _, prefix := range []string{"ocf:heartbeat:", "ocf:pacemaker:", "ocf:"} {
+	for _, prefix := range []string{"", "ocf:heartbeat:", "ocf:pacemaker:", "ocf:"} {
 		if slices.Contains(list, prefix+short) {
 			return prefix + short
 		}

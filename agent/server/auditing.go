@@ -87,7 +87,7 @@ func (s *handler) auditCluster(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	reply := &api.AuditReply{
-		Nodes: []api.AuditNode{}, Rules: []api.AuditRule{}, Violations: []api.AuditFinding{}, Unseen: append([]string{}, unseen...),
+		Nodes: []api.AuditNode{}, Rules: []api.AuditRule{}, Violations: []api.AuditFinding{}, Unseen: nonNil(unseen),
 	}
 	sites := s.SiteAudit.Audit(ctx)
 	for _, site := range sites {
@@ -157,11 +157,7 @@ func (w *watch) follow(ctx context.Context) context.Context {
 }
 
 func (w *watch) read() (asked, answered time.Time) {
-	asked, answered = *w.asked.Load(), time.Now()
-	if at := w.answered.Load(); at != nil {
-		answered = *at
-	}
-	return asked, answered
+	return *w.asked.Load(), *cmp.Or(w.answered.Load(), new(time.Now()))
 }
 
 func moment(t time.Duration) time.Time { return time.Unix(0, int64(t)).UTC() }

@@ -151,18 +151,16 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 		return nil, err
 	}
 	reply.Problems = append(reply.Problems, missing...)
-	var refusal error
+	var risks []string
 	if !e.yes {
-		refusal = confirm(q, dangers(e, preview))
+		risks = dangers(e, preview)
 	}
 	if e.dryRun {
-		if refusal != nil {
-			reply.Confirm = api.AsError(refusal, "", "").Why
-		}
+		reply.Confirm = strings.Join(risks, "; ")
 		return reply, nil
 	}
-	if refusal != nil {
-		return nil, refusal
+	if err := confirm(q, risks); err != nil {
+		return nil, err
 	}
 	if moves := preview.Leaving(e.drainedNode); len(moves) > 0 {
 		reply.Notes = append(reply.Notes, e.drainedNode+" is drained: "+status.List(moves))

@@ -101,7 +101,7 @@ func failedProbes(c *cib.CIB, probed map[scheduler.Hosted]bool, changes func(nam
 // outOfReach describes the nodes that were lost or disconnected while a changing primitive was left to the operator there.
 // states are those of a plan.
 func outOfReach(c *cib.CIB, states map[string]string, changes func(name, node string) bool) (out []string) {
-	s, primitives := settings.Of(&c.Configuration), c.Configuration.Primitives()
+	s, primitives := settings.Of(&c.Configuration), c.Primitives()
 	for _, st := range c.Status.Nodes {
 		away := slices.Contains([]api.NodeState{api.NodeOffline, api.NodeUnclean, api.NodePending}, api.NodeState(states[st.Uname]))
 		if !away && settings.InMembership(st) || st.Expected == "down" {

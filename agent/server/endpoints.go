@@ -52,16 +52,16 @@ var endpoints = []endpoint{
 	{route: "POST /v1/nodes/{node}/maintenance", what: "maintenance node $node", answer: nodeMode("maintenance", "true")},
 	{route: "POST /v1/nodes/{node}/ready", what: "ready node $node", answer: nodeMode("maintenance", "")},
 	{route: "POST /v1/nodes/{node}/fence", limit: api.FenceMax, what: "fence node $node", answer: withSnapshot((*handler).fence), elseHere: endsNode},
-	{route: "POST /v1/resources/{resource}/start", what: "start resource $resource", answer: (*handler).start},
-	{route: "POST /v1/resources/{resource}/stop", what: "stop resource $resource", answer: (*handler).stop},
-	{route: "POST /v1/resources/{resource}/restart", limit: api.WaitDefault, what: "restart resource $resource", answer: (*handler).restart},
-	{route: "POST /v1/resources/{resource}/move", limit: api.WaitDefault, what: "move resource $resource", answer: (*handler).move},
-	{route: "POST /v1/resources/{resource}/clear", what: "clear resource $resource", answer: (*handler).clear},
+	{route: "POST /v1/resources/{resource}/start", what: "start resource $resource", answer: withResource((*handler).start)},
+	{route: "POST /v1/resources/{resource}/stop", what: "stop resource $resource", answer: withResource((*handler).stop)},
+	{route: "POST /v1/resources/{resource}/restart", limit: api.WaitDefault, what: "restart resource $resource", answer: withResource((*handler).restart)},
+	{route: "POST /v1/resources/{resource}/move", limit: api.WaitDefault, what: "move resource $resource", answer: withResource((*handler).move)},
+	{route: "POST /v1/resources/{resource}/clear", what: "clear resource $resource", answer: withResource((*handler).clear)},
 	{route: "POST /v1/resources/{resource}/promote", what: "promote resource $resource", answer: targetRole("Promoted")},
 	{route: "POST /v1/resources/{resource}/demote", what: "demote resource $resource", answer: targetRole("Unpromoted")},
-	{route: "POST /v1/resources/{resource}/ban", what: "ban resource $resource", answer: (*handler).ban},
-	{route: "POST /v1/resources/{resource}/manage", what: "manage resource $resource", answer: (*handler).manage},
-	{route: "POST /v1/resources/{resource}/unmanage", what: "unmanage resource $resource", answer: (*handler).unmanage},
+	{route: "POST /v1/resources/{resource}/ban", what: "ban resource $resource", answer: withResource((*handler).ban)},
+	{route: "POST /v1/resources/{resource}/manage", what: "manage resource $resource", answer: hands("is-managed", "true", true)},
+	{route: "POST /v1/resources/{resource}/unmanage", what: "unmanage resource $resource", answer: hands("is-managed", "false", false)},
 	{route: "POST /v1/resources/{resource}/maintenance", what: "maintenance of resource $resource", answer: withBody((*handler).maintain)},
 	{route: "POST /v1/resources/{resource}/value", what: "change resource $resource", answer: withSnapshot((*handler).resourceValue)},
 	{route: "POST /v1/resources/{resource}/failcount", what: "fail count of resource $resource", answer: withSnapshot((*handler).failcount)},
@@ -88,7 +88,7 @@ var endpoints = []endpoint{
 
 	{route: "GET /v1/secrets", what: "list secrets", right: rightReadAll, answer: (*handler).listSecrets},
 	{route: "POST /v1/secrets/{secret}", what: "set secret $secret", right: rightWriteAll, answer: withSnapshot((*handler).setSecret)},
-	{route: "POST /v1/secrets/{secret}/remove", what: "remove secret $secret", right: rightWriteAll, answer: (*handler).removeSecret},
+	{route: "POST /v1/secrets/{secret}/remove", what: "remove secret $secret", right: rightWriteAll, answer: withSnapshot((*handler).removeSecret)},
 
 	{route: "GET /v1/web", where: here, what: "read the web UI status", answer: (*handler).web},
 	{route: "GET /v1/access/tokens", what: "list access tokens", right: rightReadAll, answer: (*handler).accessList},
@@ -254,15 +254,21 @@ func (s *handler) leave(ctx context.Context, q *request, r api.LeaveRequest) (an
 			"it is online: a running node must leave by its own request, so that its resources move away first").
 			WithHint("on %s: paceline cluster leave", r.Node)
 	}
-	var guard error
-	if !r.Yes {
-		guard = s.guardNode(ctx, q, r.Node, false, withoutVoter)
-	}
-	if r.DryRun {
-		return s.leavePreview(ctx, r.Node, guard)
-	}
-	if guard != nil {
-		return nil, guard
+	if r.DryRun || !r.Yes {
+		snap, err := s.State.Snapshot(ctx)
+		if err != nil {
+			return nil, err
+		}
+		var risks []string
+		if !r.Yes {
+			risks = s.nodeRisks(ctx, q, snap, l, r.Node, false, withoutVoter)
+		}
+		if r.DryRun {
+			return s.leavePreview(snap, r.Node, risks), nil
+		}
+		if err := confirm(q, risks); err != nil {
+			return nil, err
+		}
 	}
 	reply, err := s.Membership.Leave(ctx, r)
 	return &reply, err

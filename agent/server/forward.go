@@ -154,10 +154,7 @@ func (s *handler) send(ctx context.Context, route Route, who identity, method, u
 	api.SetOccasion(out)
 	out.Header.Set(headerUser, who.user)
 	out.Header.Set(headerForwarded, s.node(ctx))
-	caller, err := json.Marshal(who.caller)
-	if err != nil {
-		return nil, err
-	}
+	caller, _ := json.Marshal(who.caller) // plain data always has a JSON form
 	out.Header.Set(headerCaller, string(caller))
 	out.Header.Set("Content-Type", "application/json")
 	return route.Transport.RoundTrip(out)

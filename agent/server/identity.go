@@ -18,6 +18,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/server/access"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/statefile"
 )
 
 // identity is who asks.
@@ -57,7 +58,7 @@ func (s *Server) ListenUnix(path string) (net.Listener, error) {
 		c.Close()
 		return nil, fmt.Errorf("listen on %s: another daemon is already listening", path)
 	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := statefile.Remove(path); err != nil {
 		return nil, fmt.Errorf("remove the old socket: %w", err)
 	}
 	l, err := net.Listen("unix", path)
@@ -170,8 +171,9 @@ func (s *Server) peerOf(c net.Conn) identity {
 	}); err != nil || cerr != nil {
 		return identity{refusal: fmt.Sprintf("read peer credentials: %v", errors.Join(err, cerr))}
 	}
-	name := "uid " + strconv.Itoa(int(cred.Uid))
-	u, err := user.LookupId(strconv.Itoa(int(cred.Uid)))
+	uid := fmt.Sprint(cred.Uid)
+	name := "uid " + uid
+	u, err := user.LookupId(uid)
 	if err == nil {
 		name = u.Username
 	}
@@ -182,11 +184,9 @@ func (s *Server) peerOf(c net.Conn) identity {
 	// The daemon's own user is as good as root: it could do by itself whatever it is asked for.
 	id.Super = cred.Uid == 0 || int(cred.Uid) == os.Getuid()
 	id.Groups = groupsOf(cred, u)
-	if id.Super || slices.Contains(id.Groups, s.Group) {
-		id.allowed = true
-		return id
+	if id.allowed = id.Super || slices.Contains(id.Groups, s.Group); !id.allowed {
+		id.refusal = fmt.Sprintf("user %s is neither root nor in group %s", name, s.Group)
 	}
-	id.refusal = fmt.Sprintf("user %s is neither root nor in group %s", name, s.Group)
 	return id
 }
 

@@ -32,7 +32,8 @@ type sought struct {
 }
 
 func soughtOf(q *request) sought {
-	return sought{agents: q.URL.Query()["agent"], paths: q.URL.Query()["path"], addresses: q.URL.Query()["address"], machine: q.query("machine") == "true"}
+	v := q.URL.Query()
+	return sought{agents: v["agent"], paths: v["path"], addresses: v["address"], machine: v.Get("machine") == "true"}
 }
 
 // inspections answers for all nodes.
@@ -57,7 +58,7 @@ func (s *handler) inspect(ctx context.Context, q *request, what sought) (*api.In
 	if err != nil {
 		return nil, err
 	}
-	out := &api.Inspection{Schema: api.Schema, Node: l.Node, Version: l.Version, Agents: []string{}}
+	out := &api.Inspection{Schema: api.Schema, Node: l.Node, Version: l.Version}
 	if out.Agents, err = s.Agents.Agents(ctx); err != nil {
 		return nil, err
 	}
@@ -105,7 +106,12 @@ func (s *handler) lookAtAll(ctx context.Context, q *request, live status.Live, w
 		}
 		ctx, cancel := context.WithTimeout(ctx, inspectMax)
 		defer cancel()
-		l := s.lookAt(ctx, q, live.Node, m.Name, what)
+		l := status.NodeInspection{Asked: time.Now()}
+		if v, err := s.lookAt(ctx, q, live.Node, m.Name, what); err == nil {
+			l.Inspection, l.Answered = *v, time.Now()
+		} else {
+			l.Err = err
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		out[m.Name] = l
@@ -113,26 +119,17 @@ func (s *handler) lookAtAll(ctx context.Context, q *request, live status.Live, w
 	return out
 }
 
-func (s *handler) lookAt(ctx context.Context, q *request, self, node string, what sought) status.NodeInspection {
-	l := status.NodeInspection{Asked: time.Now()}
+func (s *handler) lookAt(ctx context.Context, q *request, self, node string, what sought) (*api.Inspection, error) {
 	if node == self {
-		v, err := s.inspect(ctx, q, what)
-		if err != nil {
-			l.Err = err
-			return l
-		}
-		l.Inspection = *v
-		l.Answered = time.Now()
-		return l
+		return s.inspect(ctx, q, what)
 	}
 	route, err := s.reach(ctx, node)
 	if err != nil {
-		l.Err = err
-		return l
+		return nil, err
 	}
-	l.Err = s.fetch(ctx, route, q.who, "/v1/inspection?"+url.Values{"agent": what.agents, "path": what.paths, "address": what.addresses, "machine": {strconv.FormatBool(what.machine)}}.Encode(), &l.Inspection)
-	l.Answered = time.Now()
-	return l
+	query := url.Values{"agent": what.agents, "path": what.paths, "address": what.addresses, "machine": {strconv.FormatBool(what.machine)}}
+	v := &api.Inspection{}
+	return v, s.fetch(ctx, route, q.who, "/v1/inspection?"+query.Encode(), v)
 }
 
 // reach returns the way to a member that is not this node.

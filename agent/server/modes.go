@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,18 +12,13 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
-	"paceline/agent/sys/lists"
 )
 
 // These set what people want of a resource beside running or not: its role, and whether the cluster touches it.
 
 // targetRole wants as many instances of a promotable clone promoted as its configuration says, or none of them.
 func targetRole(role string) answerFunc {
-	return func(s *handler, ctx context.Context, q *request) (any, error) {
-		r, _, t, err := s.resourceRequest(ctx, q)
-		if err != nil {
-			return nil, err
-		}
+	return withResource(func(s *handler, ctx context.Context, q *request, r api.ResourceRequest, _ status.Snapshot, t status.Target) (any, error) {
 		clone := t.Resource
 		for _, a := range t.Ancestors {
 			if a.Kind == cib.KindClone {
@@ -38,56 +32,41 @@ func targetRole(role string) answerFunc {
 		e := resourceEdit(q, r, setMetaThroughout(clone, "target-role", role))
 		e.named = status.Primitives(clone)
 		return s.commit(ctx, q, e)
-	}
+	})
 }
 
-// manage gives a resource back to the cluster; unmanage takes it out of its hands: it is still monitored, never started or
-// stopped. maintenance also ends its monitoring; Off ends that.
-func (s *handler) manage(ctx context.Context, q *request) (any, error) {
-	return s.hands(ctx, q, "is-managed", "true", true)
-}
-
-func (s *handler) unmanage(ctx context.Context, q *request) (any, error) {
-	return s.hands(ctx, q, "is-managed", "false", false)
-}
-
+// maintain begins the maintenance of a resource, which also ends its monitoring. Off ends the maintenance.
 func (s *handler) maintain(ctx context.Context, q *request, r api.ResourceRequest) (any, error) {
 	if r.Off {
-		return s.hands(ctx, q, "maintenance", "false", true)
+		return hands("maintenance", "false", true)(s, ctx, q)
 	}
-	return s.hands(ctx, q, "maintenance", "true", false)
+	return hands("maintenance", "true", false)(s, ctx, q)
 }
 
 // hands sets a boolean meta attribute on a resource. Where that takes a person's earlier word back, the attribute goes,
 // everywhere in the resource, and is set only if something the resource inherits says otherwise.
-func (s *handler) hands(ctx context.Context, q *request, name, value string, back bool) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	cfg := &snap.CIB.Configuration
-	var batch []cib.Change
-	if !back {
-		batch = setMetaThroughout(t.Resource, name, value).Batch
-	} else {
-		batch = dropMeta([]*cib.Resource{t.Resource}, name, func(_ *cib.Resource, v string) bool { return v != value })
-		if want := value == "true"; settings.Of(cfg).MetaTrue(status.Bare(t.Resource), t.Ancestors, name, want) != want {
-			batch = append(batch, setMeta(t.Resource.ID, name, &value))
+func hands(name, value string, back bool) answerFunc {
+	return withResource(func(s *handler, ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
+		cfg := &snap.CIB.Configuration
+		var batch []cib.Change
+		if !back {
+			batch = setMetaThroughout(t.Resource, name, value).Batch
+		} else {
+			batch = dropMeta([]*cib.Resource{t.Resource}, name, func(_ *cib.Resource, v string) bool { return v != value })
+			if want := value == "true"; settings.Of(cfg).MetaTrue(status.Bare(t.Resource), t.Ancestors, name, want) != want {
+				batch = append(batch, setMeta(t.Resource.ID, name, &value))
+			}
 		}
-	}
-	reply, err := s.commit(ctx, q, resourceEdit(q, r, cib.Change{Batch: batch}))
-	if err == nil && back && settings.Of(cfg).Maintenance() {
-		reply.Notes = append(reply.Notes, "the whole cluster is in maintenance mode: `paceline maintenance off` ends it")
-	}
-	return reply, err
+		reply, err := s.commit(ctx, q, resourceEdit(q, r, cib.Change{Batch: batch}))
+		if err == nil && back && settings.Of(cfg).Maintenance() {
+			reply.Notes = append(reply.Notes, "the whole cluster is in maintenance mode: `paceline maintenance off` ends it")
+		}
+		return reply, err
+	})
 }
 
 // ban keeps a resource away from a node until it is cleared, or for a time. Without a node it is the one it runs on.
-func (s *handler) ban(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) ban(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	m := mover{s: s, q: q, r: r, resource: t.Top(), members: status.Primitives(t.Top()), cfg: &snap.CIB.Configuration}
 	if m.resource.Promotable() && r.Node == "" {
 		m.role = "Promoted"
@@ -101,12 +80,8 @@ func (s *handler) ban(ctx context.Context, q *request) (any, error) {
 	} else if _, err := s.findNode(ctx, snap.CIB, r.Node); err != nil {
 		return nil, err
 	}
-	m.r.Node = ""
-	end := time.Time{}
-	if r.Until > 0 {
-		end = time.Now().Add(time.Duration(r.Until))
-	}
-	l := m.constraint(end)
+	m.r.Node, m.r.Stay = "", true // a ban expires only with Until
+	l := m.constraint(m.end(time.Now()))
 	var batch []cib.Change
 	for _, old := range status.Leftovers(m.cfg) {
 		// The ban goes before an earlier preference for the same node; bans of other nodes stay.
@@ -242,11 +217,7 @@ func (s *handler) commitStatus(ctx context.Context, q *request, e edit, text str
 // that a slip of the finger does not make one.
 func (s *handler) ticket(ctx context.Context, q *request, r api.TicketRequest, snap status.Snapshot) (any, error) {
 	id := q.PathValue("ticket")
-	known := ticketNames(snap.CIB)
-	if !slices.Contains(known, id) {
-		return nil, noTicket(q, id, known)
-	}
-	if err := checkManualTicket(q, snap.CIB, id, r.Action); err != nil {
+	if err := cmp.Or(checkTicket(q, snap.CIB, id), checkManualTicket(q, snap.CIB, id, r.Action)); err != nil {
 		return nil, err
 	}
 	next := cib.TicketState{ID: id, Granted: "false"}
@@ -259,7 +230,7 @@ func (s *handler) ticket(ctx context.Context, q *request, r api.TicketRequest, s
 	switch r.Action {
 	case "grant":
 		if !settings.True(next.Granted, false) {
-			next.LastGranted = strconv.Itoa(int(time.Now().Unix()))
+			next.LastGranted = fmt.Sprint(time.Now().Unix())
 		}
 		next.Granted = "true"
 	case "revoke":
@@ -300,13 +271,4 @@ func ticketText(t cib.TicketState) string {
 		text += ", standby"
 	}
 	return text
-}
-
-// ticketNames lists the tickets that constraints name or that have a state, sorted, each once.
-func ticketNames(c *cib.CIB) []string {
-	out := c.Configuration.Tickets()
-	for _, t := range c.Status.OwnTickets() {
-		out = append(out, t.ID)
-	}
-	return lists.SortUnique(out)
 }

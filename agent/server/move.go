@@ -17,11 +17,7 @@ import (
 // move puts a resource on a node (or away from where it is), waits until it is there, and takes the preference that did it
 // away again, unless the request asks for it to stay. While it works the preference carries an end date, so that it does
 // not outlive a coordinator that dies in between.
-func (s *handler) move(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) move(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	m := mover{s: s, q: q, r: r, resource: t.Top(), members: status.Primitives(t.Top()), cfg: &snap.CIB.Configuration}
 	m.what, m.stopped = q.what+" away", status.KeptStopped(m.cfg, t)
 	if r.Node != "" {
@@ -53,6 +49,7 @@ func (s *handler) move(ctx context.Context, q *request) (any, error) {
 	}
 	e := resourceEdit(m.q, m.r, m.change(m.end(time.Now())))
 	e.moved = m.members
+	var err error
 	if e.foreseen, err = m.foresee(snap, e.change); err != nil {
 		return nil, err
 	}
@@ -290,11 +287,7 @@ func (m *mover) stays() string {
 }
 
 // clear removes what moves and bans left behind; with a node, only what names that node.
-func (s *handler) clear(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) clear(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	selected := func(l api.Constraint) bool { return r.Node == "" || l.Node == r.Node }
 	batch := dropLeftovers(&snap.CIB.Configuration, t.Resource.ID, selected)
 	if t.Top() != t.Resource {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"paceline/agent/api"
@@ -123,15 +124,15 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 		return nil, q.refusal("no fence device is configured").
 			WithHint("power off the node manually, then confirm it with `paceline node fence --confirmed %s`", node.Uname)
 	}
-	var guard error
+	var risks []string
 	if !r.Yes && !r.Confirmed && r.Action != "on" {
-		guard = s.guardNode(ctx, q, node.Uname, true, withoutVote)
+		risks = s.nodeRisks(ctx, q, snap, live, node.Uname, true, withoutVote)
 	}
 	if r.DryRun {
-		return s.fencePreview(snap, node, r, guard)
+		return s.fencePreview(snap, node, r, risks)
 	}
-	if guard != nil {
-		return nil, guard
+	if err := confirm(q, risks); err != nil {
+		return nil, err
 	}
 	reply, err := s.Fencing.Fence(ctx, r)
 	if err != nil {
@@ -180,16 +181,9 @@ func (s *handler) answers(ctx context.Context, who identity, node string) bool {
 }
 
 // fencePreview says what the cluster would do if a node were fenced: as if it were lost now.
-func (s *handler) fencePreview(snap status.Snapshot, node *cib.Node, r api.FenceRequest, guard error) (*api.FenceReply, error) {
+func (s *handler) fencePreview(snap status.Snapshot, node *cib.Node, r api.FenceRequest, risks []string) (*api.FenceReply, error) {
 	event := api.FenceEvent{Target: node.Uname, Action: r.Action, Origin: "user " + r.User}
-	reply := &api.FenceReply{DryRun: true, Event: event}
-	if guard != nil {
-		e := api.AsError(guard, "", "")
-		if e.Code != api.CodeConfirm {
-			return nil, guard
-		}
-		reply.Confirm = e.Why
-	}
+	reply := &api.FenceReply{DryRun: true, Event: event, Confirm: strings.Join(risks, "; ")}
 	if r.Action == "on" || r.Action == "test" {
 		return reply, nil
 	}
@@ -216,36 +210,17 @@ func endsNode(_ *handler, q *request) bool {
 }
 
 // leavePreview says what the cluster would do if a node were to leave: as if it went to standby.
-func (s *handler) leavePreview(ctx context.Context, node string, guard error) (*api.LeaveReply, error) {
-	reply := &api.LeaveReply{Node: node, DryRun: true}
-	if guard != nil {
-		e := api.AsError(guard, "", "")
-		if e.Code != api.CodeConfirm {
-			return nil, guard
-		}
-		reply.Confirm = e.Why
-	}
-	snap, err := s.State.Snapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) leavePreview(snap status.Snapshot, node string, risks []string) *api.LeaveReply {
+	reply := &api.LeaveReply{Node: node, DryRun: true, Confirm: strings.Join(risks, "; ")}
 	if without, err := cib.Apply(snap.CIB, setNodeAttr(node, "standby", new("on"))); err == nil {
 		reply.Actions = s.plan(without, time.Now()).Actions
 	}
-	return reply, nil
+	return reply
 }
 
-// guardNode asks for confirmation if something runs on a node that is to be fenced, or to leave: whether it stops or moves, it
+// nodeRisks lists what needs confirmation before a node is fenced or leaves: whatever runs on it, whether it stops or moves,
 // is interrupted, and with it goes a vote. quorate says whether the others have quorum without it.
-func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced bool, quorate func(api.Quorum) bool) error {
-	snap, err := s.State.Snapshot(ctx)
-	if err != nil {
-		return err
-	}
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return err
-	}
+func (s *handler) nodeRisks(ctx context.Context, q *request, snap status.Snapshot, live status.Live, node string, fenced bool, quorate func(api.Quorum) bool) []string {
 	var why []string
 	for _, m := range live.Members {
 		if votes := m.Role == api.RoleVoter || m.Role == api.RoleWitness; m.Name == node && votes && m.State == status.MemberAlive && live.Quorum.Quorate && !quorate(withoutFenced(live, snap.CIB, node)) {
@@ -267,7 +242,7 @@ func (s *handler) guardNode(ctx context.Context, q *request, node string, fenced
 		}
 		why = append(why, dangers(edit{drainedNode: node, interactive: true, risks: p.Reboots(interrupted...)}, p)...)
 	}
-	return confirm(q, why)
+	return why
 }
 
 // withoutFenced returns the quorum without the votes of fenced nodes other than target. For a moment after its fencing, a node

@@ -32,7 +32,7 @@ func (s *handler) purge(ctx context.Context, q *request, r api.PurgeRequest) (an
 		return nil, err
 	}
 	id := q.PathValue("resource")
-	if snap.CIB.Configuration.Resource(id) == nil {
+	if snap.CIB.Resource(id) == nil {
 		return nil, q.notFound("no such resource")
 	}
 	caches := purges.Caches(&snap.CIB.Configuration, id)

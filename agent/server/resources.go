@@ -13,15 +13,15 @@ import (
 	"paceline/agent/sys/lists"
 )
 
-// resourceRequest is what every act on a resource begins with.
-func (s *handler) resourceRequest(ctx context.Context, q *request) (api.ResourceRequest, status.Snapshot, status.Target, error) {
-	var r api.ResourceRequest
-	snap, err := s.decodeWithSnapshot(ctx, q, &r)
-	if err != nil {
-		return r, snap, status.Target{}, err
-	}
-	t, err := status.Find(&snap.CIB.Configuration, q.PathValue("resource"))
-	return r, snap, t, err
+// withResource is withSnapshot for an act on the resource that the path names.
+func withResource(answer func(*handler, context.Context, *request, api.ResourceRequest, status.Snapshot, status.Target) (any, error)) answerFunc {
+	return withSnapshot(func(s *handler, ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot) (any, error) {
+		t, err := status.Find(&snap.CIB.Configuration, q.PathValue("resource"))
+		if err != nil {
+			return nil, err
+		}
+		return answer(s, ctx, q, r, snap, t)
+	})
 }
 
 func resourceEdit(q *request, r api.ResourceRequest, change cib.Change) edit {
@@ -53,11 +53,7 @@ func dropMeta(list []*cib.Resource, name string, drop func(r *cib.Resource, valu
 
 // start takes back what stop did: it deletes the target roles of the resource and of all in it that keep it stopped, and
 // sets one only where a default would stop it.
-func (s *handler) start(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) start(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	cfg := &snap.CIB.Configuration
 	batch := dropMeta([]*cib.Resource{t.Resource}, "target-role", func(x *cib.Resource, _ string) bool { return status.Stopped(x.Meta) })
 	if settings.Of(cfg).Stopped(status.Bare(t.Resource), nil) {
@@ -77,11 +73,7 @@ func (s *handler) start(ctx context.Context, q *request) (any, error) {
 	return reply, nil
 }
 
-func (s *handler) stop(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) stop(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	elsewhere := r.Node != "" && slices.ContainsFunc(s.planOf(ctx, snap, time.Now()).Active, func(p status.Placement) bool {
 		return p.Node != r.Node && p.Role != "Stopped" && slices.Contains(t.Members, status.BaseID(p.Resource))
 	})

@@ -15,11 +15,7 @@ import (
 
 // restart stops a resource and starts it again, even if the client disconnects. A promotable clone's replicas stop first: a primary that
 // stops last knows that no node has newer data, and starts again without an operator's confirmation.
-func (s *handler) restart(ctx context.Context, q *request) (any, error) {
-	r, snap, t, err := s.resourceRequest(ctx, q)
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) restart(ctx context.Context, q *request, r api.ResourceRequest, snap status.Snapshot, t status.Target) (any, error) {
 	if !r.DryRun {
 		id := t.Resource.ID
 		if t.Top().Kind == cib.KindClone {

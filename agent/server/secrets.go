@@ -67,11 +67,7 @@ func (s *handler) setSecret(ctx context.Context, q *request, r api.SecretRequest
 	return s.listSecrets(ctx, q)
 }
 
-func (s *handler) removeSecret(ctx context.Context, q *request) (any, error) {
-	snap, err := s.decodeWithSnapshot(ctx, q, &struct{}{})
-	if err != nil {
-		return nil, err
-	}
+func (s *handler) removeSecret(ctx context.Context, q *request, _ struct{}, snap status.Snapshot) (any, error) {
 	name := q.PathValue("secret")
 	if !s.hasSecret(name) {
 		return nil, q.notFound("no such secret").WithHint("`paceline secret list` lists the secrets")

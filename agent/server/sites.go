@@ -14,6 +14,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 )
 
 // Sites is the multi-site service of a cluster or an arbitrator. SiteToken and SiteTicket are called only on a cluster's coordinator.
@@ -134,8 +135,8 @@ func (s *handler) leaveSites(ctx context.Context, q *request, r api.SiteLeaveReq
 
 func (s *handler) siteTicket(ctx context.Context, q *request, r api.SiteTicketRequest, snap status.Snapshot) (any, error) {
 	id := q.PathValue("ticket")
-	if known := ticketNames(snap.CIB); !slices.Contains(known, id) {
-		return nil, noTicket(q, id, known)
+	if err := checkTicket(q, snap.CIB, id); err != nil {
+		return nil, err
 	}
 	// The sites change the ticket's state in the user's name.
 	next, err := cib.Apply(snap.CIB, cib.Change{SetTicket: &cib.SetTicket{ID: id, State: &cib.TicketState{ID: id, Granted: "unknown"}}})
@@ -159,9 +160,17 @@ func (s *handler) siteTicket(ctx context.Context, q *request, r api.SiteTicketRe
 	return reply, nil
 }
 
-func noTicket(q *request, id string, known []string) error {
+// checkTicket fails unless a constraint or the status names the ticket.
+func checkTicket(q *request, c *cib.CIB, id string) error {
+	known := c.Configuration.Tickets()
+	for _, t := range c.Status.OwnTickets() {
+		known = append(known, t.ID)
+	}
+	if slices.Contains(known, id) {
+		return nil
+	}
 	e := q.notFound("there is no ticket %q: no rsc_ticket constraint refers to it", id)
-	if near := cib.Near(id, known); near != "" {
+	if near := cib.Near(id, lists.SortUnique(known)); near != "" {
 		e = e.WithHint("did you mean %s?", near)
 	}
 	return e

@@ -3,6 +3,9 @@ package server
 import (
 	"context"
 	"time"
+
+	"paceline/resources/host/clock"
+	"paceline/resources/host/parallel"
 )
 
 // whilePermitted returns a context that ends, with the refusal as its cause, as soon as the caller could not make the request again: the
@@ -13,18 +16,10 @@ func (s *handler) whilePermitted(ctx context.Context, e endpoint, q *request) (c
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	again := &request{who: q.who, what: q.what}
-	changed, done := s.Daemon.Changed(ctx), make(chan struct{})
+	changed := s.Daemon.Changed(ctx)
 	h := *s
-	go func() {
-		defer close(done)
-		tick := time.Tick(permitEvery)
-		for judged := uint64(0); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-changed:
-			case <-tick:
-			}
+	stop := parallel.Start(ctx, func(ctx context.Context) {
+		for judged := uint64(0); clock.Await(ctx, changed, permitEvery); {
 			snap, err := h.rules(ctx)
 			if err == nil {
 				err = again.who.current(snap.CIB, time.Now())
@@ -37,6 +32,6 @@ func (s *handler) whilePermitted(ctx context.Context, e endpoint, q *request) (c
 				cancel(err)
 			}
 		}
-	}()
-	return ctx, func() { cancel(nil); <-done }
+	})
+	return ctx, func() { cancel(nil); stop() }
 }

@@ -62,9 +62,7 @@ func (s *handler) waitUntil(ctx context.Context, d time.Duration, done func(stat
 				WithHint("`paceline status` shows the progress")
 		}
 		breathe(ctx, l.Transition, time.Since(began))
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, changed) {
 			if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return nil, ctx.Err()
 			}
@@ -76,10 +74,9 @@ func (s *handler) waitUntil(ctx context.Context, d time.Duration, done func(stat
 
 // breathe pauses after a look at a large transition: there is always news, and who follows it is to leave the coordinator most of its time.
 func breathe(ctx context.Context, t api.Transition, took time.Duration) {
-	if t.Total < largeTransition {
-		return
+	if t.Total >= largeTransition {
+		clock.Sleep(ctx, min(4*took, breathMax))
 	}
-	clock.Sleep(ctx, min(4*took, breathMax))
 }
 
 // waitsFor says what keeps the cluster from being settled: first what will not pass by itself.

@@ -144,11 +144,9 @@ func (p primitive) faults() []string {
 			})
 			err = p.checker.CheckParameters(p.request(params))
 		}
-		if err == nil {
-			continue
+		if err != nil {
+			out = lists.AppendNew(out, hidePasswords(err.Error(), params))
 		}
-		why := hidePasswords(err.Error(), params)
-		out = lists.AppendNew(out, why)
 	}
 	return out
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"paceline/agent/api"
@@ -18,6 +17,7 @@ import (
 	"paceline/resources/builtin"
 	"paceline/resources/cluster"
 	"paceline/resources/extension"
+	"paceline/resources/host/parallel"
 )
 
 // checkMax bounds the wait for the nodes' checks. A slow node, or one of an earlier release, does not block the change.
@@ -114,7 +114,7 @@ func (r *Review) InUse(ctx context.Context, ip string) bool {
 func nodesKeeping(p status.Preview, id string) []string {
 	var out []string
 	for _, now := range p.Before.Active {
-		if status.BaseID(now.Resource) != id || !now.Runs() || slices.Contains(out, now.Node) {
+		if status.BaseID(now.Resource) != id || !status.Runs(now) || slices.Contains(out, now.Node) {
 			continue
 		}
 		if slices.ContainsFunc(p.After.Wanted, func(w status.Placement) bool {
@@ -135,20 +135,16 @@ func (r *Review) askNodes(ctx context.Context, changes map[string][]change) []st
 	defer cancel()
 	nodes := slices.Sorted(maps.Keys(changes))
 	found := make([][]string, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		wg.Go(func() {
-			reasons, err := nodeCheck.AskNode(ctx, r.cluster, node, changes[node])
-			if err != nil || len(reasons) != len(changes[node]) {
-				return
+	parallel.Each(nodes, func(i int, node string) {
+		reasons, err := nodeCheck.AskNode(ctx, r.cluster, node, changes[node])
+		if err != nil || len(reasons) != len(changes[node]) {
+			return
+		}
+		for j, why := range reasons {
+			if why != "" {
+				found[i] = append(found[i], fmt.Sprintf("%s would fail to start on %s: %s", changes[node][j].Resource, node, why))
 			}
-			for j, why := range reasons {
-				if why != "" {
-					found[i] = append(found[i], fmt.Sprintf("%s would fail to start on %s: %s", changes[node][j].Resource, node, why))
-				}
-			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 	return slices.Concat(found...)
 }

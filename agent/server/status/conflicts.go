@@ -14,18 +14,17 @@ import (
 // deviceConflicts lists the fencing devices that would act on one machine for several nodes, and the BMC devices with invalid parameters.
 func deviceConflicts(c *cib.CIB) []api.Problem {
 	var out []api.Problem
+	add := appendTo(&out)
 	for _, k := range settings.Conflicts(c, c.FenceAgentScopes()) {
-		out = append(out, api.Problem{Name: "device-conflict", Severity: api.SeverityError, Object: k.Devices[0], What: k.Text, Hint: k.Hint})
+		add("device-conflict", api.SeverityError, k.Devices[0], k.Text, k.Hint)
 	}
 	for _, d := range settings.Devices(c) {
 		if !fencing.NativeBMC(d.Agent) {
 			continue
 		}
 		if err := bmc.Check(d); err != nil && !strings.Contains(err.Error(), `"secret:`) { // only the node that runs a device resolves secrets
-			out = append(out, api.Problem{
-				Name: api.ProblemParameter, Severity: api.SeverityError, Object: d.ID, What: "the fence device " + d.ID + " cannot work: " + err.Error(),
-				Hint: "correct it with `paceline configure edit " + d.ID + "`",
-			})
+			add(api.ProblemParameter, api.SeverityError, d.ID, "the fence device "+d.ID+" cannot work: "+err.Error(),
+				"correct it with `paceline configure edit "+d.ID+"`")
 		}
 	}
 	return out

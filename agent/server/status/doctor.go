@@ -49,9 +49,7 @@ func (p DoctorInput) Run() api.Checkup {
 }
 
 func add(c *api.Check, severity, name, object, hint, format string, args ...any) {
-	c.Findings = append(c.Findings, api.Problem{
-		Name: name, Severity: severity, Object: object, What: fmt.Sprintf(format, args...), Hint: hint,
-	})
+	appendTo(&c.Findings)(name, severity, object, fmt.Sprintf(format, args...), hint)
 }
 
 // fenceTestMaxAge is how long a successful fencing or fence test counts as proof that fencing works.
@@ -353,7 +351,7 @@ func (p DoctorInput) configuration() api.Check {
 		}
 		c.Findings = append(c.Findings, f)
 	}
-	c.Findings = slices.Concat(c.Findings, deviceConflicts(p.CIB))
+	c.Findings = append(c.Findings, deviceConflicts(p.CIB)...)
 	p.stackNeeds(&c)
 	of := settings.Of(&p.CIB.Configuration)
 	of.Primitives(func(r *cib.Resource, ancestors []*cib.Resource) {

@@ -14,14 +14,9 @@ import (
 	"paceline/resources/extension"
 )
 
-// explainer is an explanation that is being written.
+// explainer is an explanation that is being written, and what it is made from.
 type explainer struct {
 	*api.Explanation
-	about
-}
-
-// about is what an explanation of a resource is made from.
-type about struct {
 	snap        Snapshot
 	plan        Plan
 	status      *api.Status
@@ -35,8 +30,8 @@ func Explain(snap Snapshot, t Target, node string, p Plan, st *api.Status, commi
 	id := t.Resource.ID
 	mine := func(instance string) bool { return instance == id || slices.Contains(t.Members, BaseID(instance)) }
 	x := explainer{
-		begun(snap),
-		about{snap: snap, plan: p, status: st, commits: commits, mine: mine, now: places(p.Active, mine), wanted: places(p.Wanted, mine)},
+		Explanation: begun(snap),
+		snap:        snap, plan: p, status: st, commits: commits, mine: mine, now: places(p.Active, mine), wanted: places(p.Wanted, mine),
 	}
 	x.Resource = id
 	x.Summary = []string{x.whereabouts()}
@@ -120,8 +115,8 @@ func (x explainer) on(n api.Node) api.NodeExplanation {
 		e.Reasons = append(e.Reasons, x.nodeState(n))
 	}
 	for _, r := range x.plan.Reasons {
-		if r.Node == n.Name && x.mine(r.Resource) && !slices.Contains(e.Reasons, r.Text) && (x.plan.Why == nil || !strings.Contains(r.Text, " cannot run on ")) {
-			e.Reasons = append(e.Reasons, r.Text)
+		if r.Node == n.Name && x.mine(r.Resource) && (x.plan.Why == nil || !strings.Contains(r.Text, " cannot run on ")) {
+			e.Reasons = lists.AppendNew(e.Reasons, r.Text)
 		}
 	}
 	var newest api.Failure
@@ -140,7 +135,7 @@ func (x explainer) on(n api.Node) api.NodeExplanation {
 		}
 	}
 	if !wanted {
-		e.Reasons = append(e.Reasons, x.here(n.Name, e.Reasons)...)
+		e.Reasons = x.here(n.Name, e.Reasons)
 	}
 	if x.plan.Why == nil && len(e.Reasons) == 0 && len(x.wanted) > 0 && !wanted && !here {
 		e.Reasons = append(e.Reasons, "it is allowed here, but "+List(x.wanted)+" is preferred")
@@ -195,7 +190,7 @@ func (x explainer) causes(t Target) {
 		x.say("There is no quorum, so no resources are started: " + st.Quorum.Reason + ".")
 	}
 	for instance, why := range x.plan.Blocked {
-		if x.mine(instance) && !strings.Contains(strings.ToLower(strings.Join(x.Summary, "\n")), strings.ToLower(why)) {
+		if x.mine(instance) && !x.hasSaid(why) {
 			x.say(why + ".")
 		}
 	}
@@ -204,8 +199,8 @@ func (x explainer) causes(t Target) {
 		x.say(b + ".")
 	}
 	for _, r := range x.plan.Reasons {
-		if r.Node == "" && x.mine(r.Resource) && !slices.Contains(x.Summary, r.Text) {
-			x.say(r.Text)
+		if r.Node == "" && x.mine(r.Resource) {
+			x.Summary = lists.AppendNew(x.Summary, r.Text)
 		}
 	}
 	for _, l := range st.Leftovers {
@@ -233,37 +228,33 @@ func (x explainer) everywhere(causes []api.Cause, node string) {
 // sum adds a cause to the summary, unless it is there in other words.
 func (x explainer) sum(c api.Cause) {
 	text := causeText(c)
-	if said := strings.Join(x.Summary, "\n"); strings.Contains(strings.ToLower(said), strings.ToLower(text)) {
+	if x.hasSaid(text) {
 		return
 	}
 	switch word, _, _ := strings.Cut(text, " "); {
 	case BaseID(c.Resource) != x.Resource:
 		text = BaseID(c.Resource) + ": " + text
-	case word == "it" || word == "constraint" || word == "ticket" || word == "there" || word == "the":
+	case slices.Contains([]string{"it", "constraint", "ticket", "there", "the"}, word):
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
 	x.say(text + ".")
 }
 
-// here lists what keeps the resource from a node, without what is said already.
+// here adds what keeps the resource from a node to what is said already.
 func (x explainer) here(node string, said []string) []string {
-	var out []string
 	for _, c := range x.Causes {
 		if c.Node != node || c.Kind == scheduler.WhyNode || c.Kind == scheduler.WhyFencing && c.Object == node {
 			continue // the state of the node is said first
 		}
-		text := causeText(c)
-		if !slices.Contains(said, text) {
-			out = lists.AppendNew(out, text)
-		}
+		said = lists.AppendNew(said, causeText(c))
 	}
-	return out
+	return said
 }
 
 // would adds a command that would change something, once.
 func (x explainer) would(command string) {
-	if !slices.Contains(x.Would, command) && len(x.Would) < remediesMax {
-		x.Would = append(x.Would, command)
+	if len(x.Would) < remediesMax {
+		x.Would = lists.AppendNew(x.Would, command)
 	}
 }
 
@@ -271,7 +262,7 @@ func (x explainer) would(command string) {
 func places(list []Placement, mine func(string) bool) []string {
 	var out []string
 	for _, p := range list {
-		if mine(p.Resource) && p.Runs() {
+		if mine(p.Resource) && Runs(p) {
 			out = append(out, p.Node)
 		}
 	}
@@ -296,3 +287,8 @@ func failureText(f api.Failure) string {
 }
 
 func (x explainer) say(sentences ...string) { x.Summary = append(x.Summary, sentences...) }
+
+// hasSaid reports whether the summary contains a text, in any case.
+func (x explainer) hasSaid(text string) bool {
+	return strings.Contains(strings.ToLower(strings.Join(x.Summary, "\n")), strings.ToLower(text))
+}

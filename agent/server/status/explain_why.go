@@ -36,12 +36,10 @@ func originOf(commits []api.Commit, object, word string) *api.Origin {
 	if object == "" {
 		return nil
 	}
+	quoted := `"` + object + `"`
 	for _, c := range commits {
 		for _, ch := range c.Changes {
-			if !strings.Contains(ch.Text, word) {
-				continue
-			}
-			if strings.Contains(ch.Object, `"`+object+`"`) || ch.Object == object || strings.Contains(ch.Text, `"`+object+`"`) {
+			if strings.Contains(ch.Text, word) && (strings.Contains(ch.Object, quoted) || ch.Object == object || strings.Contains(ch.Text, quoted)) {
 				return &api.Origin{Revision: c.Revision, Time: c.Time, User: c.User, Message: c.Message}
 			}
 		}
@@ -111,8 +109,7 @@ func remedies(c api.Cause, state *cib.CIB) []string {
 	case scheduler.WhyColocation, scheduler.WhyOrder:
 		var out []string
 		if c.Partner != "" && c.Node == "" {
-			out = append(out, startOf(conf, c.Partner)...)
-			out = append(out, "paceline explain "+c.Partner)
+			out = append(startOf(conf, c.Partner), "paceline explain "+c.Partner)
 		}
 		if c.Needed != "" {
 			return out // it is for good reason that nothing runs beside an instance of another role
@@ -189,12 +186,8 @@ func activeSince(c *cib.CIB, node string, mine func(string) bool) time.Time {
 			continue
 		}
 		for _, op := range h.Ops {
-			switch op.Operation {
-			case "start", "promote", "migrate_from":
-			default:
-				continue
-			}
-			if n, err := strconv.ParseInt(op.LastRCChange, 10, 64); err == nil && n > 0 && op.RC == "0" && time.Unix(n, 0).After(last) {
+			activates := op.Operation == "start" || op.Operation == "promote" || op.Operation == "migrate_from"
+			if n := number64(op.LastRCChange); activates && n > 0 && op.RC == "0" && time.Unix(n, 0).After(last) {
 				last = time.Unix(n, 0)
 			}
 		}

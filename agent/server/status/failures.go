@@ -101,7 +101,7 @@ func failed(op *cib.OpRecord) (failure, bool) {
 	if err != nil || status == cib.OpPending || status == cib.OpCancelled {
 		return f, false
 	}
-	interval, _ := strconv.ParseInt(op.IntervalMS, 10, 64) // no interval: a one-off operation
+	interval := number64(op.IntervalMS) // no interval: a one-off operation
 	probe := op.Operation == "monitor" && interval == 0
 	if probe && status <= cib.OpDone && (rc == 0 || rc == 7 || rc == 8) && !strings.HasSuffix(op.ID, "_last_failure_0") {
 		return f, false // a probe tells what is; nothing of it is a failure, unless an event had told of one
@@ -121,7 +121,7 @@ func failed(op *cib.OpRecord) (failure, bool) {
 	f.Operation, f.IntervalMS, f.RC, f.RCText = op.Operation, interval, rc, api.RCText(rc)
 	f.Output = op.Output()
 	f.Status, f.Reason, f.harmless = statusTexts[status], op.ExitReason, len(op.Refusals()) > 0
-	if t, err := strconv.ParseInt(op.LastRCChange, 10, 64); err == nil && t > 0 {
+	if t := number64(op.LastRCChange); t > 0 {
 		f.When = time.Unix(t, 0)
 	}
 	return f, true

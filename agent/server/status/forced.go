@@ -14,10 +14,8 @@ func forcedStops(c *cib.CIB) []api.Problem {
 	for n, r := range c.Status.Histories() {
 		for _, op := range r.Ops {
 			if id := BaseID(r.ID); op.RC == "0" && outcome.Forced(op.Operation, op.ExitReason) {
-				out = append(out, api.Problem{
-					Name: "forced-stop", Severity: api.SeverityWarning, Object: id, What: fmt.Sprintf("%s on %s was %s", id, n.Uname, op.ExitReason),
-					Hint: "raise the timeout of its stop operation if it needs longer; `paceline resource cleanup " + id + "` clears this warning",
-				})
+				appendTo(&out)("forced-stop", api.SeverityWarning, id, fmt.Sprintf("%s on %s was %s", id, n.Uname, op.ExitReason),
+					"raise the timeout of its stop operation if it needs longer; `paceline resource cleanup "+id+"` clears this warning")
 			}
 		}
 	}

@@ -121,7 +121,7 @@ func newHealthInput(c *cib.CIB, p Plan, st *api.Status) *healthInput {
 		}
 	}
 	for _, x := range p.Wanted {
-		if id := BaseID(x.Resource); x.Runs() {
+		if id := BaseID(x.Resource); Runs(x) {
 			h.wanted[id]++
 			h.promoted[id] = h.promoted[id] || modernRole(x.Role) == "Promoted"
 		}
@@ -164,7 +164,7 @@ func (h *healthInput) of(r *api.Resource) verdict {
 // ofBareBundle judges a bundle without a primitive by its containers.
 func (h *healthInput) ofBareBundle(r *api.Resource) verdict {
 	if slices.ContainsFunc(h.plan.Active, func(x Placement) bool {
-		return strings.HasPrefix(x.Resource, r.ID+"-") && !strings.HasPrefix(x.Resource, r.ID+"-ip-") && x.Runs() && !h.lost[x.Node]
+		return strings.HasPrefix(x.Resource, r.ID+"-") && !strings.HasPrefix(x.Resource, r.ID+"-ip-") && Runs(x) && !h.lost[x.Node]
 	}) {
 		return verdict{state: api.HealthHealthy}
 	}

@@ -71,8 +71,8 @@ func JobHistory(c *cib.CIB, st *api.Status, id string) (*api.JobReply, bool) {
 		if s.Open != nil {
 			out.Runs = append(out.Runs, RunOf(s.Open))
 		}
-		for i := range s.Past {
-			out.Runs = append(out.Runs, RunOf(&s.Past[i]))
+		for _, r := range s.Past {
+			out.Runs = append(out.Runs, RunOf(&r))
 		}
 		return out, true
 	}

@@ -18,8 +18,8 @@ func LeftRunning(c *cib.CIB) (out []api.Problem) {
 			continue
 		}
 		if active := outcome.StillActive(st); len(active) > 0 {
-			out = append(out, api.Problem{Name: "left-running", Severity: api.SeverityWarning, Object: st.Uname,
-				What: List(active) + " may still run on " + st.Uname + ", whose daemon is stopped", Hint: "start pacelined there before you start anything by hand or end the maintenance"})
+			appendTo(&out)("left-running", api.SeverityWarning, st.Uname, List(active)+" may still run on "+st.Uname+", whose daemon is stopped",
+				"start pacelined there before you start anything by hand or end the maintenance")
 		}
 	}
 	return out

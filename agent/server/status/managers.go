@@ -29,7 +29,7 @@ func OtherManagers(c *cib.Configuration, software map[string]cib.Software) []api
 	var out []api.Problem
 	for _, node := range slices.Sorted(maps.Keys(software)) {
 		add := func(what, hint string) {
-			out = append(out, api.Problem{Name: api.ProblemOtherManager, Severity: api.SeverityError, Object: node, What: what, Hint: hint})
+			appendTo(&out)(api.ProblemOtherManager, api.SeverityError, node, what, hint)
 		}
 		s := software[node]
 		switch {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -62,10 +63,7 @@ func pairProblems(p settings.Pair, live Live) []api.Problem {
 	if a == nil {
 		return out
 	}
-	runs := "nothing"
-	if len(a.Active) > 0 {
-		runs = List(a.Active)
-	}
+	runs := cmp.Or(List(a.Active), "nothing")
 	add("running-alone", api.SeverityWarning, live.Node, fmt.Sprintf("%s has no coordinator and runs %s from the last committed configuration, "+
 		"which is read-only; what its peer runs is unknown", live.Node, runs), "bring the peer back, or repair the network")
 	for _, id := range slices.Sorted(maps.Keys(a.Waiting)) {

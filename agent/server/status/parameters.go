@@ -39,8 +39,8 @@ func Displaced(before, after Plan, except []string) []string {
 	}
 	for _, now := range before.Active {
 		switch then := next[now.Resource]; {
-		case !now.Runs() || !stays[[2]string{now.Resource, now.Node}] || slices.Contains(except, BaseID(now.Resource)):
-		case !then.Runs():
+		case !Runs(now) || !stays[[2]string{now.Resource, now.Node}] || slices.Contains(except, BaseID(now.Resource)):
+		case !Runs(then):
 			out = append(out, now.Resource+" stops on "+now.Node)
 		case then.Node != now.Node:
 			out = append(out, now.Resource+" moves from "+now.Node+" to "+then.Node)

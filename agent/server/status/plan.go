@@ -2,12 +2,12 @@ package status
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
+	"paceline/resources/cluster"
 )
 
 // Plan is the scheduler's result in API types.
@@ -31,7 +31,7 @@ type Plan struct {
 }
 
 // Placement is a resource instance on a node.
-type Placement struct{ Resource, Node, Role string }
+type Placement = scheduler.Placement
 
 // Reason says why a resource is, or is not, on a node. Node is empty for the resource as a whole.
 type Reason = scheduler.Reason
@@ -42,7 +42,7 @@ func PlanBySchedule(c *cib.CIB, now time.Time) Plan { return Planned(scheduler.P
 // Planned converts a scheduler result to a Plan.
 func Planned(r *scheduler.Result) Plan {
 	p := Plan{
-		Active: placements(slices.Concat(r.Initial, r.InitialInside)), Wanted: placements(slices.Concat(r.Placements, r.PlacementsInside)),
+		Active: slices.Concat(r.Initial, r.InitialInside), Wanted: slices.Concat(r.Placements, r.PlacementsInside),
 		Blocked: map[string]string{}, Problems: r.Problems, Made: r, Reasons: r.Reasons, Why: r.Why,
 	}
 	for _, a := range r.Graph.Sequence() {
@@ -60,22 +60,8 @@ func Planned(r *scheduler.Result) Plan {
 	return p
 }
 
-func placements(list []scheduler.Placement) []Placement {
-	out := make([]Placement, 0, len(list))
-	for _, p := range list {
-		out = append(out, Placement(p))
-	}
-	return out
-}
-
 // BaseID strips the number of a clone's instance: "ip:1" is an instance of "ip".
-func BaseID(instance string) string {
-	base, number, ok := strings.Cut(instance, ":")
-	if !ok || number == "" || strings.Trim(number, "0123456789") != "" {
-		return instance
-	}
-	return base
-}
+func BaseID(instance string) string { return cluster.Base(instance) }
 
 // Runs reports whether the resource is active on a node.
-func (p Placement) Runs() bool { return p.Node != "" && p.Role != "Stopped" }
+func Runs(p Placement) bool { return p.Node != "" && p.Role != "Stopped" }

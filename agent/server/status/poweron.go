@@ -27,7 +27,7 @@ func failedPowerOns(c *cib.CIB, now time.Time) []api.Problem {
 		if end := p.Since.Add(settings.PowerOnWindow); now.Before(end) {
 			what += "; retrying until " + end.Local().Format(time.TimeOnly)
 		}
-		out = append(out, api.Problem{Name: "power-on-failed", Severity: api.SeverityWarning, Object: st.Uname, What: what, Hint: hint})
+		appendTo(&out)("power-on-failed", api.SeverityWarning, st.Uname, what, hint)
 	}
 	return out
 }

@@ -47,7 +47,7 @@ func (p Preview) Leaving(node string) []string {
 		held[[2]string{BaseID(b.Resource), b.Node}] = true
 	}
 	for _, w := range p.After.Wanted {
-		if w.Runs() && !held[[2]string{BaseID(w.Resource), w.Node}] {
+		if Runs(w) && !held[[2]string{BaseID(w.Resource), w.Node}] {
 			places[BaseID(w.Resource)] = append(places[BaseID(w.Resource)], w.Node)
 		}
 	}
@@ -79,7 +79,7 @@ func canFence(c *cib.Configuration) bool {
 func bases(list []Placement) map[string]bool {
 	m := map[string]bool{}
 	for _, p := range list {
-		if p.Runs() {
+		if Runs(p) {
 			m[BaseID(p.Resource)] = true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources/extension"
 )
 
@@ -140,9 +141,7 @@ func judgeNode(n *api.Node, s *settings.Settings, ns *cib.NodeState, m Member, k
 		if ns.Since > 0 {
 			n.Since = time.UnixMilli(ns.Since)
 		}
-		if n.Incarnation == "" {
-			n.Incarnation = ns.Incarnation
-		}
+		n.Incarnation = cmp.Or(n.Incarnation, ns.Incarnation)
 		if !known && (n.Role == api.RoleRemote || len(live.Members) == 0) {
 			n.Online = member && online // nobody else can tell
 		}
@@ -246,6 +245,7 @@ func (b blockedFencing) text() string {
 // blockedFencings says for which nodes recovery waits for a person. Without quorum it waits for the others instead.
 func blockedFencings(c *cib.CIB, live Live, nodes []api.Node, f api.Fencing) []blockedFencing {
 	var out []blockedFencing
+	add := func(node, why, hint string) { out = append(out, blockedFencing{node: node, why: why, hint: hint}) }
 	confirm := func(node string) string {
 		return "power off " + node + " manually, then confirm it: `paceline node fence --confirmed " + node + "`"
 	}
@@ -260,9 +260,9 @@ func blockedFencings(c *cib.CIB, live Live, nodes []api.Node, f api.Fencing) []b
 			out = append(out, blockedFencing{p.Target, why, "fix the fence device on " + p.Target, true})
 		case live.Alone != nil:
 			why += "; this does not affect resources that are " + settings.DuplicateMeta
-			out = append(out, blockedFencing{p.Target, why, "to change the configuration or to recover other resources, " + confirm(p.Target), false})
+			add(p.Target, why, "to change the configuration or to recover other resources, "+confirm(p.Target))
 		default:
-			out = append(out, blockedFencing{p.Target, why, "fix the fence device, or " + confirm(p.Target), false})
+			add(p.Target, why, "fix the fence device, or "+confirm(p.Target))
 		}
 	}
 	for _, n := range nodes {
@@ -271,16 +271,16 @@ func blockedFencings(c *cib.CIB, live Live, nodes []api.Node, f api.Fencing) []b
 		}
 		switch far, _ := settings.RemoteNodeByName(c, n.Name); {
 		case far.Previous != "" && far.Guest == nil:
-			out = append(out, blockedFencing{n.Name, "its address has changed, so its fence devices may control another machine", fmt.Sprintf(
+			add(n.Name, "its address has changed, so its fence devices may control another machine", fmt.Sprintf(
 				"start pacelined on the machine at %s, or power that off and confirm it: `paceline node fence --confirmed %s`; then run `paceline resource cleanup %[2]s`",
-				far.Previous, cib.ShellWord(n.Name)), false})
+				far.Previous, cib.ShellWord(n.Name)))
 		case n.Cause == connectionLost:
-			out = append(out, blockedFencing{n.Name, "its connection is lost and unmanaged",
-				"start its daemon before you manage the connection, or the node is fenced; `paceline resource cleanup " + cib.ShellWord(n.Name) + "` reconnects sooner", false})
+			add(n.Name, "its connection is lost and unmanaged",
+				"start its daemon before you manage the connection, or the node is fenced; `paceline resource cleanup "+cib.ShellWord(n.Name)+"` reconnects sooner")
 		case !f.Enabled:
-			out = append(out, blockedFencing{n.Name, "fencing is disabled", confirm(n.Name), false})
+			add(n.Name, "fencing is disabled", confirm(n.Name))
 		case len(f.Devices) == 0 && f.Watchdog == nil:
-			out = append(out, blockedFencing{n.Name, "no fence device is configured", "configure a fence device, or " + confirm(n.Name), false})
+			add(n.Name, "no fence device is configured", "configure a fence device, or "+confirm(n.Name))
 		}
 	}
 	return out
@@ -299,12 +299,7 @@ func FenceEventOf(e *cib.FenceEvent) api.FenceEvent {
 }
 
 func count(st *api.Status) api.Counts {
-	n := api.Counts{Nodes: len(st.Nodes)}
-	for _, node := range st.Nodes {
-		if node.Online {
-			n.Online++
-		}
-	}
+	n := api.Counts{Nodes: len(st.Nodes), Online: lists.Count(st.Nodes, func(n api.Node) bool { return n.Online })}
 	for r := range extension.Walk(st.Resources...) {
 		if r.Kind != string(cib.KindPrimitive) {
 			continue

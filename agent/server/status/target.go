@@ -1,8 +1,6 @@
 package status
 
 import (
-	"slices"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
 )
@@ -25,26 +23,22 @@ func (t Target) Top() *cib.Resource {
 // Find returns the resource with an ID, or an *api.Error with CodeNotFound and the nearest name as its hint.
 func Find(c *cib.Configuration, id string) (Target, error) {
 	var t Target
-	var walk func(list []*cib.Resource, up []*cib.Resource) bool
-	walk = func(list []*cib.Resource, up []*cib.Resource) bool {
-		for _, r := range list {
-			if r.ID == id {
-				t.Resource, t.Ancestors = r, up
-				slices.Reverse(t.Ancestors)
-				return true
-			}
-			if walk(r.Children, append(up, r)) {
-				return true
-			}
+	parents := map[*cib.Resource]*cib.Resource{}
+	for r, parent := range c.Walk() {
+		if parents[r] = parent; r.ID == id {
+			t.Resource = r
+			break
 		}
-		return false
 	}
-	if !walk(c.Resources, nil) {
+	if t.Resource == nil {
 		e := api.Errorf(api.CodeNotFound, "", "there is no resource %q", id)
 		if near := cib.Near(id, c.ResourceIDs()); near != "" {
 			return t, e.WithHint("did you mean %s? `paceline status` lists all resources", near)
 		}
 		return t, e.WithHint("`paceline status` lists the resources")
+	}
+	for a := parents[t.Resource]; a != nil; a = parents[a] {
+		t.Ancestors = append(t.Ancestors, a)
 	}
 	t.Members = Primitives(t.Resource)
 	return t, nil

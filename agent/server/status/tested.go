@@ -27,10 +27,7 @@ func testedOn(c *cib.CIB, node string) *api.FenceTest {
 func tests(c *cib.CIB, nodes []api.Node) []api.FenceTest {
 	out, devices := []api.FenceTest{}, settings.Devices(c)
 	for _, n := range nodes {
-		if !n.IsFullMember() {
-			continue
-		}
-		if t := testedOn(c, n.Name); t != nil {
+		if t := testedOn(c, n.Name); t != nil && n.IsFullMember() {
 			settings.WrongDevices(c, devices, func(d *fencing.Device, node, why string) {
 				if node == t.Node && slices.Contains(strings.Split(t.Device, "+"), d.ID) {
 					t.OK, t.Detail = false, why

@@ -46,7 +46,7 @@ func (t *tree) resources() []api.Resource {
 		}
 	}
 	for _, p := range t.plan.Active {
-		if p.Runs() {
+		if Runs(p) {
 			t.active[BaseID(p.Resource)] = append(t.active[BaseID(p.Resource)], p)
 		}
 	}
@@ -183,7 +183,7 @@ func (t *tree) orphans() []api.Resource {
 	implicit := t.implicit()
 	for _, p := range t.plan.Active {
 		id := BaseID(p.Resource)
-		if !p.Runs() || configured[id] != nil || configured[p.Resource] != nil || implicit(id) {
+		if !Runs(p) || configured[id] != nil || configured[p.Resource] != nil || implicit(id) {
 			continue
 		}
 		i, ok := index[id]

@@ -44,14 +44,6 @@ func endsByWatchdog(w *api.WatchdogFencing, node string) bool {
 	return w != nil && slices.ContainsFunc(w.Armed, func(n api.WatchdogNode) bool { return n.Node == node })
 }
 
-// watchdogGap says why a lost node would not be dead by its watchdog; empty if it would.
-func watchdogGap(w *api.WatchdogFencing, node string) string {
-	if why := w.Why[node]; why != "" {
-		return node + " cannot be fenced by its watchdog, so if it fails, recovery waits for an operator: " + why
-	}
-	return ""
-}
-
 // watchdogGaps says what is missing for every node to be fenced by its watchdog, in words; nil if nothing is.
 func watchdogGaps(w *api.WatchdogFencing) []string {
 	if w.Useless != "" {
@@ -59,7 +51,7 @@ func watchdogGaps(w *api.WatchdogFencing) []string {
 	}
 	var out []string
 	for _, n := range w.Unarmed {
-		out = append(out, watchdogGap(w, n))
+		out = append(out, n+" cannot be fenced by its watchdog, so if it fails, recovery waits for an operator: "+w.Why[n])
 	}
 	return out
 }
@@ -93,7 +85,7 @@ func selfFencing(c *cib.CIB) (out []api.Problem) {
 		default:
 			continue
 		}
-		out = append(out, api.Problem{Name: "self-fencing", Severity: api.SeverityWarning, Object: st.Uname, What: st.Uname + " still resets itself if it loses " + when, Hint: hint})
+		appendTo(&out)("self-fencing", api.SeverityWarning, st.Uname, st.Uname+" still resets itself if it loses "+when, hint)
 	}
 	return out
 }
