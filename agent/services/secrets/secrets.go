@@ -113,12 +113,6 @@ func (s *Secrets) SecretValues() (map[string]string, error) {
 
 // SetSecret implements server.Secrets.
 func (s *Secrets) SetSecret(ctx context.Context, name, value, user string) error {
-	for _, m := range s.Node.View().Members { // the store checks only the voters
-		if m.Alive() && m.LogFormat < store.SecretsFormat {
-			return api.Errorf(api.CodeRefused, "", "%s runs paceline %s, which does not support cluster secrets", m.Name, m.Version).
-				WithHint("upgrade all cluster nodes first")
-		}
-	}
 	unlock, err := s.lock(ctx)
 	if err != nil {
 		return err
@@ -205,7 +199,7 @@ func (s *Secrets) saveEverywhere(ctx context.Context, revision uint64) error {
 	members := s.Node.View().Members
 	errs := make([]error, len(members))
 	parallel.Each(members, func(i int, m membership.Member) {
-		if !m.Alive() || m.LogFormat < store.SecretsFormat {
+		if !m.Alive() {
 			return
 		}
 		if _, err := saveCall.AskNode(ctx, s.Node, m.Name, revision); err != nil {
