@@ -13,8 +13,8 @@ import (
 // megabytes at most, and the cluster keeps a log format that allows a downgrade.
 const compactFrom = 5000
 
-// compacts is coordinator.Config.Compacts. The first compact record waits for all members, not only for the voters: a member that cannot read
-// the log could never replace a voter.
+// compacts is coordinator.Config.Compacts. The first compact record waits until the store accepts its format. Other members need no check:
+// every release since 852a561 reads it.
 func (m *Monitor) compacts(c *cib.CIB) bool {
 	if len(c.Status.Nodes)*len(c.Configuration.Primitives()) < cmp.Or(m.c.CompactFrom, compactFrom) {
 		return false
@@ -23,34 +23,13 @@ func (m *Monitor) compacts(c *cib.CIB) bool {
 		return true
 	}
 	voters, growing, _ := m.group()
-	view := m.c.View()
-	return readsFormat(view, slices.Concat(voters, growing), store.CompactFormat) && allUpgraded(c, view, store.CompactFormat)
+	return readsFormat(m.c.View(), slices.Concat(voters, growing), store.CompactFormat)
 }
 
-// allUpgraded reports whether every configured member that has ever joined is known to read a log format. A stopped member counts, because it
-// will come back. Once gossip has forgotten it, its release is unknown.
-func allUpgraded(c *cib.CIB, view membership.View, format int) bool {
-	reads := map[string]bool{}
-	for _, member := range view.Members {
-		reads[member.ID] = member.LogFormat >= format
-	}
-	return !slices.ContainsFunc(c.Configuration.Nodes, func(n *cib.Node) bool {
-		if reads[n.ID] || !n.IsMember() {
-			return false
-		}
-		st := c.NodeState(n.ID)
-		return st != nil && st.Boot != ""
-	})
-}
-
-// readsFormat reports whether all holders of the log are alive, and no member is known to lack a log format.
+// readsFormat reports whether all holders of the log are alive, and read a log format.
 func readsFormat(view membership.View, holders []string, format int) bool {
-	for _, id := range holders {
-		if member, _ := view.ByID(id); !member.Alive() {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(view.Members, func(member membership.Member) bool {
-		return member.Status != membership.Left && member.LogFormat < format
+	return !slices.ContainsFunc(holders, func(id string) bool {
+		member, _ := view.ByID(id)
+		return !member.Alive() || member.LogFormat < format
 	})
 }
