@@ -152,8 +152,7 @@ func (w *world) judgeRunnable(a *action) {
 	switch {
 	case n == nil:
 		a.block("there is no node to run it on")
-	case (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && (!n.remote() || n.holdsLease()) && !n.online && r.isRunningOn(n) && raises(a.task):
-		// It was left running, so it needs neither, and its dependents can stay.
+	case a.isLeftRunning():
 	case !n.online:
 		a.block(n.name + " is offline")
 		if a.task == taskStop && r.managed && !n.unclean && w.opts.fencing && !n.remote() {
@@ -164,6 +163,13 @@ func (w *world) judgeRunnable(a *action) {
 	case raises(a.task):
 		a.blockFor(w.quorumForbids(a))
 	}
+}
+
+// isLeftRunning reports whether a is a start or promotion of an unmanaged instance on an offline node that is not lost. It needs neither, so
+// its dependents can stay.
+func (a *action) isLeftRunning() bool {
+	n, r := a.node, a.rsc
+	return (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && (!n.remote() || n.holdsLease()) && !n.online && r.isRunningOn(n) && raises(a.task)
 }
 
 // quorumForbids returns why a start or promotion may not happen in a partition like this one, or "".

@@ -340,7 +340,7 @@ func (w *world) orderGuestProbes() {
 // orderRemotes orders the actions on remote nodes after (or before) what happens to their connections and containers.
 func (w *world) orderRemotes() {
 	for _, a := range w.actions {
-		if a.rsc == nil || a.node == nil || !a.node.remote() || a.node.conn == nil || a.node.draining || !a.rsc.primitive() {
+		if a.rsc == nil || a.node == nil || !a.node.remote() || a.node.conn == nil || a.node.draining || !a.rsc.primitive() || a.isLeftRunning() {
 			continue
 		}
 		if a.kind == "cluster" {
