@@ -27,7 +27,7 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 		return errors.New("the request has no valid timeout")
 	}
 	defer e.countFencing()()
-	arrived := e.now()
+	arrived, began := e.now(), time.Now()
 	if o.Delay > 0 {
 		select {
 		case <-time.After(o.Delay):
@@ -48,7 +48,7 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 	}, revokers...)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.fenced(o, arrived, err) // a coordinator that was elected meanwhile waits for the result
+	e.fenced(o, began, err) // a coordinator that was elected meanwhile waits for the result
 	return err
 }
 
