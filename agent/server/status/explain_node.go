@@ -20,6 +20,9 @@ func ExplainNode(snap Snapshot, name string, p Plan, st *api.Status) *api.Explan
 		return x.Explanation
 	}
 	meaning := stateMeaning[n.State]
+	if n.Role == api.RoleRemote && n.State == api.NodeOffline {
+		meaning = "No member is connected to it, so no resources start on it. Its machine may still be running."
+	}
 	for _, problem := range st.Problems {
 		if problem.Name == "node-missing" && problem.Object == name { // the recorded state is in doubt
 			meaning = problem.What + "."
