@@ -129,13 +129,13 @@ func writeOperations(out io.Writer, list []operation) error {
 	return w.Flush()
 }
 
-// inside lists the primitives in a resource, itself included.
+// inside lists the primitives in a resource, or the resource itself if it contains none.
 func inside(c *cib.Configuration, id string) []string {
 	r := c.Resource(id)
 	if r == nil {
 		return nil
 	}
-	if r.Kind == cib.KindPrimitive {
+	if len(r.Children) == 0 {
 		return []string{id}
 	}
 	var out []string
