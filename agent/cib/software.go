@@ -56,3 +56,9 @@ func ParseSoftware(text string) Software {
 	}
 	return s
 }
+
+// Software returns what the node last reported.
+func (st *NodeState) Software() Software {
+	text, _ := st.Transient(SoftwareAttribute)
+	return ParseSoftware(text)
+}

@@ -49,13 +49,8 @@ var (
 	Readdressed = flag("#readdressed")
 )
 
-// Facts that a node's daemon publishes about its machine.
-var (
-	// Software is the other cluster software on the machine.
-	Software = Fact[cib.Software]{cib.SoftwareAttribute, cib.ParseSoftware, cib.Software.String}
-	// Network has the node's settings.LinkReports, as JSON.
-	Network = Text("#network")
-)
+// Network has the node's settings.LinkReports, as JSON.
+var Network = Text("#network")
 
 // Facts of self-fencing.
 var (
@@ -256,8 +251,8 @@ func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
 		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Match.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
-		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name, Readdressed.Name, Software.Name, Network.Name,
-		cib.UnprobedAttribute,
+		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name, Readdressed.Name, Network.Name,
+		cib.SoftwareAttribute, cib.UnprobedAttribute,
 	}, func(fact string) bool {
 		return name == fact || strings.TrimRight(fact, ":-") != fact && strings.HasPrefix(name, fact)
 	})

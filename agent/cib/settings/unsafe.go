@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/facts"
 	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
@@ -115,7 +114,7 @@ func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {
 			continue
 		}
 		for _, st := range c.Status.Nodes {
-			if facts.Software.Of(st).SBDWatcher == cib.SoftwareAbsent {
+			if st.Software().SBDWatcher == cib.SoftwareAbsent {
 				markUnsafe(&devices[i], st.Uname, d.ID+" ("+cib.SBDAgent+") needs the sbd daemon on the node to be fenced, and none is reported there")
 			}
 		}

@@ -9,7 +9,6 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
-	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 )
 
@@ -18,7 +17,7 @@ func ReportedSoftware(c *cib.CIB) map[string]cib.Software {
 	out := map[string]cib.Software{}
 	for _, st := range c.Status.Nodes {
 		if settings.Online(st) {
-			out[st.Uname] = facts.Software.Of(st)
+			out[st.Uname] = st.Software()
 		}
 	}
 	return out
