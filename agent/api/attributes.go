@@ -45,6 +45,8 @@ type AttributesRequest struct {
 	Origin string `json:"origin,omitempty"`
 	// RemoteNode is the remote node that asks. The member that relays the request sets it.
 	RemoteNode string `json:"-"`
+	// Nonce orders the requests of that node. It is empty if the node runs release 852a561.
+	Nonce string `json:"-"`
 }
 
 // AttributesReply lists attributes.

@@ -18,6 +18,7 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/network/remote"
 	"paceline/agent/server"
+	"paceline/agent/services/attributes"
 	"paceline/agent/services/diagnostics"
 	"paceline/agent/services/overview"
 	"paceline/agent/services/secrets"
@@ -129,15 +130,16 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	n.vitals.Store(new(n.opt.vitals(name, nil)))
 	n.known = secrets.NewCache(ctx, n.opt.secretsPath(), n.askSecret, n.opt.Logger)
 	n.logs = diagnostics.NewLogs(registry, n.known.Lookup)
+	n.calls.CannotWait = func() bool { return n.exec.Status().CutOff != "" && n.exec.OnlyStops() }
+	n.calls.Attributes = attributes.NewRemote(ctx, name, n.calls.CannotWait, n.opt.Logger)
 	n.exec, err = executor.New(executor.Config{
 		Secrets: n.known.Lookup, Screen: n.screen, Permits: n.opt.permitsPath(), Given: n.opt.givenPath(), Machine: bmc.LocalIdentity("/").Encode(),
 		Node: name, ID: name, Incarnation: id.Incarnation, Boot: id.Boot, Registry: registry, Dir: n.opt.DataDir, Uptime: n.opt.uptime, Logger: n.opt.Logger,
-		Blocked: n.calls.Blocked, Outdates: n.calls.Outdates,
+		Blocked: n.calls.Blocked, Outdates: n.calls.Attributes.Outdates,
 	})
 	if err != nil {
 		return fmt.Errorf("start the executor: %w", err)
 	}
-	n.calls.CannotWait = func() bool { return n.exec.Status().CutOff != "" && n.exec.OnlyStops() }
 	n.parts.onStop("executor", func() { closeExecutor(n.exec, n.opt.Logger) })
 	listen := peer.ListenTCP
 	if n.opt.network != nil {
@@ -163,6 +165,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 	var configured overview.Remote
 	n.units = units.New(name, func() ([]string, bool) { return configured.Units(ctx, *n.cluster.Load(), n.exec.Status().Epoch) }, registry, n.opt.Logger)
 	n.units.Owners, n.units.Holdings = configured.UnitOwners, n.exec.Holdings
+	n.wg.Go(n.calls.Attributes.Run)
 	n.wg.Go(func() { n.units.Run(ctx) })
 	n.wg.Go(func() { n.units.Guard(ctx) })
 	if n.opt.network == nil { // a simulated node has no local clients

@@ -76,7 +76,7 @@ func serverFor(t *testing.T, route string) *server.Server {
 		Cluster: func() *server.Cluster {
 			services := c.Services()
 			if services != nil {
-				services.Attributes, services.Keys = &attributes{}, completeCluster{c}
+				services.Attributes, services.Keys = &storedAttributes{}, completeCluster{c}
 			}
 			return services
 		},

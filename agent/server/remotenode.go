@@ -24,8 +24,16 @@ import (
 // forwardToMember runs on a remote node.
 func (s *handler) forwardToMember(ctx context.Context, q *request) error {
 	route := Route{Coordinator: "the cluster", Transport: s.Through}
-	if q.isRepeatable() {
-		return s.forwardCall(ctx, q, route)
+	if q.URL.Path == "/v1/attributes" {
+		if q.Method == http.MethodPost {
+			return s.forwardChanges(ctx, q, route)
+		}
+		if list, queued := s.Calls.Attributes.Queued(q.wantedAttribute()); queued {
+			return writeReply(q.w, &api.AttributesReply{Attributes: nonNil(list)})
+		}
+	}
+	if q.occasion().Has(api.ByAgent) && q.Method == http.MethodGet && q.URL.Path != "/v1/wait" {
+		return s.forwardQuery(ctx, q, route)
 	}
 	resp, err := s.send(ctx, route, q.who, q.Method, q.URL.RequestURI(), q.body)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +19,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/server"
 	"paceline/agent/server/apitest"
+	"paceline/agent/services/attributes"
 )
 
 // changingMember stores one attribute. It fails at random, as a member that dies, hangs or starts, and always during an outage.
@@ -50,7 +52,9 @@ func (m *changingMember) RoundTrip(r *http.Request) (*http.Response, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var q api.AttributesRequest
-	if json.NewDecoder(r.Body).Decode(&q) == nil {
+	if r.Method == http.MethodPost && r.URL.Query().Get("nonce") != "1 2" {
+		w.Header().Set("Paceline-Nonce", "1 2")
+	} else if json.NewDecoder(r.Body).Decode(&q) == nil {
 		if value := *q.Changes[0].Value; value == "value++" {
 			m.increments++
 		} else {
@@ -73,7 +77,8 @@ func TestAgentsOfARemoteNodeOutlastItsMember(t *testing.T) {
 func callThroughFaults(t *testing.T, seed uint64) {
 	rng, member := rand.New(rand.NewPCG(seed, 1)), &changingMember{rng: rand.New(rand.NewPCG(seed, 2))}
 	var stopping atomic.Bool
-	calls := &server.AgentCalls{CannotWait: stopping.Load}
+	calls := &server.AgentCalls{CannotWait: stopping.Load, Attributes: attributes.NewRemote(t.Context(), "far", stopping.Load, slog.New(slog.DiscardHandler))}
+	go calls.Attributes.Run()
 	remote := server.New(server.Config{Daemon: apitest.New(), Cluster: func() *server.Cluster { return nil }, Through: member, Calls: calls})
 	call := func(method, value string) (ok bool, reply string, took time.Duration) {
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
@@ -100,8 +105,8 @@ func callThroughFaults(t *testing.T, seed uint64) {
 		if ok, _, took := call(http.MethodPost, value); ok != (kind > 0) || kind == 1 && took > time.Second {
 			t.Fatalf("seed %d: case %d: the change succeeded: %v, after %v", seed, kind, ok, took)
 		}
-		if _, last := calls.Blocked(""); kind < 2 && (last.After(began) != (kind == 0) || !calls.Outdates(0)) {
-			t.Fatalf("seed %d: case %d: last blocked at %v; a change is queued: %v", seed, kind, last, calls.Outdates(0))
+		if _, last := calls.Blocked(""); kind < 2 && (last.After(began) != (kind == 0) || !calls.Attributes.Outdates(0)) {
+			t.Fatalf("seed %d: case %d: last blocked at %v; a change is queued: %v", seed, kind, last, calls.Attributes.Outdates(0))
 		}
 		if ok, reply, took := call(http.MethodGet, ""); ok != (kind > 1) || ok && reply != value || kind == 1 && took > time.Second {
 			t.Fatalf("seed %d: case %d: the query of %s succeeded: %v, with %q, after %v", seed, kind, value, ok, reply, took)
@@ -113,7 +118,7 @@ func callThroughFaults(t *testing.T, seed uint64) {
 	time.Sleep(time.Minute)
 	member.mu.Lock()
 	defer member.mu.Unlock()
-	if member.value != "29" || member.increments > increments || calls.Outdates(0) {
+	if member.value != "29" || member.increments > increments || calls.Attributes.Outdates(0) {
 		t.Fatalf("seed %d: the value is %s, after %d of %d increments", seed, member.value, member.increments, increments)
 	}
 }

@@ -26,7 +26,7 @@ func (h inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 // What is asked on a remote node a member answers: with everything but secrets, and of all that could be changed with the node's attributes alone.
 func TestARemoteNodeAsksTheCluster(t *testing.T) {
 	c := apitest.New("node1", "far")
-	kept := &attributes{}
+	kept := &storedAttributes{}
 	member := server.New(server.Config{Daemon: c, Plan: apitest.Plan, Cluster: func() *server.Cluster {
 		s := *c.Services()
 		s.Attributes = kept
@@ -85,15 +85,15 @@ func TestARemoteNodeAsksTheCluster(t *testing.T) {
 	}
 }
 
-// attributes are only remembered.
-type attributes struct{ set []api.AttributeChange }
+// storedAttributes are only remembered.
+type storedAttributes struct{ set []api.AttributeChange }
 
-func (a *attributes) Set(_ context.Context, r api.AttributesRequest) error {
+func (a *storedAttributes) Set(_ context.Context, r api.AttributesRequest) error {
 	a.set = append(a.set, r.Changes...)
 	return nil
 }
 
-func (a *attributes) Get(_ context.Context, want api.Attribute) (out []api.Attribute, _ error) {
+func (a *storedAttributes) Get(_ context.Context, want api.Attribute) (out []api.Attribute, _ error) {
 	for _, s := range a.set {
 		if s.Node == want.Node && s.Name == want.Name {
 			out = append(out, api.Attribute{Scope: s.Scope, Node: s.Node, Name: s.Name, Value: *s.Value})

@@ -235,7 +235,7 @@ func scene(t *testing.T) (*apitest.Cluster, *server.Server, uint64) {
 		Daemon: c, Plan: apitest.Plan, Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
 		Cluster: func() *server.Cluster {
 			services := *c.Services()
-			services.Attributes = &attributes{}
+			services.Attributes = &storedAttributes{}
 			return &services
 		},
 	}), old

@@ -12,7 +12,6 @@ package attributes
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -33,8 +32,6 @@ const (
 	// bodyMax bounds a request or response between nodes.
 	bodyMax = 8 << 20
 )
-
-var errIsolated = api.Errorf(api.CodeNoCoordinator, "set attributes", "this node is isolated, and can set only its own transient attributes")
 
 // Node is what a Manager needs from its node.
 type Node interface {
@@ -57,11 +54,11 @@ type Config struct {
 
 // Manager reads and sets attributes for this node's agents.
 type Manager struct {
+	outbox
+
 	name string
 	node Node
-	log  *slog.Logger
 
-	queue    *queue
 	privates *privates
 	seen     atomic.Uint64 // the revision of the coordinator's last reply
 	late     atomic.Uint64 // the revision of a recent late commit, or 0
@@ -71,13 +68,15 @@ type Manager struct {
 
 	committing chan struct{}  // capacity 1: held while this node commits as coordinator
 	limiter    commitLimiter  // guarded by committing
-	served     map[string]int // requests, by the ID of their sender; guarded by committing
-	ctx        context.Context
+	served     map[string]int // requests, by the ID of their sender, or the name of their remote node; guarded by committing
 }
 
 // New returns a manager that lives until ctx ends, and registers its handlers at s. Nothing is committed before Run.
 func New(ctx context.Context, c Config, s *nodeapi.Server) *Manager {
-	k := &Manager{name: c.Name, node: c.Node, log: c.Logger, queue: newQueue(c.Name), limiter: commitLimiter{}, served: map[string]int{}, running: make(chan struct{}), committing: make(chan struct{}, 1), ctx: ctx}
+	k := &Manager{
+		outbox: outbox{ctx, newQueue(c.Name), c.Node.CannotWait, c.Logger}, name: c.Name, node: c.Node,
+		limiter: commitLimiter{}, served: map[string]int{}, running: make(chan struct{}), committing: make(chan struct{}, 1),
+	}
 	var err error
 	if k.privates, err = openPrivates(c.File, c.ID, c.Boot); err != nil {
 		k.log.Error("this node's private attributes were lost; agents will set them again", "err", err)
@@ -94,49 +93,18 @@ func (k *Manager) Set(ctx context.Context, r api.AttributesRequest) error {
 	for i := range r.Changes {
 		r.Changes[i].Node = k.nodeOf(r.Changes[i].Scope, r.Changes[i].Node)
 	}
+	if r.Nonce != "" {
+		return k.relay(ctx, r)
+	}
 	own := k.splitPrivate(&r)
 	if err := k.setPrivate(ctx, own); err != nil || len(r.Changes) == 0 {
 		return err
 	}
-	if err := k.enqueue(ctx, r); err != nil {
+	if err := k.enqueue(ctx, r, nil); err != nil {
 		return err
 	}
 	k.noteDeleted(ctx, r.Changes)
 	return nil
-}
-
-// enqueue returns when the changes are committed, or deferred.
-func (k *Manager) enqueue(ctx context.Context, r api.AttributesRequest) error {
-	if k.node.CannotWait() && slices.ContainsFunc(r.Changes, func(c api.AttributeChange) bool { return c.Scope != api.ScopeTransient }) {
-		return errIsolated
-	}
-	ctx, cancel := context.WithTimeout(ctx, api.RequestMax)
-	defer cancel()
-	poll := time.Tick(tryPause) // nothing signals that the node cannot wait
-	var errs []error
-	for _, a := range k.queue.add(r, time.Now(), clock.Remaining(ctx, 0)) {
-	wait:
-		for {
-			select {
-			case err := <-a.done:
-				errs = append(errs, err)
-				break wait
-			case <-poll:
-				if !k.node.CannotWait() {
-					continue
-				}
-				if !a.own {
-					errs = append(errs, errIsolated)
-				}
-				break wait
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-k.ctx.Done():
-				return errors.New("the daemon is exiting")
-			}
-		}
-	}
-	return errors.Join(errs...)
 }
 
 // Uncommitted returns the transient attributes that this node has set for itself, and that are not committed yet. An empty value is a removal.
@@ -166,12 +134,8 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 	if want.Scope == api.ScopePrivate {
 		return k.getPrivate(ctx, want)
 	}
-	if v, ok := k.queue.pending(keyOf(api.AttributeChange{Scope: want.Scope, Node: want.Node, Set: want.Set, Name: want.Name})); ok {
-		if v == nil {
-			return nil, nil
-		}
-		want.Value = *v
-		return []api.Attribute{want}, nil
+	if list, ok := k.queue.query(want); ok {
+		return list, nil
 	}
 	// The local copy may lack commits, so a query waits for a coordinator for as long as its caller can.
 	for {
@@ -195,28 +159,7 @@ func (k *Manager) Get(ctx context.Context, want api.Attribute) ([]api.Attribute,
 // Run sends due changes to the coordinator until the manager's context ends.
 func (k *Manager) Run() {
 	close(k.running)
-	for {
-		list, next := k.queue.due(time.Now())
-		if len(list) > 0 {
-			if k.commit(list) {
-				continue
-			}
-			next = time.Now().Add(tryPause)
-		}
-		var timer <-chan time.Time
-		if !next.IsZero() {
-			timer = time.After(time.Until(next))
-		}
-		select {
-		case <-k.ctx.Done():
-			return
-		case <-k.queue.kick:
-			if len(list) > 0 && !clock.Sleep(k.ctx, time.Until(next)) { // do not shorten the pause after a failure
-				return
-			}
-		case <-timer:
-		}
-	}
+	k.run(k.commit)
 }
 
 // End deletes the private attributes when the node has left the cluster.

@@ -99,7 +99,7 @@ func TestQueue(t *testing.T) {
 			d := api.Duration(delay[0])
 			r.Delay = &d
 		}
-		return k.add(r, at, 10*time.Second)
+		return k.add(r, nil, at, 10*time.Second)
 	}
 	due := func(at time.Time) ([]*pendingChange, string) {
 		list, next := k.due(at)
@@ -148,7 +148,7 @@ func TestQueueKeepsOwnChanges(t *testing.T) {
 	q, now := newQueue("alpha"), time.Unix(1000, 0)
 	for i := range 1000 {
 		change := api.AttributeChange{Scope: api.ScopeTransient, Node: "alpha", Name: fmt.Sprint("score", min(i, 1)), Value: new(fmt.Sprint(i))}
-		q.add(api.AttributesRequest{Changes: []api.AttributeChange{change}}, now, time.Second)
+		q.add(api.AttributesRequest{Changes: []api.AttributeChange{change}}, nil, now, time.Second)
 		now = now.Add(time.Minute)
 		list, _ := q.due(now)
 		q.fail(list, now, true, errors.New("there is no coordinator"))

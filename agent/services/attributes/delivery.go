@@ -23,13 +23,7 @@ const noNonce = "none"
 
 // commit sends one batch to the coordinator and notifies the waiters. It reports whether the coordinator processed the batch.
 func (k *Manager) commit(list []*pendingChange) bool {
-	q := request{Private: true}
-	for _, a := range list {
-		q.Changes = append(q.Changes, a.change)
-		q.Origins = append(q.Origins, a.origin)
-		q.Remotes = append(q.Remotes, a.remote)
-		q.Private = q.Private && a.private
-	}
+	q := requestFor(list)
 	if slices.ContainsFunc(q.Changes, adds) { // it cannot be repeated, so first see whether the coordinator responds
 		k.nonce = ""
 	}
@@ -41,13 +35,7 @@ func (k *Manager) commit(list []*pendingChange) bool {
 		k.nonce = reply.Nonce
 	}
 	if err != nil {
-		uncertain := q.Nonce != noNonce
-		if uncertain {
-			err = fmt.Errorf("%w; the change may or may not have been applied", err)
-		}
-		for _, a := range k.queue.fail(list, time.Now(), uncertain, api.Errorf(api.CodeNoCoordinator, "", "%v", err)) {
-			k.log.Warn("attribute change not committed", "attribute", a.change.Name, "node", a.change.Node, "err", err)
-		}
+		k.failed(list, q.Nonce != noNonce, err)
 		return false
 	}
 	k.seen.Store(reply.Revision)
@@ -56,6 +44,49 @@ func (k *Manager) commit(list []*pendingChange) bool {
 		time.AfterFunc(lateWindow, func() { k.late.CompareAndSwap(reply.Revision, 0) })
 	}
 	k.queue.remove(list)
+	for i, err := range k.results(list, reply) {
+		list[i].done <- err
+	}
+	return true
+}
+
+// relay passes a remote node's request to the coordinator once. The nonce is the remote node's, which also does the retrying, so a member
+// that has lost the connection cannot apply a change after a later one.
+func (k *Manager) relay(ctx context.Context, r api.AttributesRequest) error {
+	var list []*pendingChange
+	for _, c := range r.Changes {
+		list = append(list, newChange(c, r))
+	}
+	q := requestFor(list)
+	q.Nonce, q.Author = r.Nonce, r.RemoteNode
+	reply, err := attributesCall.Ask(ctx, k.node, q)
+	if err != nil {
+		return api.Errorf(api.CodeNoCoordinator, "", "%v", err)
+	}
+	if len(reply.Errors) != len(list) {
+		return NonceError(reply.Nonce)
+	}
+	if err := errors.Join(k.results(list, reply)...); err != nil {
+		return err
+	}
+	k.noteDeleted(ctx, r.Changes)
+	return nil
+}
+
+func requestFor(list []*pendingChange) request {
+	q := request{Private: true}
+	for _, a := range list {
+		q.Changes = append(q.Changes, a.change)
+		q.Origins = append(q.Origins, a.origin)
+		q.Remotes = append(q.Remotes, a.remote)
+		q.Private = q.Private && a.private
+	}
+	return q
+}
+
+// results returns the error of each change that the coordinator has processed.
+func (k *Manager) results(list []*pendingChange, reply reply) []error {
+	errs := make([]error, len(list))
 	for i, a := range list {
 		if why := reply.Errors[i]; why != "" {
 			code := api.CodeNotFound
@@ -63,12 +94,10 @@ func (k *Manager) commit(list []*pendingChange) bool {
 				code = api.CodeForbidden
 				k.log.Warn("attribute change refused", "attribute", a.change.Name, "node", a.change.Node, "remote", a.remote, "cause", why)
 			}
-			a.done <- api.Errorf(code, "set attribute "+a.change.Name, "%s", why)
-			continue
+			errs[i] = api.Errorf(code, "set attribute "+a.change.Name, "%s", why)
 		}
-		a.done <- nil
 	}
-	return true
+	return errs
 }
 
 // attributesCall asks the coordinator to set or read attributes.
@@ -81,7 +110,8 @@ type request struct {
 	Remotes []string              `json:"remotes,omitempty"` // the remote node that requested it; empty for the sender
 	Private bool                  `json:"private,omitempty"` // see store.Command.Private; release 852a561 ignores it
 	Want    *api.Attribute        `json:"want,omitempty"`
-	Nonce   string                `json:"nonce,omitempty"` // release 852a561 neither sends nor checks it
+	Nonce   string                `json:"nonce,omitempty"`  // release 852a561 neither sends nor checks it
+	Author  string                `json:"author,omitempty"` // the remote node whose nonce it is; empty for the sender
 }
 
 type reply struct {
@@ -110,11 +140,12 @@ func (k *Manager) handleRequest(ctx context.Context, from peer.Identity, q reque
 	if k.node.Snapshot().Pending {
 		return reply{}, errors.New("an earlier change has timed out and may still be applied")
 	}
-	nonce := func() string { return fmt.Sprint(k.node.Snapshot().Term, k.served[from.ID]) }
+	author := cmp.Or(q.Author, from.ID)
+	nonce := func() string { return fmt.Sprint(k.node.Snapshot().Term, k.served[author]) }
 	if q.Nonce != "" && q.Nonce != nonce() {
 		return reply{Nonce: nonce()}, nil
 	}
-	k.served[from.ID]++
+	k.served[author]++
 	out := reply{Errors: make([]string, len(q.Changes)), Nonce: nonce()}
 	for first := 0; first < len(q.Changes); {
 		end := q.sameAuthor(first)

@@ -68,8 +68,28 @@ func (p unreliablePath) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
+// changingCarrier is the connection of a remote node. It may move to another member at any time, and requests may arrive late.
+type changingCarrier struct {
+	unreliable
+	members []*Manager
+}
+
+func (c *changingCarrier) Carry(ctx context.Context, r api.AttributesRequest) error {
+	c.mu.Lock()
+	k, fault, delay := c.members[c.rng.IntN(len(c.members))], c.rng.IntN(8), time.Duration(c.rng.Int64N(int64(delayMax)))
+	c.mu.Unlock()
+	if r.RemoteNode = "sender"; fault > 0 {
+		return k.Set(ctx, r)
+	}
+	c.late.Go(func() {
+		time.Sleep(delay)
+		_ = k.Set(context.Background(), r) // nobody waits for it
+	})
+	return api.Errorf(api.CodeUnreachable, "", "the connection was closed")
+}
+
 // An acknowledged value is never replaced by an earlier one, and an increment counts once if it is acknowledged, and at most once otherwise.
-// The coordinator changes, and the sender's daemon restarts.
+// The coordinator changes, and the sender's daemon restarts. For odd seeds, the sender is a remote node.
 func TestChangesUnderRandomDelivery(t *testing.T) {
 	acknowledged := 0
 	for seed := range uint64(200) {
@@ -102,15 +122,30 @@ func deliverRandomly(t *testing.T, seed uint64) (acknowledged int) {
 	}
 	cluster.Lead("alpha")
 	node := unreliable{&member{Node: cluster.Add("sender"), commits: log}, rand.New(rand.NewPCG(seed, 2)), &late}
-	restart := func() (*Manager, context.CancelFunc) {
-		return start("sender", node, new(nodeapitest.Cluster).Add("sender"))
+	var carriers []*Manager
+	for _, name := range []string{"gamma", "delta"} {
+		n := cluster.Add(name)
+		k, _ := start(name, unreliable{&member{Node: n, commits: log}, node.rng, &late}, n)
+		carriers = append(carriers, k)
+	}
+	restart := func() (func(context.Context, api.AttributesRequest) error, context.CancelFunc) {
+		if seed%2 == 0 {
+			k, stop := start("sender", node, new(nodeapitest.Cluster).Add("sender"))
+			return k.Set, stop
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		remote := NewRemote(ctx, "sender", node.CannotWait, slog.New(slog.DiscardHandler))
+		go remote.Run()
+		return func(ctx context.Context, r api.AttributesRequest) error {
+			return remote.Set(ctx, r, &changingCarrier{node, carriers})
+		}, stop
 	}
 	sender, stop := restart()
 	set := func(name, value string) bool {
 		change := api.AttributeChange{Scope: api.ScopeTransient, Name: name, Value: &value}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+rng.IntN(8))*time.Second)
 		defer cancel()
-		return sender.Set(ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}}) == nil
+		return sender(ctx, api.AttributesRequest{Changes: []api.AttributeChange{change}}) == nil
 	}
 	read := func(name string) string {
 		return first(inCIB(node.State(), api.Attribute{Scope: api.ScopeTransient, Node: "sender", Name: name}))

@@ -33,13 +33,22 @@ type key struct{ scope, node, set, name string }
 type pendingChange struct {
 	change  api.AttributeChange
 	origin  string
-	remote  string // the requesting remote node; empty for this node's agents
-	private bool   // a remote node asked for a private attribute, which is stored as a transient one
+	remote  string  // the requesting remote node; empty for this node's agents
+	private bool    // a remote node asked for a private attribute, which is stored as a transient one
+	via     Carrier // on a remote node, the same for all changes of one request
 	due     time.Time
 	until   time.Time  // deadline for retries, unless it is own
-	own     bool       // it sets a transient attribute of this node, and is retried until it is committed or replaced
+	own     bool       // it sets a transient attribute of this node or of its host, and is retried until it is committed or replaced
 	retried bool       // an attempt has failed
 	done    chan error // capacity 1
+}
+
+func newChange(c api.AttributeChange, r api.AttributesRequest) *pendingChange {
+	a := &pendingChange{change: c, origin: r.Origin, remote: r.RemoteNode, private: c.Scope == api.ScopePrivate, done: make(chan error, 1)}
+	if a.private {
+		a.change.Scope = api.ScopeTransient
+	}
+	return a
 }
 
 func newQueue(node string) *queue {
@@ -55,23 +64,20 @@ func keyOf(c api.AttributeChange) key {
 }
 
 // add queues changes and returns those to wait for. A dampened change replaces a queued one of the same attribute, and keeps its due time.
-func (q *queue) add(r api.AttributesRequest, now time.Time, within time.Duration) []*pendingChange {
+func (q *queue) add(r api.AttributesRequest, via Carrier, now time.Time, within time.Duration) []*pendingChange {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var wait []*pendingChange
 	for _, c := range r.Changes {
-		private := c.Scope == api.ScopePrivate
-		if private {
-			c.Scope = api.ScopeTransient
-		}
+		a := newChange(c, r)
+		c, a.via, a.due, a.until = a.change, via, now, now.Add(within)
 		k := keyOf(c)
 		if r.Delay != nil && c.Scope == api.ScopeTransient {
 			if _, known := q.delays[k]; !known || r.NewDelay {
 				q.delays[k] = time.Duration(*r.Delay)
 			}
 		}
-		a := &pendingChange{change: c, origin: r.Origin, remote: r.RemoteNode, private: private, due: now, until: now.Add(within), done: make(chan error, 1)}
-		a.own = c.Scope == api.ScopeTransient && c.Node == q.node && !adds(c)
+		a.own = c.Scope == api.ScopeTransient && (c.Node == q.node || via != nil) && !adds(c)
 		delay := q.delays[k]
 		if delay <= 0 {
 			wait = append(wait, a)
@@ -119,7 +125,7 @@ func (q *queue) fail(list []*pendingChange, now time.Time, uncertain bool, why e
 	for _, a := range list {
 		a.retried = true
 		replaced := slices.ContainsFunc(q.list, func(o *pendingChange) bool {
-			return o.own && o.change.Name == a.change.Name && o.due.After(a.due) && !o.due.After(now)
+			return o.own && keyOf(o.change) == keyOf(a.change) && o.due.After(a.due) && !o.due.After(now)
 		})
 		if now.After(a.until) && (!a.own || replaced) || uncertain && adds(a.change) {
 			a.done <- why
@@ -163,4 +169,14 @@ func (q *queue) pending(k key) (value *string, ok bool) {
 		}
 	}
 	return nil, false
+}
+
+// query answers from the changes that are not committed yet, if there is one of that attribute.
+func (q *queue) query(want api.Attribute) (list []api.Attribute, ok bool) {
+	value, ok := q.pending(keyOf(api.AttributeChange{Scope: want.Scope, Node: want.Node, Set: want.Set, Name: want.Name}))
+	if value != nil {
+		want.Value = *value
+		list = append(list, want)
+	}
+	return list, ok
 }
