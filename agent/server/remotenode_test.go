@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/server"
 	"paceline/agent/server/apitest"
+	"paceline/agent/services/attributes"
 )
 
 // inMemory carries requests to a handler.
@@ -38,7 +40,10 @@ func TestARemoteNodeAsksTheCluster(t *testing.T) {
 	if _, err := client.Change(t.Context(), api.ChangeRequest{Change: &secret}); err != nil {
 		t.Fatal(err)
 	}
-	remote := server.New(server.Config{Daemon: c, Cluster: func() *server.Cluster { return nil }, Through: inMemory{member.RemoteNodeHandler("far")}})
+	calls := &server.AgentCalls{CannotWait: func() bool { return false }}
+	calls.Attributes = attributes.NewRemote(t.Context(), "far", calls.CannotWait, slog.New(slog.DiscardHandler))
+	go calls.Attributes.Run()
+	remote := server.New(server.Config{Daemon: c, Cluster: func() *server.Cluster { return nil }, Calls: calls, Through: inMemory{member.RemoteNodeHandler("far")}})
 	ask := func(method, uri, body string) (int, string) {
 		r := httptest.NewRequest(method, uri, strings.NewReader(body))
 		r.Header.Set("Paceline-User", "root@far")
