@@ -143,8 +143,11 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 			WithHint("until this is fixed, failover from %s needs an operator; `paceline doctor` shows details", node.Uname)
 	}
 	if !reply.Event.OK {
-		return nil, api.Errorf(api.CodeFailed, q.what, "%s", cmp.Or(reply.Event.Detail, "no device confirmed it")).
-			WithHint("`paceline status` shows the fence devices; only if you have verified that the node is powered off: `paceline node fence --confirmed %s`", node.Uname)
+		failure := api.Errorf(api.CodeFailed, q.what, "%s", cmp.Or(reply.Event.Detail, "no device confirmed it"))
+		if far.Guest != nil {
+			return nil, failure.WithHint("%s is a guest node: it ends when the resource %s that contains it is stopped or restarted", node.Uname, far.Guest.Container)
+		}
+		return nil, failure.WithHint("`paceline status` shows the fence devices; only if you have verified that the node is powered off: `paceline node fence --confirmed %s`", node.Uname)
 	}
 	if r.Wait > 0 && q.detached() {
 		reply.Goal = &api.Goal{Revision: snap.Revision + 1, Known: knownFailures(snap.CIB)}

@@ -25,10 +25,11 @@ import (
 func (s *handler) forwardToMember(ctx context.Context, q *request) error {
 	route := Route{Coordinator: "the cluster", Transport: s.Through}
 	if q.URL.Path == "/v1/attributes" {
-		if q.Method == http.MethodPost {
-			return s.forwardChanges(ctx, q, route)
+		var r api.AttributesRequest
+		if q.Method == http.MethodPost && q.decode(&r) == nil && checkChanges(q, r) == nil { // the member refuses any other
+			return s.forwardChanges(ctx, q, route, r)
 		}
-		if list, queued := s.Calls.Attributes.Queued(q.wantedAttribute()); queued {
+		if list, queued := s.Calls.Attributes.Queued(q.wantedAttribute()); queued && q.Method == http.MethodGet {
 			return writeReply(q.w, &api.AttributesReply{Attributes: nonNil(list)})
 		}
 	}

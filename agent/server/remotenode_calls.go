@@ -69,14 +69,7 @@ func (s *handler) forwardQuery(ctx context.Context, q *request, route Route) err
 }
 
 // forwardChanges is forwardToMember for changes of attributes.
-func (s *handler) forwardChanges(ctx context.Context, q *request, route Route) error {
-	var r api.AttributesRequest
-	if err := q.decode(&r); err != nil {
-		return err
-	}
-	if err := checkChanges(q, r); err != nil {
-		return err
-	}
+func (s *handler) forwardChanges(ctx context.Context, q *request, route Route, r api.AttributesRequest) error {
 	_, cancel := s.Calls.watch(ctx)
 	defer cancel()
 	if err := s.Calls.Attributes.Set(ctx, r, &carrier{s, route, q.who}); err != nil {
