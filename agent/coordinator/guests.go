@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
@@ -22,7 +23,8 @@ func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.Node
 		c.nodeCommit(r.ID, "guest node "+r.Name+" is no longer configured", []cib.Change{{DropNode: &cib.DropNode{Uname: r.Name}}})
 		return true
 	}
-	if !r.Guest.Ended {
+	cleared := st == nil || !there && len(st.Resources) == 0
+	if !r.Guest.Ended || !cleared && c.mayHaveMoved(r.Guest.Container) {
 		return false
 	}
 	why := r.Name + " stopped together with " + r.Guest.Container
@@ -30,7 +32,7 @@ func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.Node
 	if c.sessions[r.Name] != nil {
 		c.dropSession(now, r.Name, why)
 	}
-	if st == nil || !there && len(st.Resources) == 0 || c.busy["node:"+r.ID] {
+	if cleared || c.busy["node:"+r.ID] {
 		return true
 	}
 	batch := append(outcome.Cleared(c.snap.CIB, st), containerChange(r),
@@ -41,6 +43,14 @@ func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.Node
 		c.nodeCommit(r.ID, why, batch)
 	}
 	return true
+}
+
+// mayHaveMoved reports whether an operator may have moved a container, and the probes that would find it have not all answered.
+func (c *Core) mayHaveMoved(container string) bool {
+	return c.plan == nil || c.unwatched.Primitives[container] && !c.unwatched.Missing[container] ||
+		slices.ContainsFunc(c.plan.Graph.Actions, func(a *transition.Action) bool {
+			return a.Resource == container && a.Operation == resources.Monitor && a.IntervalMS == 0 && instance.On(c.stateByName(a.Node), container).Stale
+		})
 }
 
 // isUnreferenced reports whether no attribute, utilization or location constraint refers to a node.

@@ -35,10 +35,13 @@ func (c *Core) recallUnwatched(previous map[string]string) {
 		}
 		alone := facts.LeftAlone.Of(st)
 		names := strings.Fields(alone)
-		if alone == settings.Everything && c.leftAlone(st.Uname) != alone {
-			c.unwatched.Nodes[st.Uname], names = true, outcome.StillActive(st)
-			for _, name := range names {
+		if alone == settings.Everything {
+			active := outcome.StillActive(st)
+			for _, name := range active { // a reboot may erase them before the first plan
 				c.unwatched.Instances[scheduler.Hosted{Primitive: cib.BaseID(name), Node: st.Uname}] = true
+			}
+			if c.leftAlone(st.Uname) != alone {
+				c.unwatched.Nodes[st.Uname], names = true, active
 			}
 		}
 		for _, name := range names {
@@ -101,7 +104,7 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 }
 
 // woken returns the primitives that an operator may have started or promoted on a node, and that a plan is the first to start or promote elsewhere.
-// So are those that an interrupted migration may have brought there. When the node's standby ends, those are all that it does not run.
+// So are those that an interrupted migration may have brought there, and the containers that have gone missing. When the node's standby ends, those are all that it does not run.
 // An offline node keeps its committed standby until it joins.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
@@ -114,6 +117,11 @@ func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	for x := range now.Arriving { // the rules for maintenance and for a node that leaves rely on its own record
 		if x.Node == node && !before.Arriving[x] {
 			out[x.Primitive] = true
+		}
+	}
+	for id := range now.Missing { // its guest counts as off only after these probes
+		if !before.Missing[id] {
+			out[id] = true
 		}
 	}
 	for v := range now.Filled {

@@ -1,6 +1,8 @@
 package scheduler
 
 import (
+	"slices"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 )
@@ -15,6 +17,8 @@ type Unwatched struct {
 	Maintained nameSet         // those of Primitives that are in maintenance
 	Instances  map[Hosted]bool // primitives that are active on a node in maintenance, or whose place is kept there
 	Arriving   map[Hosted]bool // those of Primitives that are active on a node only by the record of their migration's source
+	// Missing has those of Primitives that contain a guest, and run on no node that is up. An operator may have moved them.
+	Missing nameSet
 	// Filled has the roles that the plan gives to an instance, although an operator may have filled them on one of Nodes.
 	Filled map[PrimitiveRole]bool
 }
@@ -30,7 +34,7 @@ type PrimitiveRole struct {
 
 // Unwatched returns what the plan leaves to an operator.
 func (r *Result) Unwatched() Unwatched {
-	out := Unwatched{nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, map[Hosted]bool{}, map[Hosted]bool{}, map[PrimitiveRole]bool{}}
+	out := Unwatched{nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, nameSet{}, map[Hosted]bool{}, map[Hosted]bool{}, nameSet{}, map[PrimitiveRole]bool{}}
 	if r.world == nil {
 		return out
 	}
@@ -52,6 +56,9 @@ func (r *Result) Unwatched() Unwatched {
 	for _, p := range r.world.all {
 		if id := cib.BaseID(p.id); p.primitive() && (!p.managed || p.formerWhy != "") {
 			out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
+			if holdsGuest(p) && (p.failed || !slices.ContainsFunc(p.running, func(n *node) bool { return !n.lost() })) {
+				out.Missing[id] = true
+			}
 			for _, n := range p.running {
 				if !p.blocked && !p.removed && !everActive(p.hist.on(n)) {
 					out.Arriving[Hosted{id, n.name}] = true

@@ -67,6 +67,10 @@ func (s subject) flappingNeighbor() {
 func (s subject) workByHand() {
 	byHand := func(action, node string) string { return words("byhand", action, s.service, node) }
 	holder, other := "on:"+s.service, "off:"+s.service
+	if s.top.kind == guestTop && !s.oneIn(4) {
+		s.migrateGuestByHand()
+		return
+	}
 	if s.oneIn(3) {
 		s.do("leave "+s.of(other, holder), "settle", byHand("start", "same"), "join same")
 		return
@@ -121,6 +125,16 @@ func (s subject) workByHand() {
 	}
 	s.do(off)
 	s.mayRedefine()
+}
+
+// migrateGuestByHand moves a guest's machine in maintenance, and then disturbs the host that it has left.
+func (s subject) migrateGuestByHand() {
+	on, off := s.maintenance()
+	s.do(words("move", s.drawer.top().id, guestNode), "settle", on, "settle", words("byhand migrate", s.service, "off:"+s.service))
+	if s.oneIn(2) {
+		s.do(words("slow", s.service, "monitor 2s"))
+	}
+	s.do(s.of("leave same", "reset same", "reboot same", words("refresh", s.id, "same"), "elect", "wait 1s"), "settle", off)
 }
 
 // mayRedefine sometimes ends the definition with which a service was started by hand.

@@ -64,6 +64,9 @@ func (w *world) changeByHand(s Step) error {
 	c, service, m := w.state(), w.service(s.arg(1)), w.findMachine(w.node(s.arg(2)))
 	layout := w.layout(c)
 	l := layout.leafOf(service)
+	if s.arg(0) == "migrate" {
+		return w.migrateByHand(l, m)
+	}
 	if m == nil || m.host != nil || !m.powered || l == nil || !layout.simple(l) || w.inFlight > w.probes || w.inFlight == 0 && !w.progress().Idle {
 		return errNotNow
 	}
@@ -125,6 +128,39 @@ func (w *world) changeByHand(s Step) error {
 	m.fenceable = m.fenceable || layout.ticketFences && !x.crashed // it may run without its ticket
 	w.noteCause()
 	return nil
+}
+
+// migrateByHand moves the machine of a guest to another member, while it is unwatched where it runs. The guest does not notice.
+func (w *world) migrateByHand(l *leaf, target *machine) error {
+	if l == nil || target == nil || !target.member || !target.reachable() || w.inFlight > 0 || !w.progress().Idle {
+		return errNotNow
+	}
+	list := w.running(l.service)
+	if len(list) != 1 || list[0].guest == "" || list[0].on == target || !list[0].healthy() || !w.isUnwatched(l, list[0].on) ||
+		!settings.Online(w.state().NodeState(target.name)) || !w.layout(w.state()).searchesEverywhere(w.state(), l) {
+		return errNotNow
+	}
+	x := list[0]
+	if x.place != w.layout(w.state()).Params(l.Resource)["place"] {
+		return errNotNow // no probe would find it
+	}
+	w.logf("   from %s to %s", x.on.name, target.name)
+	w.lastNode = x.on.name
+	x.on.remove(x)
+	target.add(x)
+	w.machine(x.guest).host = target
+	x.byHand, x.tainted, x.ordered = true, true, w.revision()
+	x.service.disturbed, x.service.byHand, w.faulted, w.unwatched = true, true, true, true
+	w.noteCause()
+	return nil
+}
+
+// searchesEverywhere reports whether no constraint limits the probes of a primitive.
+func (l *layout) searchesEverywhere(c *cib.CIB, x *leaf) bool {
+	return !slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+		return k.Location != nil && k.Location.Discovery != "" && k.Location.Discovery != "always" && slices.Contains(l.under[k.Location.Resource], x) &&
+			k.Location.Node != guestNode
+	})
 }
 
 func stopsAll(c *cib.Configuration) bool {

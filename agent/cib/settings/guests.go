@@ -21,7 +21,7 @@ type Guest struct {
 	HostAttributes bool
 	// Failing says that the container has failed, or that its host is lost.
 	Failing bool
-	// Ended says that the container is known to be stopped everywhere, and with it everything inside.
+	// Ended says that the container is recorded as stopped everywhere. An operator may have moved it since.
 	Ended bool
 }
 
