@@ -45,12 +45,21 @@ func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.Node
 	return true
 }
 
-// mayHaveMoved reports whether an operator may have moved a container, and the probes that would find it have not all answered.
+// mayHaveMoved reports whether an operator may have moved a container to a member that has not been probed or fenced since. One that the
+// plan has stopped has not moved.
 func (c *Core) mayHaveMoved(container string) bool {
-	return c.plan == nil || c.unwatched.Primitives[container] && !c.unwatched.Missing[container] ||
-		slices.ContainsFunc(c.plan.Graph.Actions, func(a *transition.Action) bool {
-			return a.Resource == container && a.Operation == resources.Monitor && a.IntervalMS == 0 && instance.On(c.stateByName(a.Node), container).Stale
+	if c.plan == nil || c.unwatched.Primitives[container] && !c.unwatched.Missing[container] {
+		return true
+	}
+	plans := func(operation, node string) bool {
+		return slices.ContainsFunc(c.plan.Graph.Actions, func(a *transition.Action) bool {
+			return a.Kind == transition.KindResource && a.Resource == container && a.Operation == operation && a.IntervalMS == 0 && (node == "" || a.Node == node)
 		})
+	}
+	return slices.ContainsFunc(c.snap.CIB.Status.Nodes, func(st *cib.NodeState) bool {
+		unreachable := st.Expected == "member" && !c.isUp(st.Uname) && settings.IsLeftAlone(facts.LeftAlone.Of(st), container)
+		return unreachable && !plans(resources.Stop, "") || instance.On(st, container).Stale && plans(resources.Monitor, st.Uname)
+	})
 }
 
 // isUnreferenced reports whether no attribute, utilization or location constraint refers to a node.

@@ -98,10 +98,10 @@ func (c *Core) recordLeftAlone() {
 }
 
 // isProbed reports whether a node has answered the probes that are due. Until then, its record is the only sign that an
-// operator may have started something there. A remote node without a connection is probed by its drain.
+// operator may have started something there. A remote node without a connection is probed only by its drain, and a guest not at all.
 func (c *Core) isProbed(st *cib.NodeState) bool {
 	unconnected := func(r settings.RemoteNode) bool {
-		return r.ID == st.ID && r.Guest == nil && !slices.ContainsFunc(r.Via, c.isUp)
+		return r.ID == st.ID && !slices.ContainsFunc(r.Via, c.isUp)
 	}
 	if slices.ContainsFunc(c.remoteNodes(), unconnected) {
 		return facts.Stranded.Of(st) && c.isAtRest()

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // guestConnection makes the implicit resource that connects to a guest node. It runs wherever its container does.
@@ -55,6 +56,18 @@ func (n *node) isDetached() bool {
 	}
 	c := n.conn.container
 	return c != nil && !n.bundle && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
+}
+
+// isMissing reports whether r runs on no node that is up.
+func (r *rsc) isMissing() bool {
+	return !slices.ContainsFunc(r.running, func(n *node) bool { return !n.lost() })
+}
+
+// possibleHosts lists the unreachable members to which an operator may have moved a container that is missing.
+func (w *world) possibleHosts(container *rsc) []*node {
+	return lists.Filter(w.nodes, func(n *node) bool {
+		return n.kind == kindMember && n.expectedUp && (n.lost() || n.pending) && n.leftRunning(container) && container.isMissing()
+	})
 }
 
 // isEnding reports whether the plan stops the container of a guest, other than by a migration.

@@ -51,7 +51,7 @@ func (w *world) silent(n *node) bool {
 	case w.opts.fencing || n.online:
 		return false
 	case n.kind == kindGuest:
-		return n.container() != nil && len(n.conn.container.running) == 0
+		return n.container() != nil && len(n.conn.container.running)+len(w.possibleHosts(n.conn.container)) == 0
 	case n.maintenance: // one that was lost before its maintenance has stopped its resources
 		return n.hasJoined() && n.expectedUp && n.attrs[cib.LeftAloneAttribute] != settings.Everything
 	case n.holdsLease():

@@ -25,32 +25,62 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 }
 
 // markUnreachable makes all that is known of a disconnected remote or guest node stale, so that a plan which connects to it probes it too. What a lost
-// node had left to an operator may be active there: a remote node is fenced unless it answers. Without fencing, in maintenance, or while its
-// connection is stopped, the resource waits.
+// node of any kind had left to an operator may be active there, so it waits for that node's fencing, or else for its return.
 func (w *world) markUnreachable() {
 	for _, n := range w.nodes {
-		disconnected := n.kind == kindRemote || n.isDetached()
 		retried := !w.opts.fencing && n.kind == kindRemote && n.conn != nil && w.keepsFailing(n.conn) // a pending attempt makes it look online
-		if n.online && !retried || n.stat == nil || n.stat.Boot == "" || !disconnected && w.opts.fencing {
+		if !n.lost() && !retried || n.stat == nil || n.stat.Boot == "" {
 			continue
 		}
-		n.vanished = n.kind == kindMember && n.expectedUp || n.kind == kindRemote && n.conn != nil && n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves()
+		n.vanished = w.hasVanished(n)
+		disconnected := !n.online && (n.kind == kindRemote || n.isDetached())
 		for _, r := range w.all {
-			hidden := n.vanished && !n.fencedOnce && (!n.maintenance || !w.opts.fencing || !n.unclean) && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
-				(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed) && w.discoverable(r, n) && n.leftRunning(r)
-			if r.known.has(n) && disconnected && !n.online && (hidden || n.stat.InCCM == "false") {
+			hidden := w.mayBeHidden(r, n)
+			if r.known.has(n) && (hidden && n.kind != kindMember && !n.online || disconnected && n.stat.InCCM == "false") {
 				r.stale.add(n)
 				r.known.remove(n)
 			}
-			returned := hidden && n.stat.InCCM == "true" && n.conn != nil && w.keepsFailing(n.conn)                                                                          // the coordinator reaches it again, so it will be probed
-			if hidden && w.opts.fencing && !n.maintenance && !returned && (n.conn.active(false) || n.conn.failed || w.keepsFailing(n.conn) && !r.answeredSinceFailures(n)) { // a stopped connection is no sign of a failure
-				w.lostWith(n, r)
+			if hidden && w.isFencedFor(r, n) {
+				r.known.remove(n)
 			} else if hidden {
 				r.unanswered = n
 				r.withhold(n)
 			}
 		}
 	}
+}
+
+// hasVanished reports whether a node that cannot be reached may be running, and was not probed and released.
+func (w *world) hasVanished(n *node) bool {
+	if n.container() != nil {
+		return len(n.conn.container.running)+len(w.possibleHosts(n.conn.container)) > 0
+	}
+	return n.kind == kindMember && n.expectedUp ||
+		n.kind == kindRemote && n.conn != nil && (n.conn.target != roleStopped || n.conn.failed && n.conn.reconnect > 0) && !w.opts.stopAll && !n.leaves()
+}
+
+// mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since.
+func (w *world) mayBeHidden(r *rsc, n *node) bool {
+	fits := n.kind != kindGuest || !n.bundle && !holdsGuest(r) || r.container == n.conn.container
+	return n.vanished && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
+		(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed && fits) && w.discoverable(r, n) && n.leftRunning(r)
+}
+
+// isFencedFor reports whether the fencing of a node settles that r may be hidden there. It marks a remote node for that, unless the node
+// answers, is in maintenance, or has a connection that is stopped or unmanaged.
+func (w *world) isFencedFor(r *rsc, n *node) bool {
+	if n.kind == kindGuest {
+		return n.needsReset && n.conn.container.managed
+	}
+	if n.kind == kindRemote && w.opts.fencing && !n.maintenance {
+		failing := w.keepsFailing(n.conn)
+		returned := n.stat.InCCM == "true" && failing // the coordinator reaches it again, so it will be probed
+		if returned || !n.conn.active(false) && !n.conn.failed && (!failing || r.answeredSinceFailures(n)) {
+			return false
+		}
+		w.lostWith(n, r)
+	}
+	return w.opts.fencing && n.unclean
 }
 
 // answeredSinceFailures reports whether a remote node has reported on r after all failures of its connection.

@@ -1,8 +1,6 @@
 package scheduler
 
 import (
-	"slices"
-
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 )
@@ -56,7 +54,7 @@ func (r *Result) Unwatched() Unwatched {
 	for _, p := range r.world.all {
 		if id := cib.BaseID(p.id); p.primitive() && (!p.managed || p.formerWhy != "") {
 			out.Primitives[id], out.Maintained[id] = true, p.maintenance || r.world.opts.maintenance
-			if holdsGuest(p) && (p.failed || !slices.ContainsFunc(p.running, func(n *node) bool { return !n.lost() })) {
+			if holdsGuest(p) && p.isMissing() {
 				out.Missing[id] = true
 			}
 			for _, n := range p.running {

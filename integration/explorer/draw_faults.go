@@ -67,6 +67,10 @@ func (s subject) flappingNeighbor() {
 func (s subject) workByHand() {
 	byHand := func(action, node string) string { return words("byhand", action, s.service, node) }
 	holder, other := "on:"+s.service, "off:"+s.service
+	if s.top.kind != guestTop && s.oneIn(4) {
+		s.hideByHand()
+		return
+	}
 	if s.top.kind == guestTop && !s.oneIn(4) {
 		s.migrateGuestByHand()
 		return
@@ -127,12 +131,43 @@ func (s subject) workByHand() {
 	s.mayRedefine()
 }
 
+// hideByHand moves a service in its maintenance to a node of any kind, which is lost before that maintenance ends. What connects or contains
+// the node may be in maintenance too.
+func (s subject) hideByHand() {
+	target, holder := s.drawer.node(), ""
+	for _, t := range s.tops {
+		if t.kind == guestTop && !s.oneIn(3) {
+			target, holder = guestNode, t.id
+		}
+	}
+	if target == remoteNode && s.oneIn(2) {
+		holder = remoteNode
+	}
+	if s.oneIn(3) {
+		s.do(words("meta", s.id, "requires quorum"))
+	}
+	s.do("maintain " + s.id)
+	if holder != "" {
+		s.do("maintain " + holder)
+	}
+	s.do("settle", words("byhand stop", s.service, "on:"+s.service), words("byhand hide", s.service, target))
+	loss := s.of("kill "+target, words("partition", target, "30s"))
+	if target == guestNode && s.oneIn(2) {
+		loss = "leave on:" + holder
+	}
+	s.do("lag power "+s.of("0s", "8s"), loss, "wait "+s.of("1s", "4s", "20s"), "unmaintain "+s.id, "wait 20s", "lag power 0s")
+}
+
 // migrateGuestByHand moves a guest's machine in maintenance, and then disturbs the host that it has left.
 func (s subject) migrateGuestByHand() {
 	on, off := s.maintenance()
 	s.do(words("move", s.drawer.top().id, guestNode), "settle", on, "settle", words("byhand migrate", s.service, "off:"+s.service))
 	if s.oneIn(2) {
 		s.do(words("slow", s.service, "monitor 2s"))
+	}
+	if s.oneIn(4) { // the new host is lost instead
+		s.do("kill on:"+s.service, "wait "+s.of("1s", "4s"), off, "wait 20s")
+		return
 	}
 	s.do(s.of("leave same", "reset same", "reboot same", words("refresh", s.id, "same"), "elect", "wait 1s"), "settle", off)
 }

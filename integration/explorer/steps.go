@@ -57,7 +57,7 @@ var verbs = map[string]verb{
 	"sick":   {"SERVICE [COUNT]", "", (*world).hurtService},
 	"flap":   {"SERVICE COUNT", "", (*world).flap},
 	"busy":   {"SERVICE", "", func(w *world, s Step) error { w.service(s.arg(0)).busy = true; return nil }},
-	"byhand": {"start|upgrade|stop|promote|demote|migrate SERVICE NODE", "", (*world).changeByHand},
+	"byhand": {"start|hide|upgrade|stop|promote|demote|migrate SERVICE NODE", "", (*world).changeByHand},
 	"break":  {"DEVICE", "", (*world).setDevice},
 	"repair": {"DEVICE", "", (*world).setDevice},
 	"lag":    {"DEVICE TIME", "", func(w *world, s Step) error { w.device(s.arg(0)).lag = s.duration(1); return nil }},

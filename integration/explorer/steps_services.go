@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/resources"
 )
@@ -67,7 +68,14 @@ func (w *world) changeByHand(s Step) error {
 	if s.arg(0) == "migrate" {
 		return w.migrateByHand(l, m)
 	}
-	if m == nil || m.host != nil || !m.powered || l == nil || !layout.simple(l) || w.inFlight > w.probes || w.inFlight == 0 && !w.progress().Idle {
+	hides := s.arg(0) == "hide" // a start that the cluster must reckon with even if the node is lost
+	if hides && m != nil && !m.member && !slices.ContainsFunc(settings.ActiveOn(c, m.name), func(host string) bool { return w.machine(host).reachable() }) {
+		return errNotNow // it was disconnected before
+	}
+	if hides {
+		s.Args = slices.Concat([]string{"start"}, s.Args[1:])
+	}
+	if m == nil || m.host != nil && (!hides || !w.acceptsByHand(l, m)) || !m.powered || l == nil || !layout.simple(l) || w.inFlight > w.probes || w.inFlight == 0 && !w.progress().Idle {
 		return errNotNow
 	}
 	st := c.NodeState(m.name)
@@ -119,8 +127,9 @@ func (w *world) changeByHand(s Step) error {
 		return errNotNow
 	}
 	w.logf("   on %s", m.name)
-	// A node is probed or fenced after cluster maintenance, whatever happens to it or its connection.
-	hidden := !left && layout.Maintenance() && w.inFlight == 0 && len(others) == 0 && s.arg(0) == "start"
+	// A node is probed or fenced after the maintenance of the cluster or of the service, whatever happens to it or its connection.
+	maintained := layout.Maintenance() || layout.MetaTrue(l.Resource, l.ancestors, "maintenance", false) && hides
+	hidden := !left && maintained && w.inFlight == 0 && len(others) == 0 && s.arg(0) == "start"
 	x.unprobed = hidden
 	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, dormant || hidden, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true
@@ -128,6 +137,13 @@ func (w *world) changeByHand(s Step) error {
 	m.fenceable = m.fenceable || layout.ticketFences && !x.crashed // it may run without its ticket
 	w.noteCause()
 	return nil
+}
+
+// acceptsByHand reports whether an operator would work on a primitive inside a guest: it has been probed there, and is in maintenance.
+func (w *world) acceptsByHand(l *leaf, guest *machine) bool {
+	c := w.state()
+	return l != nil && guest.name == guestNode && guest.reachable() && history.On(c.NodeState(guest.name), l.ID).Last != nil &&
+		w.layout(c).MetaTrue(l.Resource, l.ancestors, "maintenance", false)
 }
 
 // migrateByHand moves the machine of a guest to another member, while it is unwatched where it runs. The guest does not notice.
