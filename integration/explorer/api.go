@@ -191,7 +191,7 @@ func post[Body any](w *world, path string, body Body) error {
 			if c := w.state(); err == nil && x.foreign {
 				l := w.layout(c).leafOf(x.service)
 				redefined := l == nil || w.layout(c).Params(l.Resource)["place"] != x.place
-				x.unseen = x.unseen || time.Since(began) >= probeWait || redefined && (!settings.InMembership(c.NodeState(m.name)) || !m.member && !isConnected(c))
+				x.unseen = x.unseen || time.Since(began) >= probeWait || redefined && (!settings.InMembership(c.NodeState(m.name)) || m.blocked || !m.member && !isConnected(c))
 				if !m.member && c.Configuration.Resource(m.name) == nil && len(settings.ActiveOn(c, m.name)) == 0 { // no connection is left to probe it
 					x.leftBehind = x.leftBehind && !x.unprobed
 				}
