@@ -79,7 +79,9 @@ func (w *world) roomy(r *rsc, list []*node) (fit []*node, best *node) {
 		own = append(own, n)
 		crowds := r.parent.isGroup() && !r.isRunningOn(n) &&
 			r.parent.anyLeaf(func(l *rsc) bool { return w.crowding[[2]string{l.base, n.name}] }) && !fitsBeside(n, all, n.running)
-		replica := r.promotable() && r.inClone().isPromotedAway(n) // it stays, although a starting one prefers room for a failover
+		served := func(l *rsc) bool { return l.role == rolePromoted && l.assigned == l.current() && l.assigned != n }
+		// A replica stays, although a starting one prefers room for a failover. So does a second primary: demoted for its move, it would be a replica.
+		replica := r.promotable() && (r.inClone().isPromotedAway(n) || r.inClone().anyLeaf(served))
 		if (fitsOn(n, all) && !crowds || (w.pinned[r.id] != "" || r.at(n) >= infinity || replica) && r.isRunningOn(n)) && n.usable() && r.at(n) >= 0 {
 			together = append(together, n)
 		}
