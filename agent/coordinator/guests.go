@@ -19,7 +19,7 @@ import (
 // handled.
 func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
 	there := settings.InMembership(st)
-	if r.Former && len(r.Via) == 0 && !there && c.isUnreferenced(r.Name) && !c.mayRunResources(r.Name) {
+	if r.Former && len(r.Via) == 0 && !there && c.isUnreferenced(r.Name) && !c.mayRunResources(r.Name) && !facts.LeftAlone.Has(st) {
 		c.nodeCommit(r.ID, "guest node "+r.Name+" is no longer configured", []cib.Change{{DropNode: &cib.DropNode{Uname: r.Name}}})
 		return true
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -15,6 +16,7 @@ import (
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -272,11 +274,22 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	}
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
 	lost := stranded || r.Lost && r.Guest == nil
+	if lost || r.Guest != nil { // it was not probed as it left
+		batch = append(batch, probesOfLeftAlone(st)...)
+	}
 	if batch = append(batch, facts.LostEarly.Update(st, lost && c.cluster.CanFence)...); lost && !settings.FencingEnabled(c.snap.CIB) {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
+}
+
+// probesOfLeftAlone records that a probe is due for what a node's policy leaves to an operator.
+func probesOfLeftAlone(st *cib.NodeState) []cib.Change {
+	if alone := facts.LeftAlone.Of(st); alone != settings.Everything {
+		return outcome.Resumed(st, lists.Set(strings.Fields(alone)))
+	}
+	return outcome.Resumed(st, nil)
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }

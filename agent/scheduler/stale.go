@@ -21,6 +21,9 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 		}
 		l.stale.add(n)
 		l.known.remove(n)
+		if n.remote() && (slices.Contains(mark.Extra, instance.ResumedNote) || slices.Contains(mark.Extra, instance.UnansweredNote)) {
+			l.due.add(n)
+		}
 	}
 }
 
@@ -28,11 +31,11 @@ func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 // node of any kind had left to an operator may be active there, so it waits for that node's fencing, or else for its return.
 func (w *world) markUnreachable() {
 	for _, n := range w.nodes {
-		retried := !w.opts.fencing && n.kind == kindRemote && n.conn != nil && w.keepsFailing(n.conn) // a pending attempt makes it look online
+		retried := n.conn != nil && (w.keepsFailing(n.conn) || n.conn.startPending) // a pending attempt makes it look online
 		if !n.lost() && !retried || n.stat == nil || n.stat.Boot == "" {
 			continue
 		}
-		n.vanished = w.hasVanished(n)
+		n.vanished = w.hasVanished(n) && (n.lost() || !w.opts.fencing && w.keepsFailing(n.conn))
 		disconnected := !n.online && (n.kind == kindRemote || n.isDetached())
 		for _, r := range w.all {
 			hidden := w.mayBeHidden(r, n)
@@ -56,13 +59,14 @@ func (w *world) hasVanished(n *node) bool {
 		return len(n.conn.container.running)+len(w.possibleHosts(n.conn.container)) > 0
 	}
 	return n.kind == kindMember && n.expectedUp ||
-		n.kind == kindRemote && n.conn != nil && (n.conn.target != roleStopped || n.conn.failed && n.conn.reconnect > 0) && !w.opts.stopAll && !n.leaves()
+		n.kind == kindRemote && n.conn != nil && (n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves() || n.conn.failed && !n.leaves())
 }
 
-// mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since.
+// mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since. If its probe is on record as due,
+// neither a request to shut down nor a change of the configuration releases it.
 func (w *world) mayBeHidden(r *rsc, n *node) bool {
 	fits := n.kind != kindGuest || !n.bundle && !holdsGuest(r) || r.container == n.conn.container
-	return n.vanished && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
+	return (n.vanished || r.due.has(n)) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
 		(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed && fits) && w.discoverable(r, n) && n.leftRunning(r)
 }
 
@@ -72,7 +76,7 @@ func (w *world) isFencedFor(r *rsc, n *node) bool {
 	if n.kind == kindGuest {
 		return n.needsReset && n.conn.container.managed
 	}
-	if n.kind == kindRemote && w.opts.fencing && !n.maintenance {
+	if n.kind == kindRemote && n.vanished && w.opts.fencing && !n.maintenance {
 		failing := w.keepsFailing(n.conn)
 		returned := n.stat.InCCM == "true" && failing // the coordinator reaches it again, so it will be probed
 		if returned || !n.conn.active(false) && !n.conn.failed && (!failing || r.answeredSinceFailures(n)) {
@@ -130,16 +134,17 @@ func (r *rsc) unansweredText() string {
 	if n := r.unanswered; n.isForeign() {
 		return fmt.Sprintf("it may be active on %s, which belongs to another cluster: join it with `paceline node token %[1]s`, or run `paceline node fence %[1]s`; "+
 			"if its address is wrong, correct that or delete the connection", n.name)
-	} else if n.vanished {
+	} else if n.vanished || r.due.has(n) {
 		return fmt.Sprintf("it may be active on %s, which was lost in maintenance: bring it back, or if it is off, run `paceline node fence %[1]s --confirmed`", n.name)
 	}
 	return fmt.Sprintf("its probe failed on %s, which has left: start the daemon there, or if you are sure that it is stopped there, run `paceline resource refresh %s %[1]s`",
 		r.unanswered.name, r.base)
 }
 
-// roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none is known to have.
+// roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none is known to have on a node that is up.
 func (r *rsc) roleIsVacant(task string) bool {
-	return task == taskStart && (!r.hasStarted() || r.activeTwice()) && !r.exchangeable() || task == taskPromote && instanceRole(r.uber()) != rolePromoted
+	return task == taskStart && (!r.hasStarted() || r.isMissing() || r.activeTwice()) && !r.exchangeable() ||
+		task == taskPromote && !r.uber().anyLeaf(func(l *rsc) bool { return l.role == rolePromoted && !l.isMissing() })
 }
 
 func (h *record) inconclusive() bool { return h.probe() && instance.IsInconclusive(h.op) }

@@ -140,13 +140,17 @@ func (s subject) hideByHand() {
 			target, holder = guestNode, t.id
 		}
 	}
+	if holder == "" && slices.Contains(s.nodes, remoteNode) && s.oneIn(2) {
+		target = remoteNode
+	}
 	if target == remoteNode && s.oneIn(2) {
 		holder = remoteNode
 	}
 	if s.oneIn(3) {
 		s.do(words("meta", s.id, "requires quorum"))
 	}
-	s.do("maintain " + s.id)
+	source := s.member()
+	s.do(words("move", s.top.id, source), "settle", "maintain "+s.id)
 	if holder != "" {
 		s.do("maintain " + holder)
 	}
@@ -155,7 +159,19 @@ func (s subject) hideByHand() {
 	if target == guestNode && s.oneIn(2) {
 		loss = "leave on:" + holder
 	}
-	s.do("lag power "+s.of("0s", "8s"), loss, "wait "+s.of("1s", "4s", "20s"), "unmaintain "+s.id, "wait 20s", "lag power 0s")
+	s.do("lag power " + s.of("0s", "8s"))
+	if target == remoteNode && s.oneIn(3) { // during its shutdown
+		s.do(words("slow", s.service, "monitor 8s", target), "leave "+target, "wait 1s")
+	}
+	s.do(loss, "wait "+s.of("1s", "4s", "20s"))
+	switch {
+	case s.oneIn(3): // so may be the node on which it is recorded
+		s.do("reset " + source)
+	case target == remoteNode && s.oneIn(2):
+		s.do("stop " + remoteNode)
+		defer s.do("start " + remoteNode)
+	}
+	s.do("unmaintain "+s.id, "wait 20s", "lag power 0s")
 }
 
 // migrateGuestByHand moves a guest's machine in maintenance, and then disturbs the host that it has left.
