@@ -66,7 +66,7 @@ func (w *world) hasVanished(n *node) bool {
 // neither a request to shut down nor a change of the configuration releases it.
 func (w *world) mayBeHidden(r *rsc, n *node) bool {
 	fits := n.kind != kindGuest || !n.bundle && !holdsGuest(r) || r.container == n.conn.container
-	return (n.vanished || r.due.has(n)) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && !r.isDevice() &&
+	return (n.vanished || r.due.has(n)) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && r.guest == nil && !r.isDevice() &&
 		(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed && fits) && w.discoverable(r, n) && n.leftRunning(r)
 }
 
