@@ -19,7 +19,7 @@ import (
 // handled.
 func (c *Core) reconcileGuest(now time.Time, r settings.RemoteNode, st *cib.NodeState) bool {
 	there := settings.InMembership(st)
-	if r.Former && len(r.Via) == 0 && !there && c.isUnreferenced(r.Name) && !c.mayRunResources(r.Name) && !facts.LeftAlone.Has(st) {
+	if r.Former && len(r.Via) == 0 && !there && c.isUnreferenced(r.Name) && !c.mayRunResources(r.Name) {
 		c.nodeCommit(r.ID, "guest node "+r.Name+" is no longer configured", []cib.Change{{DropNode: &cib.DropNode{Uname: r.Name}}})
 		return true
 	}
@@ -70,10 +70,10 @@ func (c *Core) isUnreferenced(node string) bool {
 	return !slices.ContainsFunc(c.snap.CIB.Configuration.Constraints, func(k *cib.Constraint) bool { return k.Location != nil && k.Location.Node == node })
 }
 
-// mayRunResources reports whether a node's history has a resource that may be active.
+// mayRunResources reports whether a node's history has a resource that may be active, or the node may hide one.
 func (c *Core) mayRunResources(node string) bool {
 	st := c.stateByName(node)
-	return st != nil && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool { return !settings.Inactive(h) })
+	return st != nil && slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool { return !settings.Inactive(h) }) || facts.Vanished.Of(st)
 }
 
 // containerChange returns the change that records a remote node's container, or its absence.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -16,7 +15,6 @@ import (
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
-	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -86,6 +84,7 @@ func (c *Core) reconcileRemotes(now time.Time) {
 		if n.Unconnected = (time.Time{}); !s.up {
 			c.connectRemote(now, r, s)
 		} else if c.remoteJoined(r, s) {
+			c.commitOnce("vanished:"+r.ID, facts.Vanished.Update(st, false)...)
 			c.finishConnecting(r.Name, true)
 		} else {
 			c.joinRemote(now, r, s, st)
@@ -257,6 +256,9 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		n.Unconnected = time.Time{}
 		return
 	}
+	if there && facts.LeftAlone.Has(st) && (r.Lost || stranded || r.Guest != nil) {
+		c.commitOnce("vanished:"+r.ID, facts.Vanished.Update(st, true)...)
+	}
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
@@ -274,22 +276,11 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	}
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
 	lost := stranded || r.Lost && r.Guest == nil
-	if lost || r.Guest != nil { // it was not probed as it left
-		batch = append(batch, probesOfLeftAlone(st)...)
-	}
 	if batch = append(batch, facts.LostEarly.Update(st, lost && c.cluster.CanFence)...); lost && !settings.FencingEnabled(c.snap.CIB) {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
 	c.nodeCommit(r.ID, r.Name+" is no longer connected", batch)
-}
-
-// probesOfLeftAlone records that a probe is due for what a node's policy leaves to an operator.
-func probesOfLeftAlone(st *cib.NodeState) []cib.Change {
-	if alone := facts.LeftAlone.Of(st); alone != settings.Everything {
-		return outcome.Resumed(st, lists.Set(strings.Fields(alone)))
-	}
-	return outcome.Resumed(st, nil)
 }
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"strings"
 
+	"paceline/agent/cib/facts"
 	"paceline/agent/transition"
 )
 
@@ -30,7 +31,7 @@ func (w *world) actFences() {
 			continue // where nothing is managed, nothing would be recovered by it
 		}
 		a := w.fence(n, w.opts.fenceAction)
-		if w.isReaddressed(n.name) && !w.isVacated(n) {
+		if w.isReaddressed(n.name) && (!w.isVacated(n) || facts.Vanished.Of(n.stat)) {
 			a.block(n.name + " has a new address, so its fence devices may control another machine")
 		}
 		if n.id == w.cib.Header.DCUUID && w.cib.Header.DCUUID != "" {

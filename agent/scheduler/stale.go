@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 )
 
@@ -62,11 +63,16 @@ func (w *world) hasVanished(n *node) bool {
 		n.kind == kindRemote && n.conn != nil && (n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves() || n.conn.failed && !n.leaves())
 }
 
-// mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since. If its probe is on record as due,
-// neither a request to shut down nor a change of the configuration releases it.
+// isUnprobed reports whether a node has become unreachable without a last probe of r. Where that is on record, neither a request to shut down
+// nor a change of the configuration ends it.
+func (n *node) isUnprobed(r *rsc) bool {
+	return n.vanished || r.due.has(n) || n.attrs[facts.Vanished.Name] != ""
+}
+
+// mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since.
 func (w *world) mayBeHidden(r *rsc, n *node) bool {
 	fits := n.kind != kindGuest || !n.bundle && !holdsGuest(r) || r.container == n.conn.container
-	return (n.vanished || r.due.has(n)) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && r.guest == nil && !r.isDevice() &&
+	return n.isUnprobed(r) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil) && !r.isRemote && r.guest == nil && !r.isDevice() &&
 		(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed && fits) && w.discoverable(r, n) && n.leftRunning(r)
 }
 
@@ -134,7 +140,7 @@ func (r *rsc) unansweredText() string {
 	if n := r.unanswered; n.isForeign() {
 		return fmt.Sprintf("it may be active on %s, which belongs to another cluster: join it with `paceline node token %[1]s`, or run `paceline node fence %[1]s`; "+
 			"if its address is wrong, correct that or delete the connection", n.name)
-	} else if n.vanished || r.due.has(n) {
+	} else if n.isUnprobed(r) {
 		return fmt.Sprintf("it may be active on %s, which was lost in maintenance: bring it back, or if it is off, run `paceline node fence %[1]s --confirmed`", n.name)
 	}
 	return fmt.Sprintf("its probe failed on %s, which has left: start the daemon there, or if you are sure that it is stopped there, run `paceline resource refresh %s %[1]s`",

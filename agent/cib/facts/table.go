@@ -30,6 +30,9 @@ var (
 	// LostEarly says that a node's latest loss was declared before its lease had expired, because a fencing was to follow.
 	LostEarly = flag("#lost-early")
 
+	// Vanished marks a remote or guest node that was disconnected without a last probe, so it may run anything in LeftAlone. It ends when the
+	// node is connected again, or fenced.
+	Vanished = flag("#vanished")
 	// Stranded marks a remote node that runs resources, and accepts operations although its connection resource stays stopped.
 	Stranded = flag("#stranded")
 
@@ -249,7 +252,7 @@ func duration(ms string) time.Duration { return time.Duration(integer(ms)) * tim
 // Reserved reports whether only the cluster may write an attribute. Shutdown and Unfenced are also Pacemaker's, whose tools set them.
 func Reserved(name string) bool {
 	return slices.ContainsFunc([]string{
-		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
+		Restart.Name, Awaited.Name, Foreign.Name, LostEarly.Name, Stranded.Name, Vanished.Name, LeftAlone.Name, Standby.Name, Address.Name, Container.Name, PresumedDead.Name, Survivor.Name, Armed.Name,
 		Releasing.Name, Pill.Name, PillSet.Name, Grace.Name, FenceAgents.Name, Machine.Name, Match.Name, Trusted.Name, Confirmers.Name, OffAsked.Name, PowerOn.Name,
 		KnownCall.Name, WrongDevice.Name, Unidentified.Name, RequeryUntil.Name, Check.Name, Outscored.Name, Powering.Name, Readdressed.Name, Network.Name,
 		cib.SoftwareAttribute, cib.UnprobedAttribute,

@@ -3,10 +3,13 @@ package outcome
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -99,12 +102,17 @@ func isRunning(f instance.Facts) bool {
 }
 
 // StillActive lists the resources that a node's history shows as active, or whose last probe has failed when the node left. It leaves out fence devices.
+// For a node that has vanished, it adds what that may hide.
 func StillActive(st *cib.NodeState) []string {
 	var out []string
 	for _, h := range st.Resources {
 		if f := instance.Of(h); h.Agent.Class != "stonith" && (f.MayBeActive() || f.Unanswered) {
 			out = append(out, h.ID)
 		}
+	}
+	if facts.Vanished.Of(st) {
+		hidden := strings.Replace(facts.LeftAlone.Of(st), settings.Everything, "any", 1)
+		out = lists.SortUnique(append(out, strings.Fields(hidden)...))
 	}
 	return out
 }
