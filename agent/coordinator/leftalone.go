@@ -25,8 +25,8 @@ type policies struct {
 	alone  map[string]string // by node: the resources that it leaves alone
 }
 
-// broadcastPolicy sends the current policy to all sessions if it has changed. Computing each node's policy in every step would take too long
-// in a large cluster, so it compares the inputs. The explorer checks that they cover what a node leaves alone.
+// broadcastPolicy sends the current policy to all sessions if it has changed. It compares the inputs instead of computing each node's policy
+// in every step. The explorer checks that they cover what a node leaves alone.
 func (c *Core) broadcastPolicy() {
 	_, modes := settings.RemoteAccess(c.snap.CIB)
 	s, selfFences := settings.Of(&c.snap.CIB.Configuration), settings.SelfFencing(c.snap.CIB)

@@ -104,8 +104,8 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 }
 
 // woken returns the primitives that an operator may have started or promoted on a node, and that a plan is the first to start or promote elsewhere.
-// So are those that an interrupted migration may have brought there, and the containers that have gone missing. When the node's standby ends, those are all that it does not run.
-// An offline node keeps its committed standby until it joins.
+// So are those that an interrupted migration may have brought there. When the node's standby ends, those are all that it does not run.
+// It adds the containers that have just gone missing. An offline node keeps its committed standby until it joins.
 func woken(before, now scheduler.Unwatched, st *cib.NodeState) map[string]bool {
 	out, node := map[string]bool{}, st.Uname
 	ended := facts.Standby.Has(st) && !now.Standby[node] || before.Drained[node] && !now.Drained[node]

@@ -540,7 +540,9 @@ func (w *world) actGuestFences() {
 		}
 		w.order(w.fences[n.conn.container.current()], a, 0)
 		for _, host := range w.possibleHosts(n.conn.container) {
-			if w.order(w.fences[host], a, needsFirst); w.fences[host] == nil {
+			if fence := w.fences[host]; fence != nil {
+				w.order(fence, a, needsFirst)
+			} else {
 				a.block(n.conn.container.id + " may be active on " + host.name)
 			}
 		}

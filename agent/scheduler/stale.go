@@ -54,19 +54,19 @@ func (w *world) markUnreachable() {
 	}
 }
 
-// hasVanished reports whether a node that cannot be reached may be running, and was not probed and released.
+// hasVanished reports whether a node that cannot be reached may be running, judging by its present state. See also facts.Vanished.
 func (w *world) hasVanished(n *node) bool {
 	if n.container() != nil {
 		return len(n.conn.container.running)+len(w.possibleHosts(n.conn.container)) > 0
 	}
 	return n.kind == kindMember && n.expectedUp ||
-		n.kind == kindRemote && n.conn != nil && (n.conn.target != roleStopped && !w.opts.stopAll && !n.leaves() || n.conn.failed && !n.leaves())
+		n.kind == kindRemote && n.conn != nil && !n.leaves() && (n.conn.target != roleStopped && !w.opts.stopAll || n.conn.failed)
 }
 
 // isUnprobed reports whether a node has become unreachable without a last probe of r. Where that is on record, neither a request to shut down
 // nor a change of the configuration ends it.
 func (n *node) isUnprobed(r *rsc) bool {
-	return n.vanished || r.due.has(n) || n.attrs[facts.Vanished.Name] != ""
+	return n.vanished || r.due.has(n) || facts.Vanished.Of(n.stat)
 }
 
 // mayBeHidden reports whether an operator may have started or promoted r on a node that has vanished since.

@@ -88,9 +88,7 @@ func (w *world) changeByHand(s Step) error {
 	if !left && (!settings.Online(st) && (m.member || !settings.InMembership(st)) || !w.isUnwatched(l, m)) && !patched {
 		return errNotNow
 	}
-	if slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
-		return k.Location != nil && k.Location.Discovery != "" && k.Location.Discovery != "always" && slices.Contains(layout.under[k.Location.Resource], l)
-	}) {
+	if layout.limitsProbes(c, l, "") {
 		return errNotNow // the cluster was told not to look
 	}
 	if !m.member && layout.connectionNeeds(l) {
@@ -153,7 +151,7 @@ func (w *world) migrateByHand(l *leaf, target *machine) error {
 	}
 	list := w.running(l.service)
 	if len(list) != 1 || list[0].guest == "" || list[0].on == target || !list[0].healthy() || !w.isUnwatched(l, list[0].on) ||
-		!settings.Online(w.state().NodeState(target.name)) || !w.layout(w.state()).searchesEverywhere(w.state(), l) {
+		!settings.Online(w.state().NodeState(target.name)) || w.layout(w.state()).limitsProbes(w.state(), l, guestNode) {
 		return errNotNow
 	}
 	x := list[0]
@@ -171,11 +169,11 @@ func (w *world) migrateByHand(l *leaf, target *machine) error {
 	return nil
 }
 
-// searchesEverywhere reports whether no constraint limits the probes of a primitive.
-func (l *layout) searchesEverywhere(c *cib.CIB, x *leaf) bool {
-	return !slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
+// limitsProbes reports whether a constraint limits the probes of a primitive, other than one for the node except.
+func (l *layout) limitsProbes(c *cib.CIB, x *leaf, except string) bool {
+	return slices.ContainsFunc(c.Configuration.Constraints, func(k *cib.Constraint) bool {
 		return k.Location != nil && k.Location.Discovery != "" && k.Location.Discovery != "always" && slices.Contains(l.under[k.Location.Resource], x) &&
-			k.Location.Node != guestNode
+			(except == "" || k.Location.Node != except)
 	})
 }
 

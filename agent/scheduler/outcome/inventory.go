@@ -102,7 +102,7 @@ func isRunning(f instance.Facts) bool {
 }
 
 // StillActive lists the resources that a node's history shows as active, or whose last probe has failed when the node left. It leaves out fence devices.
-// For a node that has vanished, it adds what that may hide.
+// For a node that has vanished, it adds what that may hide, with the word "any" for all resources.
 func StillActive(st *cib.NodeState) []string {
 	var out []string
 	for _, h := range st.Resources {

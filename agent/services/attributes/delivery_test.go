@@ -83,7 +83,7 @@ func (c *changingCarrier) Carry(ctx context.Context, r api.AttributesRequest) er
 	}
 	c.late.Go(func() {
 		time.Sleep(delay)
-		_ = k.Set(context.Background(), r) // nobody waits for it
+		_ = k.Set(context.Background(), r) // the sender has given up
 	})
 	return api.Errorf(api.CodeUnreachable, "", "the connection was closed")
 }
