@@ -76,7 +76,6 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		woken := woken(before, now, st)
 		leaves, watchedAgain := now.Leaving[st.Uname] && !before.Leaving[st.Uname], before.Nodes[st.Uname] && !now.Nodes[st.Uname]
 		switch {
-		case st.InCCM != "true": // it is probed when it joins
 		case watchedAgain, leaves && now.Nodes[st.Uname]:
 			batch = outcome.Resumed(st, nil)
 		case leaves:
@@ -84,17 +83,15 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		case len(before.Primitives) > 0:
 			batch = outcome.Resumed(st, before.Primitives)
 		}
-		if st.InCCM == "true" {
-			if len(woken) > 0 {
-				batch = append(batch, outcome.Resumed(st, woken)...)
-			}
-			batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
+		if len(woken) > 0 {
+			batch = append(batch, outcome.Resumed(st, woken)...)
 		}
+		batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
 		if len(before.Primitives)+len(woken) > 0 || watchedAgain || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
 			c.resumed = c.snap.Revision
 		}
-		if len(batch) > 0 { // one entry for each node keeps entries small
-			c.commit(nil, batch...)
+		if len(batch) > 0 && st.InCCM == "true" && !outcome.IsAway(st) { // any other is probed when it joins
+			c.commit(nil, batch...) // one entry for each node keeps entries small
 		}
 	}
 	if len(c.commits) == 0 { // until then, a commit that fails is repeated

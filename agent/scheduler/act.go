@@ -185,9 +185,10 @@ func (w *world) actArrive(r *rsc, n *node, stay, restart bool) {
 			promote.blockFor(w.pauses(r, n))
 		}
 		if r.role != rolePromoted || r.failed {
-			promote.blockFor(w.promotionPauses(r, n), w.unconfirmed(r, taskPromote))
+			promote.blockFor(w.promotionPauses(r, n))
 		}
 		if r.role != rolePromoted || !stay || restart || r.failed && r.demoteOnly {
+			promote.blockFor(w.unconfirmed(r, taskPromote))
 			w.needOp(promote, "")
 		}
 	}

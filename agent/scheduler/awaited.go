@@ -39,7 +39,7 @@ func (w *world) awaitForeign() {
 		ours := facts.Foreign.Of(n.stat)
 		for _, r := range w.all {
 			if _, isOurs := slices.BinarySearch(ours, r.base); r.primitive() && w.unsearched(r, n) && !isOurs {
-				r.unanswered = n
+				r.unanswered = append(r.unanswered, n)
 			}
 		}
 	}

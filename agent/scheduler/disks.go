@@ -18,11 +18,7 @@ import (
 // propagation, which decides what restarts and what migrates.
 func (w *world) holdForDisks() (held bool) {
 	for _, holder := range w.all {
-		nodes := holder.running
-		if holder.unanswered != nil {
-			nodes = append(slices.Clip(nodes), holder.unanswered)
-		}
-		for _, n := range nodes {
+		for _, n := range slices.Concat(holder.running, holder.unanswered) {
 			disks, stop := w.formerDisks(holder, n), w.existing(holder, taskStop, n)
 			for i := 0; len(disks) > 0 && i < len(w.actions); i++ {
 				switch a := w.actions[i]; {
@@ -77,8 +73,8 @@ func (w *world) opensAnew(a *action, disks []string) bool {
 
 func (w *world) diskInUseText(holder *rsc, n *node) string {
 	switch {
-	case n == holder.unanswered:
-		return holder.id + " may still use one of its disks: " + holder.unansweredText()
+	case slices.Contains(holder.unanswered, n):
+		return holder.id + " may still use one of its disks: " + holder.unansweredText(n)
 	case holder.failed:
 		return fmt.Sprintf("%s has failed on %s, where it still uses one of its disks, and must stop first", holder.base, n.name)
 	case !holder.removed:

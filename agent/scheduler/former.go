@@ -43,13 +43,15 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 }
 
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
-func (w *world) awaitFormerAnswer(old *rsc, configured []*rsc) {
+func (w *world) awaitFormerAnswer(old *rsc, n *node, configured []*rsc) {
 	for _, r := range configured {
-		same := w.sameService(r, old, old.unanswered)
+		if !old.removed || w.isNeededToReach(n, old) || w.isNeededToReach(n, r) {
+			continue
+		}
+		same := w.sameService(r, old, n)
 		for _, a := range r.acts {
-			why := w.unconfirmed(old, a.task)
-			if why != "" && a.need && r.roleIsVacant(a.task) && (same || w.mayTakeOver(a, old, old.unanswered)) && !w.isNeededToReach(old.unanswered, r) {
-				r.formerWhy = "as " + old.id + ", " + why
+			if a.need && old.roleIsVacant(a.task) && r.roleIsVacant(a.task) && (same || w.mayTakeOver(a, old, n)) {
+				r.formerWhy = "as " + old.id + ", " + old.unansweredText(n)
 				a.block(r.formerWhy)
 			}
 		}

@@ -58,9 +58,9 @@ func (n *node) isDetached() bool {
 	return c != nil && !n.bundle && !c.failed && len(c.running) > 0 && !slices.ContainsFunc(c.running, (*node).lost)
 }
 
-// isMissing reports whether r runs on no node that is up.
+// isMissing reports whether r runs on no node that is up. A node that the plan connects again is not up yet.
 func (r *rsc) isMissing() bool {
-	return !slices.ContainsFunc(r.running, func(n *node) bool { return !n.lost() })
+	return !slices.ContainsFunc(r.running, func(n *node) bool { return n.reached() && !n.unclean })
 }
 
 // possibleHosts lists the unreachable members to which an operator may have moved a container that is missing.

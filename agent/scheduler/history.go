@@ -428,8 +428,8 @@ func (w *world) orderFormer() {
 		if !old.removed && len(old.changedOn)+len(old.otherAgent) == 0 || isRemoteAgent(agent) || agent.Class == "stonith" {
 			continue
 		}
-		if old.removed && old.unanswered != nil {
-			w.awaitFormerAnswer(old, configured)
+		for _, n := range old.unanswered {
+			w.awaitFormerAnswer(old, n, configured)
 		}
 		if old.removed && len(old.running) > 0 {
 			w.awaitFormerCopy(old, configured)

@@ -298,7 +298,7 @@ type rsc struct {
 	changedOn              nodeSet             // where its history has another definition than the configured one
 	histName               string              // instance of an anonymous clone: its name in a history that still numbers instances
 	due                    nodeSet             // remote and guest nodes whose probe after an operator's work is on record as due, or as failed
-	unanswered             *node               // has left with the state unknown
+	unanswered             []*node             // unreachable, and it may be active there unobserved
 	knownAs                map[*node]string    // where it is active under another name than it would get today
 	keptForHandover        bool                // it is assigned where it runs until a migration is complete
 	dangling               []*node             // nodes with the remainder of a migration

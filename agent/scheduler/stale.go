@@ -15,8 +15,8 @@ import (
 // markStale notes that the state of r on n needs a probe, or is unknown until n returns.
 func (r *rsc) markStale(n *node, mark *cib.OpRecord) {
 	for _, l := range r.equivalents() {
-		if (!n.online || n.shutdown) && !n.unclean && slices.Contains(mark.Extra, instance.UnansweredNote) {
-			l.unanswered = n
+		if (!n.online || n.shutdown || n.pending) && !n.unclean && slices.Contains(mark.Extra, instance.UnansweredNote) {
+			l.unanswered = append(l.unanswered, n)
 			l.withhold(n)
 			continue
 		}
@@ -47,7 +47,7 @@ func (w *world) markUnreachable() {
 			if hidden && w.isFencedFor(r, n) {
 				r.known.remove(n)
 			} else if hidden {
-				r.unanswered = n
+				r.unanswered = append(r.unanswered, n)
 				r.withhold(n)
 			}
 		}
@@ -130,27 +130,30 @@ func (w *world) awaitsUnreachable(e *edge, loop []*edge) bool {
 // unconfirmed says why a resource that runs nowhere cannot start, or a clone without a primary cannot promote: a node has left without
 // answering its probe. It returns "" otherwise.
 func (w *world) unconfirmed(r *rsc, task string) string {
-	if r.unanswered == nil || !r.roleIsVacant(task) || w.isNeededToReach(r.unanswered, r) {
-		return ""
+	for _, n := range r.unanswered {
+		if r.roleIsVacant(task) && !w.isNeededToReach(n, r) {
+			return r.unansweredText(n)
+		}
 	}
-	return r.unansweredText()
+	return ""
 }
 
-func (r *rsc) unansweredText() string {
-	if n := r.unanswered; n.isForeign() {
+func (r *rsc) unansweredText(n *node) string {
+	if n.isForeign() {
 		return fmt.Sprintf("it may be active on %s, which belongs to another cluster: join it with `paceline node token %[1]s`, or run `paceline node fence %[1]s`; "+
 			"if its address is wrong, correct that or delete the connection", n.name)
 	} else if n.isUnprobed(r) {
 		return fmt.Sprintf("it may be active on %s, which was lost in maintenance: bring it back, or if it is off, run `paceline node fence %[1]s --confirmed`", n.name)
 	}
 	return fmt.Sprintf("its probe failed on %s, which has left: start the daemon there, or if you are sure that it is stopped there, run `paceline resource refresh %s %[1]s`",
-		r.unanswered.name, r.base)
+		n.name, r.base)
 }
 
 // roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none is known to have on a node that is up.
 func (r *rsc) roleIsVacant(task string) bool {
-	return task == taskStart && (!r.hasStarted() || r.isMissing() || r.activeTwice()) && !r.exchangeable() ||
-		task == taskPromote && !r.uber().anyLeaf(func(l *rsc) bool { return l.role == rolePromoted && !l.isMissing() })
+	isSeen := func(l *rsc) bool { return l.hasStarted() && !l.isMissing() }
+	return task == taskStart && (!isSeen(r) || r.activeTwice()) && !r.exchangeable() ||
+		task == taskPromote && !slices.ContainsFunc(r.likes(), func(l *rsc) bool { return l.role == rolePromoted && isSeen(l) })
 }
 
 func (h *record) inconclusive() bool { return h.probe() && instance.IsInconclusive(h.op) }
@@ -183,9 +186,11 @@ func (w *world) orderAfterStale() {
 		if a.interval > 0 && a.cancelOf == "" && a.rsc != nil && a.node != nil && a.rsc.stale.has(a.node) {
 			w.order(w.existing(a.rsc, taskMonitor, a.node), a, 0)
 		}
-		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || !a.rsc.managed || w.ownsUnit(a.rsc)) && (a.probeFlags() == 0 || a.node.remote() && a.rsc.isRunningOn(a.node)) {
-			probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
+		if a.isProbe() && a.done() && (a.rsc.stale.has(a.node) || !a.rsc.managed || w.ownsUnit(a.rsc)) {
 			w.order(a, w.shutdownOf(a.node), 0)
+			if a.probeFlags() == 0 || a.node.remote() && a.rsc.isRunningOn(a.node) {
+				probes[a.rsc.uber()] = append(probes[a.rsc.uber()], a)
+			}
 		}
 	}
 	if len(probes) == 0 {

@@ -9,6 +9,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/instance"
+	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/transition"
 	"paceline/ctl/crm"
@@ -208,6 +209,50 @@ func TestANodeThatIsLostInMaintenanceHoldsStarts(t *testing.T) {
 			return a.Operation == taskStart && a.Resource == "renamed"
 		}); starts != (leftAlone == "") {
 			t.Errorf("with %q left alone, a starts under another name: %v", leftAlone, starts)
+		}
+	}
+}
+
+// A replica that has vanished in maintenance may have been promoted by hand, so only a primary that is seen to be one can be replaced.
+func TestAVanishedReplicaHoldsThePromotion(t *testing.T) {
+	faults := map[string]func(s *story){
+		"its host is lost": func(s *story) {
+			st := s.c.NodeState(settings.ActiveOn(s.c, "box-0")[0])
+			st.InCCM, st.CRMD = "false", "offline"
+		},
+		"its probe fails": func(s *story) {
+			h := s.historyOf("a", "box-0")
+			probe := *instance.Of(h).Last
+			probe.Operation, probe.RC = taskMonitor, "1"
+			instance.Of(h).Carry(&probe)
+			h.Ops = []*cib.OpRecord{&probe}
+			s.transient("box-0", "master-a", "1")
+		},
+	}
+	for name, fault := range faults {
+		for _, vanished := range []bool{false, true} {
+			s := &story{c: owned(settledCluster(t, "bundle box podman image=i replicas=3 promoted-max=1 network control-port=3123 primitive a\nprimitive power stonith:test")), now: propertyTime}
+			for i, score := range []string{"30", "20", "10"} {
+				s.transient(fmt.Sprint("box-", i), "master-a", score)
+			}
+			if err := s.run(); err != nil {
+				t.Fatal(err)
+			}
+			s.c = owned(s.c)
+			s.c.Configuration.Options = nil // enables fencing
+			host := settings.ActiveOn(s.c, "box-2")[0]
+			s.transient(host, "maintenance", "true")
+			s.c.NodeState("box-2").Boot = "1"
+			if s.fail("box-2", host, taskMonitor, "1"); vanished {
+				s.transient("box-2", cib.LeftAloneAttribute, settings.Everything)
+			}
+			fault(s)
+			promotes := slices.ContainsFunc(Plan(s.c, propertyTime).Graph.Actions, func(a *transition.Action) bool {
+				return a.Kind == transition.KindResource && a.Operation == taskPromote
+			})
+			if promotes == vanished {
+				t.Errorf("%s, a replica has vanished in maintenance: %v, promotion: %v", name, vanished, promotes)
+			}
 		}
 	}
 }

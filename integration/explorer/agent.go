@@ -216,7 +216,7 @@ func (op *operation) end(interrupted bool) {
 	if x := m.find(op.identity); x != nil && x.foreign && op.sawNothing && time.Since(op.beganAt) > redefinitionWait {
 		x.unseen = true // so does one that has waited for this probe in vain
 	}
-	if x := m.find(op.identity); x != nil && op.probe() && m.reachable() {
+	if x := m.find(op.identity); x != nil && op.probe() && op.failure == "" && m.reachable() {
 		x.unprobed = false
 	}
 	if op.probe() && code != resources.NotRunning || op.changes() && code != resources.OK || w.options.Detail == FullTrace {

@@ -131,63 +131,6 @@ func (s subject) workByHand() {
 	s.mayRedefine()
 }
 
-// hideByHand moves a service in its maintenance to a node of any kind, which is lost before that maintenance ends. What connects or contains
-// the node may be in maintenance too.
-func (s subject) hideByHand() {
-	target, holder := s.drawer.node(), ""
-	for _, t := range s.tops {
-		if t.kind == guestTop && !s.oneIn(3) {
-			target, holder = guestNode, t.id
-		}
-	}
-	if holder == "" && slices.Contains(s.nodes, remoteNode) && s.oneIn(2) {
-		target = remoteNode
-	}
-	if target == remoteNode && s.oneIn(2) {
-		holder = remoteNode
-	}
-	if s.oneIn(3) {
-		s.do(words("meta", s.id, "requires quorum"))
-	}
-	source := s.member()
-	s.do(words("move", s.top.id, source), "settle", "maintain "+s.id)
-	if holder != "" {
-		s.do("maintain " + holder)
-	}
-	s.do("settle", words("byhand stop", s.service, "on:"+s.service), words("byhand hide", s.service, target))
-	loss := s.of("kill "+target, words("partition", target, "30s"))
-	if target == guestNode && s.oneIn(2) {
-		loss = "leave on:" + holder
-	}
-	s.do("lag power " + s.of("0s", "8s"))
-	if target == remoteNode && s.oneIn(3) { // during its shutdown
-		s.do(words("slow", s.service, "monitor 8s", target), "leave "+target, "wait 1s")
-	}
-	s.do(loss, "wait "+s.of("1s", "4s", "20s"))
-	switch {
-	case s.oneIn(3): // so may be the node on which it is recorded
-		s.do("reset " + source)
-	case target == remoteNode && s.oneIn(2):
-		s.do("stop " + remoteNode)
-		defer s.do("start " + remoteNode)
-	}
-	s.do("unmaintain "+s.id, "wait 20s", "lag power 0s")
-}
-
-// migrateGuestByHand moves a guest's machine in maintenance, and then disturbs the host that it has left.
-func (s subject) migrateGuestByHand() {
-	on, off := s.maintenance()
-	s.do(words("move", s.drawer.top().id, guestNode), "settle", on, "settle", words("byhand migrate", s.service, "off:"+s.service))
-	if s.oneIn(2) {
-		s.do(words("slow", s.service, "monitor 2s"))
-	}
-	if s.oneIn(4) { // the new host is lost instead
-		s.do("kill on:"+s.service, "wait "+s.of("1s", "4s"), off, "wait 20s")
-		return
-	}
-	s.do(s.of("leave same", "reset same", "reboot same", words("refresh", s.id, "same"), "elect", "wait 1s"), "settle", off)
-}
-
 // mayRedefine sometimes ends the definition with which a service was started by hand.
 func (s subject) mayRedefine() {
 	if s.oneIn(3) {

@@ -77,7 +77,7 @@ type instance struct {
 	byHand    bool // an operator has started it or changed its role
 	arriving  bool // it has migrated, and nothing was done with it since
 
-	secondCopy bool       // an operator has started it beside another, and its probe has failed: a move of the other adds no copy
+	secondCopy bool       // an operator has started it beside another, and no probe has found it: a move of the other adds no copy
 	leftBehind bool       // it was like this when the cluster had a reason to probe it, such as the departure of its node
 	unseen     bool       // no probe can find it once its parameters change, as after a start by hand beside a stopped daemon
 	selfStop   *operation // the last one without an order

@@ -67,7 +67,7 @@ var verbs = map[string]verb{
 	"reset":     machineFault("NODE", (*machine).cutPower),
 	"reload":    machineFault("NODE", (*machine).reload),
 	"reboot":    machineFault("NODE", (*machine).leave),
-	"leave":     machineFault("NODE", (*machine).leave),
+	"leave":     machineFault("NODE [TIME]", (*machine).leave),
 	"kill":      machineFault("NODE", (*machine).kill),
 	"stall":     machineFault("NODE TIME", (*machine).interrupt),
 	"partition": machineFault("NODE TIME", (*machine).interrupt),

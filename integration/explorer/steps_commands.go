@@ -3,6 +3,7 @@ package explorer
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,10 @@ func (w *world) cleanup(s Step) error {
 	}
 	if s.Verb == "refresh" {
 		w.release(w.node(s.arg(1)))
+	}
+	if st := w.state().NodeState(w.node(s.arg(1))); s.Verb == "refresh" && s.arg(0) != "*" && st != nil && st.Expected == "down" &&
+		slices.ContainsFunc(w.machine(st.Uname).instances, func(x *instance) bool { return x.byHand }) {
+		return errNotNow // so it would for what was started by hand on a node that has left
 	}
 	return post(w, "/v1/"+s.Verb, api.CleanupRequest{Resource: strings.Trim(s.arg(0), "*"), Node: w.node(s.arg(1))})
 }

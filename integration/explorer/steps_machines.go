@@ -148,7 +148,8 @@ func (m *machine) isReleased() bool {
 	return m.w.progress().Idle && !slices.ContainsFunc(m.executor.Inventory(), func(x executor.Item) bool { return !slices.Contains(unmanaged, cib.BaseID(x.Resource)) })
 }
 
-// leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot.
+// leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot. A member's daemon stays in gossip for the
+// step's time after its release, as when `cluster leave` is refused.
 func (m *machine) leave(s Step) error {
 	w, daemon := m.w, m.daemons
 	if st := w.state().NodeState(m.name); m.leaving || m.member && !settings.Online(st) || !m.member && (!isConnected(w.state()) || len(m.links) == 0 || !w.progress().Idle) {
@@ -158,7 +159,7 @@ func (m *machine) leave(s Step) error {
 	if err := w.commitNow(cib.Change{SetTransient: &cib.SetTransient{NodeID: m.name, Name: "shutdown", Value: &now}}, "a node leaves"); err != nil {
 		return err
 	}
-	present := slices.Clone(m.instances)
+	present, lingers := slices.Clone(m.instances), m.member && s.duration(1) > 0
 	var poll func()
 	poll = func() {
 		switch {
@@ -175,6 +176,12 @@ func (m *machine) leave(s Step) error {
 			m.leftHeld = m.holder(w.state()) != nil
 			for _, x := range present {
 				x.leftBehind = true
+			}
+			if lingers {
+				lingers, present = false, nil
+				w.expectReaction(s.duration(1))
+				w.after(s.duration(1), poll)
+				return
 			}
 			if m.stopDaemon(time.Minute, membership.Left); !m.member { // its connection fails
 				m.expectLoss()

@@ -68,14 +68,16 @@ func (w *world) changeByHand(s Step) error {
 	if s.arg(0) == "migrate" {
 		return w.migrateByHand(l, m)
 	}
-	hides := s.arg(0) == "hide" // a start that the cluster must reckon with even if the node is lost
+	hides := s.arg(0) == "hide" // a start or promotion that the cluster must reckon with even if the node is lost
 	if hides && m != nil && !m.member && !slices.ContainsFunc(settings.ActiveOn(c, m.name), func(host string) bool { return w.machine(host).reachable() }) {
 		return errNotNow // it was disconnected before
 	}
-	if hides {
+	if hides && m != nil && m.runningOn(service) != nil {
+		s.Args = slices.Concat([]string{"promote"}, s.Args[1:])
+	} else if hides {
 		s.Args = slices.Concat([]string{"start"}, s.Args[1:])
 	}
-	if m == nil || m.host != nil && (!hides || !w.acceptsByHand(l, m)) || !m.powered || l == nil || !layout.simple(l) || w.inFlight > w.probes || w.inFlight == 0 && !w.progress().Idle {
+	if m == nil || m.host != nil && (!hides && s.arg(0) != "demote" || !w.acceptsByHand(l, m)) || !m.powered || l == nil || !layout.simple(l) || w.inFlight > w.probes || w.inFlight == 0 && !w.progress().Idle {
 		return errNotNow
 	}
 	st := c.NodeState(m.name)
@@ -105,6 +107,9 @@ func (w *world) changeByHand(s Step) error {
 			service: service, place: params["place"], resource: l.ID, mode: params["mode"],
 			configured: true, started: true, foreign: true, unseen: left || patched,
 		}
+		for _, y := range others {
+			y.secondCopy = y.secondCopy || y.byHand && l.single() && y.on.leaving
+		}
 		if l.previous != nil {
 			x.uses = l.previous.service
 		}
@@ -127,7 +132,7 @@ func (w *world) changeByHand(s Step) error {
 	w.logf("   on %s", m.name)
 	// A node is probed or fenced after the maintenance of the cluster or of the service, whatever happens to it or its connection.
 	maintained := layout.Maintenance() || layout.MetaTrue(l.Resource, l.ancestors, "maintenance", false) && hides
-	hidden := !left && maintained && w.inFlight == 0 && len(others) == 0 && s.arg(0) == "start"
+	hidden := !left && maintained && w.inFlight == 0 && (len(others) == 0 && s.arg(0) == "start" || hides && s.arg(0) == "promote")
 	x.unprobed = hidden
 	x.byHand, x.tainted, x.leftBehind, x.ordered = true, true, dormant || hidden, w.revision()
 	service.disturbed, w.faulted, w.unwatched = true, true, true

@@ -16,7 +16,7 @@ import (
 // The hold of node maintenance stays too.
 func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
 	f := instance.Of(h)
-	if st.InCCM == "false" {
+	if IsAway(st) {
 		if f.State == instance.Failed {
 			return nil
 		}
@@ -31,6 +31,9 @@ func Cleanup(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 	}
 	return changes
 }
+
+// IsAway reports whether a node cannot be probed until it joins again. A released daemon may stay in the membership.
+func IsAway(st *cib.NodeState) bool { return st.InCCM == "false" || st.Expected == "down" }
 
 // dropFailure removes the failure of an instance on a node that can be probed, and has it probed.
 func dropFailure(st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
@@ -66,7 +69,7 @@ func failureRecords(f instance.Facts) []string {
 
 // Release is Cleanup for a resource that an operator names in a refresh. That also forgets a removed resource that the cluster does not or cannot stop.
 func Release(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
-	if st.InCCM != "false" && !IsConfigured(c, h) && (!stopsRemoved(c, st) || isFailure(instance.Of(h).Last)) {
+	if !IsAway(st) && !IsConfigured(c, h) && (!stopsRemoved(c, st) || isFailure(instance.Of(h).Last)) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
 	return Cleanup(c, st, h)
@@ -77,10 +80,10 @@ func Release(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change
 func ReleaseOn(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) []cib.Change {
 	f := instance.Of(h)
 	unusable := f.Last != nil && (f.Last.RC == "2" || f.Last.RC == "5" || f.Last.OpStatus == strconv.Itoa(cib.OpErrorHard))
-	if st.InCCM == "false" && st.Expected == "down" && !f.MayBeActive() || st.InCCM != "false" && (unusable || instance.Held(f.Last) != instance.Unknown) {
+	if st.Expected == "down" && !f.MayBeActive() || !IsAway(st) && (unusable || instance.Held(f.Last) != instance.Unknown) {
 		return append(Forget(st, h.ID), reprobeTarget(c, st, h.ID)...)
 	}
-	if st.InCCM != "false" && isRunning(f) && f.Failure == nil && nodeInMaintenance(c, st) && IsConfigured(c, h) {
+	if !IsAway(st) && isRunning(f) && f.Failure == nil && nodeInMaintenance(c, st) && IsConfigured(c, h) {
 		return []cib.Change{mark(st, h, instance.ReleasedNote)}
 	}
 	return Release(c, st, h)
