@@ -251,7 +251,12 @@ func TestANewMachineWithTheNameOfOneThatRuns(t *testing.T) {
 			w.wires.set(n.ip, old.ip, true)
 			w.wires.set(old.ip, n.ip, true)
 		}
-		time.Sleep(time.Second)
+		w.must(20*time.Second, "miss the old machine", func() string { // until then, the new one would withdraw as a copy
+			if slices.ContainsFunc(w.nodes[:3], func(n *wholeNode) bool { return len(n.daemon().current().othersAlive()) > 2 }) {
+				return "gossip still reports it as alive"
+			}
+			return ""
+		})
 		fresh := w.successor(old)
 		fresh.on()
 		time.Sleep(15 * time.Second)
