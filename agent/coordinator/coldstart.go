@@ -192,10 +192,14 @@ func (c *Core) awaitMember(now time.Time, n *tracked, st *cib.NodeState) {
 	}
 }
 
-// extendIfPowered extends the wait for a member by one round if a device says that it has power.
+// extendIfPowered extends the wait for a member by one round if its devices say that it has power.
 func (c *Core) extendIfPowered(now, until time.Time, n *tracked) {
 	extended := n.Extended + c.cfg.Timing.Unseen
-	n.asked = c.fencer.AskPowered(now, until, n.Record, func() {
+	n.asked = c.fencer.AskPowered(now, until, n.Record, func(powered bool) {
+		if !powered {
+			n.Extended, n.asked = 0, true
+			return
+		}
 		if n.Extended == 0 {
 			c.say("warn", "a node is unreachable but has power: it gets more time before it is fenced", "node", n.Record.Uname, "most", c.cfg.Timing.UnseenOn)
 		}

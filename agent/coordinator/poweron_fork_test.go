@@ -1,12 +1,14 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator/fencer"
 	"paceline/agent/network/membership"
 	"paceline/agent/transition"
 	"paceline/fencing"
@@ -92,6 +94,32 @@ func TestAnOperatorsOffOutlastsColdStarts(t *testing.T) {
 		w.orderEnds(w.ordered("bmc", fencing.Off), "")
 		w.sleep(time.Minute)
 		w.noOrder("after the cold start in " + boot)
+	}
+}
+
+// The outlet of a machine that its BMC has switched off is still on, whichever device responds first.
+func TestOneOffOutweighsAnOutletAtAColdStart(t *testing.T) {
+	for _, order := range [][]string{{"bmc", "pdu"}, {"pdu", "bmc"}} {
+		w := switched(t, "bmc", "pdu")
+		w.snap.CIB.Configuration.Topology = []cib.FencingLevel{
+			{ID: "l1", Target: "c", Index: "1", Devices: []string{"bmc"}}, {ID: "l2", Target: "c", Index: "2", Devices: []string{"pdu"}},
+		}
+		w.step(FenceAsked{Target: "c", Action: fencing.Off, Origin: "user root"})
+		w.cutsPower(w.ordered("bmc", fencing.Off))
+		w.view.Members = []membership.Member{member("a", "boot2", "boot2"), member("b", "boot2", "boot2")}
+		term := w.core.term + 1
+		w.core, w.dropsQueries = NewCore(w.core.cfg), false
+		w.step(Elected{Term: term, Snapshot: w.snap, View: w.view, Voters: []string{"id-a", "id-b"}})
+		w.up("a", "boot2", "boot2")
+		w.up("b", "boot2", "boot2")
+		w.sleep(w.core.cfg.Timing.Unseen - time.Second)
+		for _, device := range order {
+			i := slices.IndexFunc(w.fences, func(f SendFence) bool { return f.Order.Device.ID == device && f.Order.Target == "c" })
+			w.orderEnds(w.fences[i], map[string]string{"bmc": saysOff, "pdu": saysOn}[device])
+		}
+		if w.sleep(2 * time.Second); w.state("c").Cause != fencer.LostWhileOff {
+			t.Errorf("after the responses of %v, c is recorded as %q", order, w.state("c").Cause)
+		}
 	}
 }
 

@@ -105,6 +105,9 @@ func TestAccessRulesOnEveryKindOfMember(t *testing.T) {
 					expect("partitioned", "a revoked token", revoked, want)
 				}
 				expect("partitioned", "root", "root", [3]int{200, 200, 200})
+				if _, body := n.call("root", routes[0]); kind != "non-voter" && !strings.Contains(body, "carol") {
+					w.violate("the partitioned node has gone back to an older configuration: %.200s", body)
+				}
 				expect("partitioned", "a viewer", "carol", want)
 				expect("partitioned", "a token", valid, want)
 			})

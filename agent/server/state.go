@@ -43,7 +43,7 @@ func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, 
 		return snap, err
 	}
 	if live, err := s.Daemon.Live(ctx); !patient && live.Coordinator == "" {
-		return snap, err
+		return s.newerOf(snap), err
 	}
 	search, cancel := context.WithTimeout(ctx, api.RouteWait)
 	defer cancel()
@@ -61,7 +61,16 @@ func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, 
 			return got.snapshot(), nil
 		}
 	}
-	return s.local.Snapshot(ctx)
+	snap, err = s.local.Snapshot(ctx)
+	return s.newerOf(snap), err
+}
+
+// newerOf replaces the log of a former voter by the state that it has served since. It stays Behind.
+func (s *handler) newerOf(own status.Snapshot) status.Snapshot {
+	if last := s.LastKnown(own); own.Revision > 0 {
+		own.Revision, own.ConfigRevision, own.CIB = last.Revision, last.ConfigRevision, last.CIB
+	}
+	return own
 }
 
 // rules returns the state against which tokens and roles are checked.

@@ -33,7 +33,11 @@ func (c *check) checkNeighbors() {
 	}
 	for _, k := range c.old.colocations {
 		for _, y := range partners(k.resource, k.with) {
-			if k.score == "-INFINITY" && y.on == c.m && slices.Contains(c.cur.colocations, k) {
+			// What restarts in its place stays beside a frozen resource, as it does beside an unmanaged one.
+			stays := c.old.freezes && c.w.ticketLost && slices.ContainsFunc(c.w.episode, func(k change) bool {
+				return k.operation == "stop" && k.service == c.service && k.on == c.m
+			})
+			if k.score == "-INFINITY" && y.on == c.m && !stays && slices.Contains(c.cur.colocations, k) {
 				c.violate(RuleApart, "%s: %s still runs there", k.id, y.resource)
 			}
 		}

@@ -86,10 +86,11 @@ func (t *Tasks) QueryPower(now time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node
 	})
 }
 
-// AskPowered queries all devices of a member, trusted or not, and calls on for each that reports power. A member that is recorded as
-// stopped also gets a test message on the shared disks: a response shows that it has started again. It reports whether it sent a query.
-func (f *Fencer) AskPowered(now, until time.Time, st *cib.NodeState, on func()) (sent bool) {
-	live := f.Live()
+// AskPowered queries all devices of a member, trusted or not, and passes on whether it has power. One "off" settles that, because an outlet stays
+// on behind a machine that is off. A member that is recorded as stopped also gets a test message on the shared disks: a response shows that it has
+// started again. It reports whether it sent a query.
+func (f *Fencer) AskPowered(now, until time.Time, st *cib.NodeState, powered func(bool)) (sent bool) {
+	live, off := f.Live(), false
 	for _, d := range settings.Devices(f.state()) {
 		by := slices.IndexFunc(live, func(node string) bool { return !slices.Contains(d.Banned, node) })
 		if by < 0 || d.Unfencing != "" || isTimed(d) && (st.Expected != "down" || !isPill(d)) || !settings.MayReach(d, st.Uname) {
@@ -97,8 +98,8 @@ func (f *Fencer) AskPowered(now, until time.Time, st *cib.NodeState, on func()) 
 		}
 		sent = true
 		f.query(now, live[by], powerQuery(d, st.Uname, until.Sub(now)), func(_ time.Time, r fencing.Result) {
-			if r.OK {
-				on()
+			if off = off || r.PowerOff() && reportsPower(f.state(), d, st.Uname); r.OK || off {
+				powered(!off)
 			}
 		})
 	}
