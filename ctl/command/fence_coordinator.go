@@ -33,12 +33,22 @@ func (in *invocation) requestFence(req api.FenceRequest) (*api.FenceReply, error
 		if failed != nil {
 			continue
 		}
+		var reset, refused api.FenceEvent
 		for _, e := range st.Fencing.Last {
 			// The clocks of the two coordinators may differ, so an event is new if the earlier history lacks it.
 			known := slices.ContainsFunc(before.Fencing.Last, func(k api.FenceEvent) bool { return k.Target == e.Target && k.Completed.Equal(e.Completed) })
-			if !known && !st.Stale && e.Target == req.Node && e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off") {
+			switch {
+			case known || st.Stale || e.Target != req.Node:
+			case e.OK && (e.Action == "off" || e.Action == "reboot" && req.Action != "off"):
 				return in.awaitFailover(req, e, before, st.Revision)
+			case e.OK:
+				reset = e
+			case e.Action == "off" && e.Completed.After(refused.Completed):
+				refused = e
 			}
+		}
+		if reset.Action == "reboot" && !refused.Completed.Before(reset.Completed) {
+			return nil, failedf("switch off "+req.Node, "it was fenced, but may boot again: %s", refused.Detail)
 		}
 		for _, p := range st.Fencing.Pending {
 			if p.Target == req.Node && p.Action != "on" && (p.Blocked != "" || p.Attempt > 1) {

@@ -22,16 +22,17 @@ func TestFencingTheCoordinatorFollowsTheOutcome(t *testing.T) {
 	}{
 		{"node1", exitDone, "node1: reboot confirmed by second", false},
 		{"node1 --wait", exitDone, "node1: reboot confirmed by second", false},
+		{"node1 --action off", exitFailed, "may boot again: no device", false},
 		{"node1 --action on", exitUnreachable, "lost the connection", false},
 		{"node1", exitFailed, "unblock the failover", true},
 		{"node2", exitUnreachable, "lost the connection", false},
 	} {
 		cluster, socket := serveFake(t, "node1", "node2", "node3")
 		blocked := c.blocked
-		record := func(device, state string, at time.Time) {
+		record := func(action, device, state string, at time.Time) {
 			cluster.Do(func(c *apitest.Cluster) {
 				c.Change(cib.Change{RecordFence: &cib.RecordFence{Event: cib.FenceEvent{
-					Target: "node1", Action: "reboot", Device: device, State: state, Started: at.UnixMilli(), Completed: at.UnixMilli(),
+					Target: "node1", Action: action, Device: device, State: state, Detail: "no device", Started: at.UnixMilli(), Completed: at.UnixMilli(),
 				}}})
 			})
 		}
@@ -45,13 +46,16 @@ func TestFencingTheCoordinatorFollowsTheOutcome(t *testing.T) {
 						c.State.Fencing = []api.FencePending{{Target: "node1", Action: "reboot", Attempt: 2, Detail: "refused"}}
 					})
 				} else {
-					time.AfterFunc(2*successorPoll, func() { record("second", "ok", time.Now()) })
+					time.AfterFunc(2*successorPoll, func() {
+						record("reboot", "second", "ok", time.Now())
+						record("off", "", "failed", time.Now().Add(time.Second))
+					})
 				}
-				record("first", "failed", time.Now().Add(time.Second))
+				record("reboot", "first", "failed", time.Now().Add(time.Second))
 				return api.FenceReply{}, api.Errorf(api.CodeUnreachable, "", "lost the connection to the coordinator")
 			}
 		})
-		record("earlier", "ok", time.Now().Add(time.Hour)) // by a clock that is ahead
+		record("reboot", "earlier", "ok", time.Now().Add(time.Hour)) // by a clock that is ahead
 		var out bytes.Buffer
 		status := Run(t.Context(), strings.Fields("paceline node fence --yes "+c.args), Streams{
 			In: strings.NewReader(""), Out: &out, Err: &out, Getenv: func(name string) string { return map[string]string{"PACELINE_SOCKET": socket}[name] },
