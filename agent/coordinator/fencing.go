@@ -16,7 +16,7 @@ func (c *Core) newFencer() *fencer.Fencer {
 	return fencer.New(fencer.Host{
 		Cluster: func() fencer.Cluster {
 			return fencer.Cluster{
-				CIB: c.snap.CIB, Self: c.cfg.Self, Voters: len(c.voters), HeardAgain: c.cfg.Timing.HeardAgain, Rand: c.cfg.Rand, Describe: c.cfg.FenceAgent,
+				CIB: c.snap.CIB, Self: c.cfg.Self, Voters: c.voters, HeardAgain: c.cfg.Timing.HeardAgain, Rand: c.cfg.Rand, Describe: c.cfg.FenceAgent,
 				Ready: c.ready, Replanning: c.dirty != "", Transition: c.machine != nil, Committing: len(c.commits) > 0, Waiting: c.polling, Regrouping: c.changingVoters,
 			}
 		},

@@ -17,7 +17,7 @@ import (
 //   - It commits nothing without this node's vote, so it can neither change the configuration nor add a voter. A third voter is first
 //     committed as a node without a vote, which this node would have in its log (LeaderIs.Growing).
 //   - It goes on alone only after a device has fenced this node, or an operator has confirmed that it is off. No release counts on a
-//     watchdog with fewer than three voters.
+//     voter's watchdog with fewer than three voters.
 //   - A poison pill counts by time, but only because a node that cannot read its disks is reset unless it is tied to a coordinator. A
 //     held lease is no such tie.
 //

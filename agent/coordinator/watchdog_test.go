@@ -73,6 +73,19 @@ func TestALostNodeIsFencedByItsWatchdogAfterThePresumedTime(t *testing.T) {
 	}
 }
 
+// One of two voters keeps its lease without a coordinator. A node without a vote resets itself however many voters are left.
+func TestWithTwoVotersOnlyTheWatchdogOfANonVoterCounts(t *testing.T) {
+	for voter, counts := range map[string]bool{"id-b": true, "id-c": false} {
+		w := watched(t)
+		w.step(VotersAre{IDs: []string{"id-a", voter}})
+		w.status("c", membership.Failed)
+		w.fenceC()
+		if got := len(w.fences) > 0 && w.fences[0].Order.Device.ID == settings.WatchdogDevice; got != counts {
+			t.Errorf("with the voters id-a and %s, the watchdog of c counts: %v", voter, got)
+		}
+	}
+}
+
 // A coordinator that was elected a moment ago does not know how long its predecessor kept the session: it counts anew.
 func TestTheCountBeginsWithTheElection(t *testing.T) {
 	w := watched(t)

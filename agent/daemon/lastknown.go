@@ -28,12 +28,13 @@ func (n *node) LastKnown() *cib.CIB {
 }
 
 // keepLastKnown has a node that receives no commits fetch the state after a change of the configuration, or of what its agents have seen.
+// One that runs nothing does so only to replace the log that it had as a voter.
 func (n *node) keepLastKnown() {
 	var epoch int64
 	var seen uint64
 	for clock.Wait(n.ctx, beat.Tick(time.Second)) {
 		nextEpoch, nextSeen := n.Epoch(), n.attributes.Seen()
-		if nextEpoch == 0 || nextEpoch == epoch && nextSeen == seen || !n.behind() || len(n.exec.Inventory()) == 0 {
+		if nextEpoch == 0 || nextEpoch == epoch && nextSeen == seen || !n.behind() || len(n.exec.Inventory()) == 0 && n.store.Snapshot().Revision == 0 {
 			continue
 		}
 		if snap, _ := n.d.server.Snapshot(n.ctx); !snap.Behind {

@@ -17,7 +17,6 @@ import (
 	"paceline/agent/network/membership"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/scheduler/outcome"
-	"paceline/agent/store"
 	"paceline/agent/store/quorum"
 	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
@@ -318,8 +317,7 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 	if known.Type != cib.NodeRemote {
 		batch = append(batch, n.State().MarkRemoved(known.ID)...)
 	}
-	_, err := n.Commit(ctx, store.Command{Change: cib.Change{Batch: batch}, Message: what})
-	return api.LeaveReply{Node: name}, err
+	return api.LeaveReply{Node: name}, n.commitHere(ctx, what, cib.Change{Batch: batch})
 }
 
 // removeVoter removes a vote if a majority of the other voters responds now. A voter set without one could not be changed back.

@@ -57,14 +57,16 @@ func TestFencingANodeThatLeftInMaintenanceNeedsConfirmation(t *testing.T) {
 		{"deleted", gone("down"), managed + " meta is-managed=false", node, true},
 		{"still in maintenance", gone("down"), maintenance, maintenance + " batch-limit=3", false},
 		{"no fencing", gone("down"), maintenance + noFencing, managed + noFencing, false},
-		{"the node has failed", gone("member"), maintenance, managed, false},
+		{"the node is unreachable", gone("member"), maintenance, managed, true},
+		{"its fencing is due anyway", gone("member"), managed, managed + " meta priority=1", false},
+		{"it is unreachable, and still in maintenance", gone("member"), maintenance, maintenance + " batch-limit=3", false},
 		{"the node is back", running, maintenance, managed, false},
 	} {
 		old, next := configure(*test.state, test.old), configure(*test.state, test.next)
 		why := strings.Join(dangers(edit{}, status.Preview{
 			Old: &old.Configuration, Next: &next.Configuration, Before: status.PlanBySchedule(old, now), After: status.PlanBySchedule(next, now),
 		}), "; ")
-		if strings.Contains(why, "n1 would be fenced, because web may still run there") != test.asks {
+		if strings.Contains(why, "n1 would be fenced, because ") != test.asks {
 			t.Errorf("%s: the confirmation is %q", test.name, why)
 		}
 	}

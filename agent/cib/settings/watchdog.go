@@ -10,8 +10,8 @@ import (
 	"paceline/fencing"
 )
 
-// watchdogVoters is the minimum number of voters for watchdog fencing: of two, the survivor loses quorum too and also resets.
-const watchdogVoters = 3
+// WatchdogVoters is the minimum number of voters for watchdog fencing: of two, the survivor loses quorum too and also resets.
+const WatchdogVoters = 3
 
 // WatchdogFencing reports whether nodes may be presumed dead by their watchdogs (fencing-watchdog-timeout is not zero).
 func WatchdogFencing(c *cib.CIB) bool { return watchdogTimeout(c) != 0 }
@@ -75,7 +75,7 @@ func WatchdogObstacle(c *cib.CIB, node string, voters int) string {
 	switch {
 	case !watchdogHosts(c)(node):
 		return "the configured watchdog fence device does not list it"
-	case voters < watchdogVoters:
+	case voters < WatchdogVoters:
 		return fmt.Sprintf("watchdog-only fencing needs three voters, but the cluster has %d: add a node or a witness (it may still reset the node if quorum is lost)", voters)
 	}
 	return ""

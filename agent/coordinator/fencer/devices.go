@@ -106,7 +106,11 @@ func expectedMachine(machine string, st *cib.NodeState, d fencing.Device) string
 // devices returns the configured devices for an attempt, followed by the target's watchdog if it counts.
 func (f *Fencer) devices(now time.Time, x *fence, st *cib.NodeState) []fencing.Device {
 	list := settings.DevicesFor(f.state(), x.Target)
-	wait, _ := settings.PresumedDead(f.state(), st, f.Cluster().Voters)
+	voters := len(f.Cluster().Voters)
+	if st != nil && !f.Cluster().Voters[st.ID] { // only one of two voters keeps its lease without a coordinator
+		voters = settings.WatchdogVoters
+	}
+	wait, _ := settings.PresumedDead(f.state(), st, voters)
 	switch {
 	case x.unfences() && x.manual && settings.Online(st): // this undoes what a wrong device has switched off
 		list = settings.ToVerify(f.state(), list)

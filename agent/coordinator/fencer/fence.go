@@ -249,7 +249,7 @@ func (f *Fencer) costsQuorum(now time.Time, x *fence) bool {
 	c, st := f.Cluster(), f.node(x.Target)
 	return !x.unfences() && f.Link(x.Target).Up && st != nil && !f.QuorateWithout(st) &&
 		(f.anyRuns(func(other string) bool { return f.Link(other).Reachable }) ||
-			(c.Voters > 2 || c.Regrouping) && (!x.manual || f.Before(now, x.Since.Add(settings.FencingTimeout(c.CIB)))))
+			(len(c.Voters) > 2 || c.Regrouping) && (!x.manual || f.Before(now, x.Since.Add(settings.FencingTimeout(c.CIB)))))
 }
 
 func (f *Fencer) startFence(now time.Time, x *fence) {

@@ -40,8 +40,8 @@ type Host struct {
 type Cluster struct {
 	CIB        *cib.CIB
 	Self       string
-	Voters     int
-	HeardAgain time.Duration // see lifecycle.Timing
+	Voters     map[string]bool // by ID
+	HeardAgain time.Duration   // see lifecycle.Timing
 	Rand       *rand.Rand
 	// Describe says how a fence agent fences; see coordinator.Config.FenceAgent. It may be nil.
 	Describe func(agent string) (how string, asked bool)

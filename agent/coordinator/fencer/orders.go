@@ -76,7 +76,7 @@ func (f *Fencer) sendRecorded(ask fencing.Ask, wanted func() bool) {
 
 // inherit takes in an order that was sent earlier. The survivor of two has waited for its peer's orders before it took over.
 func (f *Fencer) inherit(now time.Time, e orderRecord) {
-	if c := f.Cluster(); c.Voters > 1 || e.Value.Target != c.Self {
+	if c := f.Cluster(); len(c.Voters) > 1 || e.Value.Target != c.Self {
 		f.orders = append(f.orders, &powerOrder{e, now.Add(e.Value.Budget + orderGrace)})
 	}
 }

@@ -25,7 +25,7 @@ func LeftRunning(c *cib.CIB) (out []api.Problem) {
 	return out
 }
 
-// Fenced describes the nodes that run resources, and are fenced because of the change. One that left while resources were unmanaged there is
+// Fenced describes the nodes that are fenced because of the change: those that run resources, and the lost ones that maintenance has spared. One that left while resources were unmanaged there is
 // fenced when they are managed again, although only its daemon may be stopped.
 func (p Preview) Fenced() []string {
 	if !canFence(p.Next) {
@@ -33,16 +33,19 @@ func (p Preview) Fenced() []string {
 	}
 	var out []string
 	for _, node := range slices.Sorted(maps.Keys(p.After.Nodes)) {
-		offline := p.Before.Nodes[node] == string(api.NodeOffline)
-		if p.Before.Nodes[node] == string(api.NodeUnclean) || p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
+		fences := func(a api.Action) bool { return a.Resource == "" && a.Node == node }
+		offline, lost := p.Before.Nodes[node] == string(api.NodeOffline), p.Before.Nodes[node] == string(api.NodeUnclean)
+		if p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
 			continue
 		}
 		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
 		switch {
-		case len(active) == 0:
+		case lost && slices.ContainsFunc(p.After.Actions, fences) && !slices.ContainsFunc(p.Before.Actions, fences):
+			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
+		case lost, len(active) == 0:
 		case offline && slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }):
 			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
-		case p.After.Blocked[active[0]] != "" && !slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == "" && a.Node == node }):
+		case p.After.Blocked[active[0]] != "" && !slices.ContainsFunc(p.After.Actions, fences):
 		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
 		default:
