@@ -8,6 +8,8 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/scheduler/outcome"
+	"paceline/agent/transition"
 )
 
 // A partitioned node keeps running the resources that its last policy listed as unmanaged, whatever the configuration says by then. Without
@@ -75,6 +77,13 @@ func (c *Core) leftAlone(node string) string {
 		c.policies.alone[node] = v
 	}
 	return v
+}
+
+// noteHistory renews the policy after a result of a removed resource. In maintenance, it lists those that are in a node's history.
+func (c *Core) noteHistory(r transition.Result) {
+	if c.policies.alone[r.Node] == settings.Everything && !outcome.IsConfigured(c.snap.CIB, &cib.ResourceHistory{ID: r.Resource, Agent: r.Agent}) {
+		c.policies.modes = "outdated"
+	}
 }
 
 // leftAloneChanges records what a member's policy may list, unless the status is current.

@@ -219,6 +219,7 @@ func (c *Core) commitResults(results []transition.Result, changes []cib.Change, 
 			key := recordingKey(r)
 			waiting = append(waiting, c.recording[key]...)
 			delete(c.recording, key)
+			c.noteHistory(r)
 		}
 		then(now, err)
 		for _, next := range waiting {

@@ -91,7 +91,7 @@ func (r *rsc) mayBePromoted() bool {
 }
 
 // mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that is joining and is not fenced, that
-// takes evidence: a stale state.
+// takes evidence: a stale state, or a policy that has left it to an operator. A compact record is deleted instead of marked.
 func (w *world) mayBeOn(r *rsc, n *node) bool {
 	switch {
 	case !w.unsearched(r, n) || r.filler || n.kind == kindPing || !n.isSearchedFor(r):
@@ -100,5 +100,5 @@ func (w *world) mayBeOn(r *rsc, n *node) bool {
 		return true
 	}
 	asked := n.reached() && !n.pending && !booting(n) && !(guestIsNew(n) && slices.ContainsFunc(r.likes(), func(l *rsc) bool { return l.active(false) }))
-	return w.opts.probes && !n.unclean && (asked || n.reached() && r.stale.has(n))
+	return w.opts.probes && !n.unclean && (asked || n.reached() && (r.stale.has(n) || n.expectedUp && n.leftRunning(r)))
 }
