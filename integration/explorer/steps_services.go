@@ -93,7 +93,8 @@ func (w *world) changeByHand(s Step) error {
 	if layout.limitsProbes(c, l, "") {
 		return errNotNow // the cluster was told not to look
 	}
-	if !m.member && layout.connectionNeeds(l) {
+	holdsGuest := func(k *leaf) bool { _, ok := layout.Meta(k.Resource, nil, "remote-node"); return ok }
+	if !m.member && layout.connectionNeeds(l) || m.host != nil && slices.ContainsFunc(layout.dependents(l), holdsGuest) {
 		return errNotNow // it cannot wait for a probe there: docs/how-to/remote-nodes.md
 	}
 	m.upgraded = m.upgraded || patched
@@ -108,7 +109,7 @@ func (w *world) changeByHand(s Step) error {
 			configured: true, started: true, foreign: true, unseen: left || patched,
 		}
 		for _, y := range others {
-			y.secondCopy = y.secondCopy || y.byHand && l.single() && y.on.leaving
+			y.secondCopy = y.secondCopy || y.byHand && l.single() && (y.on.leaving || !y.on.reachable())
 		}
 		if l.previous != nil {
 			x.uses = l.previous.service
