@@ -119,7 +119,7 @@ func TestARefreshLeavesNothingBehind(t *testing.T) {
 	w.next(probe(1, "x", "a"), probe(2, "y", "a"))
 	w.stopped(1, 2)
 	attributes := w.state("a").Attributes
-	w.put(outcome.Resumed(w.state("a"), nil)...)
+	w.put(outcome.Resumed(w.snap.CIB, w.state("a"), nil)...)
 	w.expectCalls("a")
 	w.next(probe(1, "x", "a"), probe(2, "y", "a"))
 	w.stopped(1)

@@ -164,7 +164,7 @@ func (c *Core) joinRemote(now time.Time, r settings.RemoteNode, s *session, st *
 	}
 	batch := c.rejoined(st, s)
 	if facts.Awaited.Has(st) {
-		batch = append(outcome.Resumed(st, nil), facts.Awaited.Clear(st.ID))
+		batch = append(outcome.Resumed(c.snap.CIB, st, nil), facts.Awaited.Clear(st.ID))
 	}
 	cause, fresh := "connected", len(batch) == 0
 	batch = append(batch, outcome.Listed(c.snap.CIB, r)...)

@@ -22,7 +22,7 @@ func (c *Core) rejoined(st *cib.NodeState, s *session) []cib.Change {
 	if st == nil || st.Boot != s.Boot || st.InCCM == "true" && st.Incarnation == s.Incarnation || lifecycle.Restarting(st) {
 		return nil
 	}
-	return outcome.Resumed(st, nil)
+	return outcome.Resumed(c.snap.CIB, st, nil)
 }
 
 // recallUnwatched adds what the nodes' policies leave alone to what the last plan did. The policies are committed, and shrink only after a plan, so
@@ -77,14 +77,14 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		leaves, watchedAgain := now.Leaving[st.Uname] && !before.Leaving[st.Uname], before.Nodes[st.Uname] && !now.Nodes[st.Uname]
 		switch {
 		case watchedAgain, leaves && now.Nodes[st.Uname]:
-			batch = outcome.Resumed(st, nil)
+			batch = outcome.Resumed(c.snap.CIB, st, nil)
 		case leaves:
-			batch = append(outcome.Resumed(st, before.Primitives), outcome.Resumed(st, now.Primitives)...)
+			batch = append(outcome.Resumed(c.snap.CIB, st, before.Primitives), outcome.Resumed(c.snap.CIB, st, now.Primitives)...)
 		case len(before.Primitives) > 0:
-			batch = outcome.Resumed(st, before.Primitives)
+			batch = outcome.Resumed(c.snap.CIB, st, before.Primitives)
 		}
 		if len(woken) > 0 {
-			batch = append(batch, outcome.Resumed(st, woken)...)
+			batch = append(batch, outcome.Resumed(c.snap.CIB, st, woken)...)
 		}
 		batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
 		if len(before.Primitives)+len(woken) > 0 || watchedAgain || leaves && len(now.Primitives)+len(now.Nodes) > 0 {

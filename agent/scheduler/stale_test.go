@@ -156,7 +156,7 @@ func TestOnFailOfAProbe(t *testing.T) {
 			c := settledCluster(t, "primitive e ocf:test:svc op monitor interval=10s on-fail="+onFail)
 			marks := refresh(c, "e", "n2")
 			if resumed {
-				marks = outcome.Resumed(c.NodeState("n2"), map[string]bool{"e": true})
+				marks = outcome.Resumed(c, c.NodeState("n2"), map[string]bool{"e": true})
 			}
 			c, err := cib.Apply(c, cib.Change{Batch: marks})
 			if err != nil {

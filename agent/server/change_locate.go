@@ -60,7 +60,7 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 			f := instance.Of(h)
 			return st.InCCM != "true" || !covered(h.ID, st.Uname) || f.MayBeActive() && !f.MigratedAway()
 		})
-		marks = append(marks, outcome.Resumed(&passive, nil)...)
+		marks = append(marks, outcome.Resumed(c, &passive, nil)...)
 		for _, h := range passive.Resources {
 			probed[scheduler.Hosted{Primitive: h.ID, Node: st.Uname}] = true
 		}

@@ -225,7 +225,7 @@ func TestAFailedStopKeepsTheParameters(t *testing.T) {
 
 func TestAnUnansweredProbeCountsAsStillActive(t *testing.T) {
 	c := answered(t, withWeb(t, "batch-limit=1", webPrimitive, started), transition.Result{Operation: "stop"})
-	c = after(t, c, append(Resumed(c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: new("1")}}))
+	c = after(t, c, append(Resumed(c, c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: new("1")}}))
 	for rc, want := range map[int]int{1: 1, 7: 0} {
 		if active := StillActive(answered(t, c, transition.Result{Operation: "monitor", RC: rc, TargetRC: 7}).Status.Nodes[0]); len(active) != want {
 			t.Errorf("after exit code %d: %q", rc, active)

@@ -44,7 +44,7 @@ func recheck(st *cib.NodeState, h *cib.ResourceHistory, f instance.Facts) []cib.
 		drop = append(drop, m.ID)
 	}
 	stale := Reprobe(st, h, drop...)
-	stale.RecordOp.Record.Extra = []cib.Attr{instance.ResumedNote}
+	stale.RecordOp.Record.Extra = append(stale.RecordOp.Record.Extra, instance.ResumedNote)
 	return append(keepCall(st, h.ID, func(op *cib.OpRecord) bool { return !slices.Contains(drop, op.ID) }), stale)
 }
 

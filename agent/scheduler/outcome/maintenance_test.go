@@ -21,7 +21,7 @@ func TestFailedChecksInMaintenance(t *testing.T) {
 		{"another probe", "true", "", "0", instance.Failed},
 	} {
 		c := withWeb(t, "maintenance-mode="+k.maintenance, webPrimitive, started)
-		c = after(t, c, append(Resumed(c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: &k.shutdown}}))
+		c = after(t, c, append(Resumed(c, c.Status.Nodes[0], nil), cib.Change{SetTransient: &cib.SetTransient{NodeID: "1", Name: "shutdown", Value: &k.shutdown}}))
 		st := c.Status.Nodes[0]
 		c = after(t, c, Changes(c, st, transition.Result{
 			Node: "a", Resource: "web", Agent: st.Resources[0].Agent, Operation: "monitor", CallID: 8, RC: 1, Event: k.event, Unasked: k.event != "",
@@ -44,7 +44,7 @@ func TestFailureWhileUnmanagedGivesWayToTheProbe(t *testing.T) {
 		c = after(t, c, Changes(c, st, transition.Result{
 			Node: "a", Resource: "web", Agent: st.Resources[0].Agent, Operation: "monitor", IntervalMS: k.intervalMS, CallID: 8, RC: 1, Unasked: k.intervalMS > 0,
 		}, at))
-		c = after(t, c, Resumed(c.Status.Nodes[0], nil))
+		c = after(t, c, Resumed(c, c.Status.Nodes[0], nil))
 		if f := instance.On(c.Status.Nodes[0], "web"); (f.Failure == nil) != (maintenance == "true") || !f.Stale || !f.MayBeActive() {
 			t.Errorf("maintenance-mode=%s: %+v", maintenance, f)
 		}

@@ -60,7 +60,7 @@ func TestEveryInstanceIsProbedAfterAChangeOfShape(t *testing.T) {
 			c, _ = settled(t, c)
 			var probed []string
 			for _, st := range c.Status.Nodes {
-				c = after(t, c, Resumed(st, nil))
+				c = after(t, c, Resumed(c, st, nil))
 			}
 			c, probed = settled(t, c)
 			if want := slices.Repeat(nodes, s.probes); !slices.Equal(slices.Sorted(slices.Values(probed)), slices.Sorted(slices.Values(want))) {

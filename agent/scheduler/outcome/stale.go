@@ -20,9 +20,13 @@ func Reprobe(st *cib.NodeState, h *cib.ResourceHistory, drop ...string) cib.Chan
 	if h.IsCompact() {
 		return cib.Change{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: h.ID, Operation: resources.Monitor, IntervalMS: "0"}}
 	}
+	var notes []cib.Attr
+	if st.Expected == "down" && instance.On(st, h.ID).Unanswered { // a released daemon may still report, but takes no probe
+		notes = append(notes, instance.UnansweredNote)
+	}
 	return put(st, h, cib.OpRecord{ // a canceled notification, which a coordinator of an earlier release ignores
 		ID: h.ID + instance.StaleID, Operation: resources.Notify, IntervalMS: "0", CallID: "0", RC: "0", OpStatus: strconv.Itoa(cib.OpCancelled),
-		ExitReason: "not an operation: a probe is due",
+		ExitReason: "not an operation: a probe is due", Extra: notes,
 	}, drop...)
 }
 
@@ -31,14 +35,19 @@ func put(st *cib.NodeState, h *cib.ResourceHistory, record cib.OpRecord, drop ..
 }
 
 // Resumed returns the changes with which the cluster resumes responsibility for the given primitives on a node, or for all if only is nil.
-// Fence devices and connections exist only inside the daemon, so they cannot have changed unobserved. A lost connection is made again.
-func Resumed(st *cib.NodeState, only map[string]bool) (changes []cib.Change) {
+// Fence devices and connections exist only inside the daemon, so they cannot have changed unobserved. A lost connection is made again,
+// or stopped if it was deleted.
+func Resumed(c *cib.CIB, st *cib.NodeState, only map[string]bool) (changes []cib.Change) {
 	for _, h := range st.Resources {
 		if only != nil && !only[cib.BaseID(h.ID)] || h.Agent.Class == "stonith" {
 			continue
 		}
 		f := instance.Of(h)
 		replaced := f.Failure != nil && slices.Contains(f.Failure.Extra, instance.UnmanagedNote) && (!isFailure(f.Last) || f.Last.Operation == resources.Monitor)
+		if replaced && h.Agent == settings.RemoteAgent {
+			node, _ := settings.RemoteNodeByName(c, h.ID)
+			replaced = !node.Former
+		}
 		if replaced {
 			changes = append(changes, dropFailure(st, h)...)
 		}
@@ -51,14 +60,14 @@ func Resumed(st *cib.NodeState, only map[string]bool) (changes []cib.Change) {
 
 // ResumedAfter returns the change that keeps an instance stale after a probe that was ordered before the cluster resumed responsibility.
 func ResumedAfter(st *cib.NodeState, probe transition.Result) []cib.Change {
-	return Resumed(&cib.NodeState{ID: st.ID, Resources: []*cib.ResourceHistory{{ID: probe.Resource, Agent: probe.Agent}}}, nil)
+	return []cib.Change{mark(st, &cib.ResourceHistory{ID: probe.Resource, Agent: probe.Agent}, instance.ResumedNote)}
 }
 
 // mark is Reprobe with notes.
 func mark(st *cib.NodeState, h *cib.ResourceHistory, notes ...cib.Attr) cib.Change {
 	change := Reprobe(st, h)
 	if change.RecordOp != nil {
-		change.RecordOp.Record.Extra = notes
+		change.RecordOp.Record.Extra = append(change.RecordOp.Record.Extra, notes...)
 	}
 	return change
 }
