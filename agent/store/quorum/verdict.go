@@ -93,7 +93,7 @@ func Judge(in Input) Verdict {
 		v.Takeover = otherID
 		v.Reason = fmt.Sprintf("only 1 of 2 voters is reachable: %s must be confirmed fenced before this node can continue", list(missing))
 	case v.Total == 2 && self:
-		v.Reason = fmt.Sprintf("this node has been alone since it started: waiting for %s, or for an operator (paceline cluster force-quorum)", list(missing))
+		v.Reason = fmt.Sprintf("this node has been alone since it started: waiting for %s, or for an operator (if it is off: paceline node fence --confirmed %[1]s)", list(missing))
 	default:
 		v.Reason = fmt.Sprintf("%s of %d reachable, %d needed; unreachable: %s", countVoters(reachable), v.Total, v.Needed, list(missing))
 	}
