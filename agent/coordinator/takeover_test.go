@@ -106,7 +106,7 @@ func TestOneThatStartedAloneNeverFencesItsWayIntoQuorum(t *testing.T) {
 	if len(p.fences)+len(p.takes) != 0 {
 		t.Fatalf("fenced %+v, took over %+v", p.fences, p.takes)
 	}
-	if v := p.m.Verdict(); !strings.Contains(v.Reason, "force-quorum") {
+	if v := p.m.Verdict(); !strings.Contains(v.Reason, "node fence --confirmed b") {
 		t.Fatal("nobody is told what to do:", v.Reason)
 	}
 	p.step(FenceConfirmed{Target: "b", Origin: "user root"}) // a person vouches

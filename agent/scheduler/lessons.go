@@ -279,7 +279,7 @@ func (n *node) isCrowded() bool {
 
 // evictedPriority returns the highest priority of the resources on n that are left without a node, because n has no capacity for them or for
 // what they must be with; absent if there are none. A resource that completes a migration cannot give way to any other.
-// A clone instance counts even if it finds another node, and so does a pinned resource during maintenance.
+// A clone instance counts even if it finds another node, and so does a pinned resource.
 func (w *world) evictedPriority(n *node) int {
 	priority, crowded := absent, n.usable() && slices.ContainsFunc(n.running, n.displaces)
 	for _, r := range n.running {
@@ -288,7 +288,7 @@ func (w *world) evictedPriority(n *node) int {
 				return infinity
 			}
 		}
-		if crowded && (r.assigned == nil || (r.inClone() != nil || w.inMaintenance && w.pinned[r.id] != "") && n.displaces(r)) && r.target != roleStopped && (n.displaces(r) || len(r.withList()) > 0) {
+		if crowded && (r.assigned == nil || (r.inClone() != nil || w.pinned[r.id] != "") && n.displaces(r)) && r.target != roleStopped && (n.displaces(r) || len(r.withList()) > 0) {
 			priority = max(priority, r.uber().priority)
 		}
 	}

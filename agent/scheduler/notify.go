@@ -142,8 +142,8 @@ func (w *world) tellAfter(l *rsc, p *phase, pre bool) {
 }
 
 func (w *world) tell(l *rsc, n *node, p *phase, when string) {
-	if !n.operable() || !l.managed || n.bundle && !n.reached() && guestIsNew(n) && !raises(p.task) {
-		return // a disconnected replica that moves is connected only in its new container
+	if !n.operable() || !l.managed || n.bundle && !n.reached() && !raises(p.task) {
+		return // a disconnected replica is connected only after what stops in its bundle
 	}
 	if f := w.fences[n]; f != nil && (n.kind != kindGuest || !f.done() || !raises(p.task)) {
 		return // but a guest is there again when something starts on it

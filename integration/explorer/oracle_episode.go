@@ -146,8 +146,8 @@ func (l *layout) causesTimedStandby(c change) bool {
 func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 	if slices.ContainsFunc(w.episode, func(c change) bool {
 		interrupted := w.fenced && c.service == x.service && c.operation == resources.MigrateTo && (c.on.boots != c.boot || !c.on.powered)
-		k := l.leafOf(c.service) // a new instance restarts what is ordered after its clone, and so their dependents
-		arrived := c.operation == resources.Start && k != nil && k != x && !k.single() && slices.Contains(l.dependents(k), x)
+		k := l.leafOf(c.service) // a new instance or primary restarts what is ordered after its clone, and so their dependents
+		arrived := (c.operation == resources.Start || c.operation == resources.Promote) && k != nil && k != x && !k.single() && slices.Contains(l.dependents(k), x)
 		// The containers of a bundle without a primitive are no leaves.
 		needsBundle := func(bundle, dependent string) bool {
 			return len(l.under[bundle]) == 0 && strings.HasPrefix(c.service.name, bundle+"-") &&
@@ -155,7 +155,8 @@ func (w *world) checkBounce(l *layout, x *leaf, step Step) {
 		}
 		arrived = arrived || slices.ContainsFunc(l.orders, func(o ordering) bool { return needsBundle(o.first, o.then) }) ||
 			slices.ContainsFunc(l.colocations, func(k colocation) bool { return k.score == "INFINITY" && needsBundle(k.with, l.outermost(k.resource)) })
-		return interrupted || arrived || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
+		surplus := k == x && x.single() && c.operation == resources.Stop && len(settings.ActiveOn(c.input, x.ID)) > 1 && !l.migrates(x) // multiple-active restarts it
+		return interrupted || arrived || surplus || slices.ContainsFunc(l.needs[x.service], func(k *leaf) bool { return k.service == c.service })
 	}) {
 		return
 	}

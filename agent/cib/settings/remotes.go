@@ -116,7 +116,7 @@ func fillConnectionStates(c *cib.CIB, out []RemoteNode, at map[string]int, prese
 			continue // remote nodes hold no connections
 		}
 		for _, h := range st.Resources {
-			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) && !stoppedOnTarget(c, h) {
+			if i, ok := at[h.ID]; ok && h.Agent == RemoteAgent && !isObsolete(c, st, h) && !isHandedOver(c, h) {
 				far := c.NodeState(out[i].ID) // once fenced, it does not join through a lost member, or it would be fenced again
 				if active, lost := connected(h); active && (present || out[i].Via == nil && (far == nil || far.Fenced == "")) {
 					out[i].Via, out[i].Lost = append(out[i].Via, st.Uname), out[i].Lost || lost && !instance.Of(h).Recovered
@@ -131,9 +131,9 @@ func isObsolete(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory) bool {
 	return !InMembership(st) && !FencingEnabled(c) && !IsLeftAlone(facts.LeftAlone.Of(st), h.ID)
 }
 
-// stoppedOnTarget reports whether a connection has migrated away, and was then stopped, or has ended with a reboot. A source in maintenance keeps
-// its record.
-func stoppedOnTarget(c *cib.CIB, h *cib.ResourceHistory) bool {
+// isHandedOver reports whether a connection has migrated away, and the target holds it, has stopped it, or has rebooted. A source in maintenance
+// keeps its record.
+func isHandedOver(c *cib.CIB, h *cib.ResourceHistory) bool {
 	f := instance.Of(h)
 	if !f.MigratedAway() {
 		return false
@@ -143,7 +143,8 @@ func stoppedOnTarget(c *cib.CIB, h *cib.ResourceHistory) bool {
 	if last == nil {
 		return instance.JoinedAfter(target, f.Last)
 	}
-	return last.Operation == "stop" && slices.Compare(instance.Transition(last), instance.Transition(f.Last)) > 0
+	order := slices.Compare(instance.Transition(last), instance.Transition(f.Last))
+	return last.Operation == "stop" && order > 0 || last.Operation == "migrate_from" && last.RC == "0" && order >= 0 && InMembership(target)
 }
 
 // hostPort is net.JoinHostPort, without importing net.
