@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	history "paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/coordinator"
 	"paceline/agent/executor"
@@ -154,7 +155,10 @@ func (t *term) checkPolicies() {
 	t.checked = c
 	for _, m := range t.w.machines {
 		if s := t.sessions[m.name]; s != nil && s.unmanaged != nil {
-			want := settings.Unmanaged(c, m.name)
+			want := lists.WithoutFunc(settings.Unmanaged(c, m.name), func(id string) bool { // deleted, and only marked for a probe: the node knows nothing of it
+				h := history.History(c.NodeState(m.name), id)
+				return c.Configuration.Resource(id) == nil && h != nil && history.Of(h).Latest() == nil
+			})
 			cleaned := func(id string) bool { return c.Configuration.Resource(id) == nil && !slices.Contains(want, id) } // deleted, with its history
 			if !maps.Equal(lists.Set(lists.WithoutFunc(s.unmanaged, cleaned)), lists.Set(want)) {
 				t.w.violate(RuleStalePolicy, c, "%s was told to leave %v alone, instead of %v", m.name, s.unmanaged, want)
