@@ -171,6 +171,7 @@ func (w *world) heal() {
 	if !w.layout(w.state()).freezes {
 		w.violate(RuleFailuresRecur, w.state(), "%s still fails after several cleanups", failed)
 	}
+	w.settle() // what the last cleanup causes is no effect of the next step
 }
 
 func (w *world) endFaults() {
