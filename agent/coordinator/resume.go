@@ -75,6 +75,12 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		var batch []cib.Change
 		woken := woken(before, now, st)
 		leaves, watchedAgain := now.Leaving[st.Uname] && !before.Leaving[st.Uname], before.Nodes[st.Uname] && !now.Nodes[st.Uname]
+		if len(before.Primitives)+len(woken) > 0 || watchedAgain || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
+			c.resumed = c.snap.Revision
+		}
+		if st.InCCM != "true" || outcome.IsAway(st) {
+			continue // it is probed when it joins
+		}
 		switch {
 		case watchedAgain, leaves && now.Nodes[st.Uname]:
 			batch = outcome.Resumed(c.snap.CIB, st, nil)
@@ -86,12 +92,8 @@ func (c *Core) probeResumed(plan *scheduler.Result) bool {
 		if len(woken) > 0 {
 			batch = append(batch, outcome.Resumed(c.snap.CIB, st, woken)...)
 		}
-		batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...)
-		if len(before.Primitives)+len(woken) > 0 || watchedAgain || leaves && len(now.Primitives)+len(now.Nodes) > 0 {
-			c.resumed = c.snap.Revision
-		}
-		if len(batch) > 0 && st.InCCM == "true" && !outcome.IsAway(st) { // any other is probed when it joins
-			c.commit(nil, batch...) // one entry for each node keeps entries small
+		if batch = append(batch, facts.Standby.Update(st, now.Standby[st.Uname])...); len(batch) > 0 { // one entry for each node keeps entries small
+			c.commit(nil, batch...)
 		}
 	}
 	if len(c.commits) == 0 { // until then, a commit that fails is repeated

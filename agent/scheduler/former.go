@@ -44,13 +44,13 @@ func (w *world) awaitFormerCopy(old *rsc, configured []*rsc) {
 
 // awaitFormerAnswer is awaitFormerCopy for a removed resource whose state is unknown on a node that is away.
 func (w *world) awaitFormerAnswer(old *rsc, n *node, configured []*rsc) {
+	if !old.removed || w.isNeededToReach(n, old) {
+		return
+	}
 	for _, r := range configured {
-		if !old.removed || w.isNeededToReach(n, old) || w.isNeededToReach(n, r) {
-			continue
-		}
 		same := w.sameService(r, old, n)
 		for _, a := range r.acts {
-			if a.need && old.roleIsVacant(a.task) && r.roleIsVacant(a.task) && (same || w.mayTakeOver(a, old, n)) {
+			if a.need && old.roleIsVacant(a.task) && r.roleIsVacant(a.task) && (same || w.mayTakeOver(a, old, n)) && !w.isNeededToReach(n, r) {
 				r.formerWhy = "as " + old.id + ", " + old.unansweredText(n)
 				a.block(r.formerWhy)
 			}

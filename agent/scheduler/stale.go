@@ -149,7 +149,7 @@ func (r *rsc) unansweredText(n *node) string {
 		n.name, r.base)
 }
 
-// roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none is known to have on a node that is up.
+// roleIsVacant reports whether a start or promotion fills a role that only one instance may have, and that none was seen to have on a node that is up.
 func (r *rsc) roleIsVacant(task string) bool {
 	isSeen := func(l *rsc) bool { return l.hasStarted() && !l.isMissing() }
 	return task == taskStart && (!isSeen(r) || r.activeTwice()) && !r.exchangeable() ||

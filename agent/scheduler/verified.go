@@ -91,7 +91,8 @@ func (r *rsc) mayBePromoted() bool {
 }
 
 // mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that is joining and is not fenced, that
-// takes evidence: a stale state, or a policy that has left it to an operator. A compact record is deleted instead of marked.
+// takes evidence: a stale state, or a policy that has left it to an operator.
+// The latter covers compact records, which are deleted instead of marked.
 func (w *world) mayBeOn(r *rsc, n *node) bool {
 	switch {
 	case !w.unsearched(r, n) || r.filler || n.kind == kindPing || !n.isSearchedFor(r):

@@ -25,8 +25,8 @@ func LeftRunning(c *cib.CIB) (out []api.Problem) {
 	return out
 }
 
-// Fenced describes the nodes that are fenced because of the change: those that run resources, and the lost ones that maintenance has spared. One that left while resources were unmanaged there is
-// fenced when they are managed again, although only its daemon may be stopped.
+// Fenced describes the nodes that are fenced because of the change: those that run resources, and the lost ones that maintenance has spared.
+// One that left while resources were unmanaged there is fenced when they are managed again, although only its daemon may be stopped.
 func (p Preview) Fenced() []string {
 	if !canFence(p.Next) {
 		return nil
