@@ -115,8 +115,11 @@ func (c *Core) isProbed(st *cib.NodeState) bool {
 	if slices.ContainsFunc(c.remoteNodes(), unconnected) {
 		return facts.Stranded.Of(st) && c.isAtRest()
 	}
-	stale := func(h *cib.ResourceHistory) bool { return slices.ContainsFunc(h.Ops, instance.IsStaleMark) }
-	return c.isAtRest() || !slices.ContainsFunc(st.Resources, stale) && !c.compacts() // a compact record is deleted instead of marked
+	return c.isAtRest() || !hasStaleMarks(st) && !c.compacts() // a compact record is deleted instead of marked
+}
+
+func hasStaleMarks(st *cib.NodeState) bool {
+	return slices.ContainsFunc(st.Resources, func(h *cib.ResourceHistory) bool { return slices.ContainsFunc(h.Ops, instance.IsStaleMark) })
 }
 
 // inheritLeftAlone returns a new coordinator's records for all members: its predecessor may have sent them the latest policy.

@@ -23,6 +23,7 @@ type tracked struct {
 	holds    bool      // plans wait for it after a cold start
 	asked    bool      // its power was queried in this round of that wait
 	answered time.Time // of a remote node: when it was last seen with a session
+	probed   bool      // of a remote node: it was shutting down then, and had answered its last probes
 }
 
 func (c *Core) member(id string) *tracked {

@@ -51,10 +51,10 @@ func (c *Core) isRemote(name string) bool {
 func (c *Core) reconcileRemotes(now time.Time) {
 	for _, r := range c.remoteNodes() {
 		n := c.member(r.ID)
-		if n.Verdict = (lifecycle.Verdict{}); c.isUp(r.Name) {
-			n.answered = now
-		}
 		st := c.snap.CIB.NodeState(r.ID)
+		if n.Verdict = (lifecycle.Verdict{}); c.isUp(r.Name) {
+			n.answered, n.probed = now, st != nil && facts.ShuttingDown(st) && c.unwatched.Leaving[r.Name] && c.isProbed(st) && !hasStaleMarks(st)
+		}
 		if c.fencer.Runs(r.Name) { // it may die any moment, so it does not join; a session shows whether it survives
 			if !c.isUp(r.Name) && !r.Lost && settings.InMembership(st) {
 				c.dialRemote(now, r.Name, r.Address)
@@ -256,7 +256,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		n.Unconnected = time.Time{}
 		return
 	}
-	if there && facts.LeftAlone.Has(st) && (r.Lost || stranded || r.Guest != nil) {
+	if there && !n.probed && facts.LeftAlone.Has(st) && (r.Lost || stranded || r.Guest != nil) {
 		c.commitOnce("vanished:"+r.ID, facts.Vanished.Update(st, true)...)
 	}
 	if r.Lost && s != nil { // let its lease expire

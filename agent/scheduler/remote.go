@@ -239,7 +239,7 @@ func (w *world) connectionPlaced(r *rsc) {
 	if r.assigned == nil && facts.Stranded.Of(n.stat) {
 		w.futile[r.id+"_start_0"] = true
 	}
-	needed := len(n.running) > 0 || w.sparesFencing(r)
+	needed := slices.ContainsFunc(n.running, func(x *rsc) bool { return x.managed }) || w.sparesFencing(r)
 	if r.assigned != nil && (!n.online || r.startPending) && !needed && (w.pauses(r, r.assigned) != "" || w.retriesStart(r) || w.staysUnconnected(n)) {
 		n.online, n.shutdown = false, true // nothing waits for a connection that may keep failing, or is blocked
 		return

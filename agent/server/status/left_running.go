@@ -35,15 +35,16 @@ func (p Preview) Fenced() []string {
 	for _, node := range slices.Sorted(maps.Keys(p.After.Nodes)) {
 		fences := func(a api.Action) bool { return a.Resource == "" && a.Node == node }
 		offline, lost := p.Before.Nodes[node] == string(api.NodeOffline), p.Before.Nodes[node] == string(api.NodeUnclean)
-		if p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old) {
-			continue
-		}
+		connects := func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }
 		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
+		// A connection that is being retried makes its node look reachable. Its next failure has the node fenced for what is managed by then.
+		retried := slices.ContainsFunc(p.Before.Actions, connects) && slices.ContainsFunc(p.After.Actions, connects) && slices.ContainsFunc(active, p.managesAgain)
 		switch {
+		case !retried && (p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old)):
 		case lost && slices.ContainsFunc(p.After.Actions, fences) && !slices.ContainsFunc(p.Before.Actions, fences):
 			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
-		case lost, len(active) == 0:
-		case offline && slices.ContainsFunc(p.After.Actions, func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }):
+		case lost && !retried, len(active) == 0:
+		case retried, offline && slices.ContainsFunc(p.After.Actions, connects):
 			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
 		case p.After.Blocked[active[0]] != "" && !slices.ContainsFunc(p.After.Actions, fences):
 		case !offline:
@@ -54,4 +55,8 @@ func (p Preview) Fenced() []string {
 		}
 	}
 	return out
+}
+
+func (p Preview) managesAgain(id string) bool {
+	return p.Before.Made != nil && p.After.Made != nil && p.Before.Made.Unwatched().Primitives[id] && !p.After.Made.Unwatched().Primitives[id]
 }
