@@ -93,7 +93,7 @@ func (w *world) update(e *edge) {
 			if f.follow(t) {
 				w.revisit(f)
 			}
-		} else if !f.need {
+		} else if !f.need || f.task == taskDemoted && !f.imposed { // one instance may have made the mark needed
 			w.requireAction(f, "", t)
 		}
 		if e.flags&upward == 0 && (f.stuck() || f.need && !f.runnable) {
