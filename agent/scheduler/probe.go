@@ -76,7 +76,7 @@ func (w *world) probePrimitive(r *rsc, n *node) {
 
 // isSearchedFor reports whether a node may be probed for r. A deleted connection serves only the probes that are still due.
 func (n *node) isSearchedFor(r *rsc) bool {
-	return n.discovery && (n.conn == nil || !n.conn.removed || n.kind == kindRemote && (r.stale.has(n) || n.leftRunning(r)))
+	return n.discovery && (n.conn == nil || !n.conn.removed || r.stale.has(n) || n.leftRunning(r))
 }
 
 // afterMemberProbes lets an action wait until the members have told whether r is there. Remote nodes are left out: the way to them may

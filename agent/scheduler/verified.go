@@ -86,8 +86,16 @@ func (r *rsc) copies() []*node {
 	return append(slices.Clip(r.running), r.dangling...)
 }
 
+// mayBePromoted includes an instance whose probe has failed after an operator may have promoted it.
 func (r *rsc) mayBePromoted() bool {
-	return r.role == rolePromoted || r.failed && (r.failedTask == taskDemote || len(r.running) > 0 && instance.MayBePromoted(r.defining(r.current())))
+	if r.role == rolePromoted || r.failed && r.failedTask == taskDemote {
+		return true
+	}
+	if !r.failed || len(r.running) == 0 {
+		return false
+	}
+	op := r.defining(r.current())
+	return instance.MayBePromoted(op) || op != nil && slices.Contains(op.Extra, instance.ResumedNote)
 }
 
 // mayBeOn reports whether a primitive may be active on a node where it was not probed. On a node that is joining and is not fenced, that
