@@ -1,6 +1,7 @@
 package explorer
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -73,5 +74,16 @@ func TestARefusedMoveOfAGuestNamesWhatBlocksIt(t *testing.T) {
 	trace := strings.Join(Run(t, readScenario(t, "testdata/move-of-a-guest-is-blocked.txt"), options(Trace)).Trace, "\n")
 	if _, why, _ := strings.Cut(trace, "refused: a would not run"); !strings.Contains(why, "b is not managed") {
 		t.Errorf("want a refusal that names b:\n%s", trace)
+	}
+}
+
+// No oracle demands this, because a remote node that was lost in maintenance is waited for.
+func TestARemoteNodeThatHasShutDownInMaintenanceHoldsNoStart(t *testing.T) {
+	for _, name := range []string{"remote-node-leaves-in-its-maintenance", "remote-node-leaves-an-unmanaged-resource"} {
+		trace := strings.Join(Run(t, readScenario(t, "testdata/"+name+".txt"), options(Trace)).Trace, "\n")
+		_, after, _ := strings.Cut(trace, "far was released")
+		if after, _, _ = strings.Cut(after, "== all faults end"); !regexp.MustCompile(`start b on n\d \n`).MatchString(after) {
+			t.Errorf("%s: b does not start while far is away:\n%s", name, trace)
+		}
 	}
 }
