@@ -74,11 +74,9 @@ func (f *Fencer) sendRecorded(ask fencing.Ask, wanted func() bool) {
 	}, facts.Powering.For(o.Key).Set(o.Node.ID, o.Value))
 }
 
-// inherit takes in an order that was sent earlier. The survivor of two has waited for its peer's orders before it took over.
+// inherit takes in an order that was sent earlier.
 func (f *Fencer) inherit(now time.Time, e orderRecord) {
-	if c := f.Cluster(); len(c.Voters) > 1 || e.Value.Target != c.Self {
-		f.orders = append(f.orders, &powerOrder{e, now.Add(e.Value.Budget + orderGrace)})
-	}
+	f.orders = append(f.orders, &powerOrder{e, now.Add(e.Value.Budget + orderGrace)})
 }
 
 // Resume takes in the orders that a member lists when its session opens. They include those of a takeover, which cannot be committed.
@@ -139,7 +137,9 @@ func (f *Fencer) StepOrders(now time.Time) {
 	if f.orders == nil {
 		f.orders = []*powerOrder{}
 		for e := range facts.Powering.All(c.CIB) {
-			f.inherit(now, e)
+			if len(c.Voters) > 1 || e.Value.Target != c.Self { // the survivor of two has waited for the recorded orders before it took over
+				f.inherit(now, e)
+			}
 		}
 	}
 	f.orders = slices.DeleteFunc(f.orders, func(o *powerOrder) bool {
