@@ -301,8 +301,12 @@ func (n *node) removeOther(ctx context.Context, name string) (api.LeaveReply, er
 		return api.LeaveReply{}, api.Errorf(api.CodeNotFound, what, "no such node")
 	}
 	if st := c.NodeState(known.ID); facts.Awaited.Has(st) || st != nil && st.Expected != "down" && (known.Type != cib.NodeRemote || settings.InMembership(st)) {
+		how := "run `paceline cluster leave` on it"
+		if known.Type == cib.NodeRemote {
+			how = "delete its resource, and repeat this command on a member when it is offline"
+		}
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "it is still a member, or may still be running resources").
-			WithHint("run `paceline cluster leave` on it; if it is down, run `paceline node fence %s` first", name)
+			WithHint("%s; if it is down, run `paceline node fence %s` first", how, name)
 	} else if st != nil && len(outcome.StillActive(st)) > 0 { // its daemon was stopped while they were unmanaged
 		return api.LeaveReply{}, api.Errorf(api.CodeRefused, what, "resources may still be running on it, and another node would start them a second time: %s",
 			strings.Join(outcome.StillActive(st), ", ")).

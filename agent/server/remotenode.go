@@ -65,7 +65,7 @@ func (s *Server) RemoteNodeHandler(node string) http.Handler {
 		}
 		if r.Method != http.MethodGet {
 			writeError(w, api.Errorf(api.CodeForbidden, "change the cluster", "%s is a remote node: it can change only its own attributes", node).
-				WithHint("run the command on a full cluster node"))
+				WithHint("run the command on a full cluster node; if it is meant for this node, add the name %s", node))
 			return
 		}
 		s.mux.ServeHTTP(w, r)

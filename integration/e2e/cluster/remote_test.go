@@ -92,7 +92,7 @@ location first-there replicas rule $role=Promoted 100: #uname eq node4
 	})
 	must(t, c.Heal())
 	must(t, c.Node(holder).Kill())
-	await(t, c, "another member to be connected", func(s *api.Status) bool {
+	s = await(t, c, "another member to be connected", func(s *api.Status) bool {
 		w := cluster.Where(s, "node4")
 		return w != "" && w != holder && there(s)
 	})
@@ -101,6 +101,13 @@ location first-there replicas rule $role=Promoted 100: #uname eq node4
 	}
 	if out, err := far.Exec(t.Context(), "paceline", "status"); err != nil || !strings.Contains(out, "node4") {
 		t.Errorf("the remote node cannot ask for the status: %v\n%s", err, out)
+	}
+	if out, err := far.Exec(t.Context(), "paceline", "cluster", "leave", "--yes"); err == nil || !strings.Contains(out, "add the name node4") {
+		t.Errorf("the hint would remove the member that it is followed on: %v\n%s", err, out)
+	}
+	member := c.Node(cluster.Where(s, "node4"))
+	if out, err := member.Exec(t.Context(), "paceline", "cluster", "leave", "node4", "--yes"); err == nil || !strings.Contains(out, "delete its resource") {
+		t.Errorf("the hint does not say how to remove a remote node: %v\n%s", err, out)
 	}
 
 	cut := time.Now()
