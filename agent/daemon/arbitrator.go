@@ -145,8 +145,8 @@ func RunArbitrator(ctx context.Context, opt Options, leave, restart <-chan struc
 	return err
 }
 
-func (a *arbitratorDaemon) Live(context.Context) (status.Live, error) {
-	return status.Live{Node: a.name, Version: a.opt.Version, Arbitrates: true}, nil
+func (a *arbitratorDaemon) Live(context.Context) status.Live {
+	return status.Live{Node: a.name, Version: a.opt.Version, Arbitrates: true}
 }
 
 func (a *arbitratorDaemon) Sites(context.Context) *api.Sites {

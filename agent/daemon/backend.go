@@ -114,10 +114,10 @@ func (n *node) currentState() *cib.CIB {
 func (b backend) Changed(ctx context.Context) <-chan struct{} { return b.d.notify.Subscribe(ctx) }
 
 // Live returns what is known beside the CIB.
-func (b backend) Live(ctx context.Context) (status.Live, error) {
+func (b backend) Live(ctx context.Context) status.Live {
 	n := b.d.current()
 	if n == nil {
-		return status.Live{Version: b.d.opt.Version}, nil
+		return status.Live{Version: b.d.opt.Version}
 	}
 	name, local := n.leadership.Coordinator()
 	v, view := n.leadership.Verdict(), n.View()
@@ -175,7 +175,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	case !local:
 		l.Stale = "this is the local view of " + n.file.Node + "; the coordinator is " + name
 	}
-	return l, nil
+	return l
 }
 
 // Planned returns the coordinator's plan, if it is here.

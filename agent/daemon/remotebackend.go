@@ -24,13 +24,13 @@ func (n *remoteNode) serveSocket(ctx context.Context) error {
 	return nil
 }
 
-func (n *remoteNode) Live(context.Context) (status.Live, error) {
+func (n *remoteNode) Live(context.Context) status.Live {
 	now, tie := n.creds.Now(), n.exec.Status()
 	l := status.Live{Node: now.Node, Cluster: now.Cluster, Version: n.opt.Version, Term: tie.Term}
 	if l.Quorum.Reason = "this remote node has no session with the coordinator"; tie.Connected {
 		l.Coordinator, l.Quorum = tie.Coordinator, api.Quorum{Quorate: true, Reason: "this remote node has a session with the coordinator"}
 	}
-	return l, nil
+	return l
 }
 
 func (n *remoteNode) refuse(what string) error {

@@ -86,10 +86,7 @@ func (w *whole) explained(node *wholeNode, resource string) string {
 	if err != nil {
 		return err.Error()
 	}
-	live, err := backend{d}.Live(context.Background())
-	if err != nil {
-		return err.Error()
-	}
+	live := backend{d}.Live(context.Background())
 	st := status.Summarize(snap, live, status.PlanBySchedule(snap.CIB, time.Now()), time.Now())
 	for _, p := range st.Problems {
 		if p.Name == "recovery-blocked" && p.Object == node.name && strings.Contains(p.What, resource) && strings.Contains(p.Hint, "--confirmed "+node.name) {

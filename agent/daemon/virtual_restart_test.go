@@ -71,10 +71,7 @@ func (w *whole) stateOf(on *wholeNode, node string) (api.NodeState, string) {
 	if err != nil {
 		return "", err.Error()
 	}
-	live, err := backend{d}.Live(context.Background())
-	if err != nil {
-		return "", err.Error()
-	}
+	live := backend{d}.Live(context.Background())
 	for _, n := range status.Summarize(snap, live, status.Plan{}, time.Now()).Nodes {
 		if n.Name == node {
 			return n.State, n.Cause

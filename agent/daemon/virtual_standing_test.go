@@ -253,9 +253,9 @@ func TestStatusDoesNotShowWhatANodeHasStoppedItself(t *testing.T) {
 		w.network(0, "both", true, n)
 		time.Sleep(time.Minute)
 		snap, err := member{n.daemon().current()}.Snapshot(context.Background())
-		live, liveErr := backend{n.daemon()}.Live(context.Background())
-		if err != nil || liveErr != nil {
-			w.violate("no status: %v, %v", err, liveErr)
+		live := backend{n.daemon()}.Live(context.Background())
+		if err != nil {
+			w.violate("no status: %v", err)
 			return
 		}
 		plan := status.Plan{Active: []status.Placement{{Resource: "r1", Node: n.name, Role: "Started"}, {Resource: "r2", Node: "elsewhere", Role: "Started"}}}

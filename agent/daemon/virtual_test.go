@@ -923,10 +923,7 @@ func (w *whole) unrest(empty bool) string {
 	if d == nil {
 		return "nobody coordinates, or two do"
 	}
-	live, err := backend{d}.Live(context.Background())
-	if err != nil {
-		return err.Error()
-	}
+	live := backend{d}.Live(context.Background())
 	if !live.Transition.Idle || len(live.Fencing) > 0 {
 		return fmt.Sprintf("%s is not idle: %+v, fencing %+v", live.Node, live.Transition, live.Fencing)
 	}

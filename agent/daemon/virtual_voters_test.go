@@ -66,9 +66,9 @@ func (w *whole) rest(voters int) string {
 	if d == nil {
 		return "nobody coordinates, or two do"
 	}
-	live, err := backend{d}.Live(context.Background())
-	if err != nil || !live.Transition.Idle || len(live.Fencing) > 0 || !live.Quorum.Quorate || live.Quorum.Changing {
-		return fmt.Sprintf("%s is not idle: %+v, %+v, %+v, %v", live.Node, live.Quorum, live.Transition, live.Fencing, err)
+	live := backend{d}.Live(context.Background())
+	if !live.Transition.Idle || len(live.Fencing) > 0 || !live.Quorum.Quorate || live.Quorum.Changing {
+		return fmt.Sprintf("%s is not idle: %+v, %+v, %+v", live.Node, live.Quorum, live.Transition, live.Fencing)
 	}
 	c := d.current().store.Snapshot().CIB
 	for _, n := range w.nodes {

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -21,8 +20,8 @@ func TestAnIdleClusterHasPlannedForItsNewestRevision(t *testing.T) {
 		}
 		w.must(5*time.Second, "a plan for the newest revision", func() string {
 			snap, err := m.Snapshot(ctx)
-			live, liveErr := backend{m.d}.Live(ctx)
-			if err = errors.Join(err, liveErr); err != nil || !live.Transition.Idle || live.Planned < snap.Revision {
+			live := backend{m.d}.Live(ctx)
+			if err != nil || !live.Transition.Idle || live.Planned < snap.Revision {
 				return fmt.Sprintf("revision %d, planned for %d, idle: %v, %v", snap.Revision, live.Planned, live.Transition.Idle, err)
 			}
 			return ""

@@ -20,7 +20,7 @@ import (
 // Daemon answers whether the node belongs to a cluster or not.
 type Daemon interface {
 	// Live returns what is known beside the CIB; its Cluster is empty where the node belongs to none. It never waits.
-	Live(ctx context.Context) (status.Live, error)
+	Live(ctx context.Context) status.Live
 	// Changed returns a channel that receives a value (capacity 1, never blocking the sender) soon after State or Live may answer
 	// differently. The channel is released when ctx ends.
 	Changed(ctx context.Context) <-chan struct{}

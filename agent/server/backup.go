@@ -33,14 +33,12 @@ func (s *handler) backup(ctx context.Context, q *request, r api.BackupRequest, s
 	if err := passphrase.Check(r.Passphrase); err != nil {
 		return nil, q.usageError("%v", err)
 	}
-	live, err := s.Daemon.Live(ctx)
+	live := s.Daemon.Live(ctx)
+	secrets, err := s.Secrets.SecretValues()
 	if err != nil {
 		return nil, err
 	}
-	b := api.Backup{Cluster: live.Cluster, Created: time.Now(), Configuration: &snap.CIB.Configuration}
-	if b.Secrets, err = s.Secrets.SecretValues(); err != nil {
-		return nil, err
-	}
+	b := api.Backup{Cluster: live.Cluster, Created: time.Now(), Configuration: &snap.CIB.Configuration, Secrets: secrets}
 	reply := &api.BackupReply{Secrets: len(b.Secrets)}
 	b.Files, reply.Omitted = s.collectFiles(ctx, b.Configuration, live)
 	for _, files := range b.Files {
@@ -102,10 +100,7 @@ func filesOutside(c *cib.Configuration, dir string) []string {
 }
 
 func (s *handler) restoreFiles(ctx context.Context, q *request, r api.FilesRequest) (any, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	node := q.PathValue("node")
 	if !isAlive(live, node) {
 		return nil, q.notFound("it is offline, or not a member of this cluster")

@@ -80,9 +80,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	e.change = snap.CIB.Configuration.OutsideAgentSets(e.change)
 	var live status.Live
 	if !e.statusOnly {
-		if live, err = s.Daemon.Live(ctx); err != nil {
-			return nil, err
-		}
+		live = s.Daemon.Live(ctx)
 	}
 	preserved, err := e.preserve(q, snap, live)
 	if err != nil {

@@ -13,10 +13,7 @@ import (
 
 // checkup runs the checks of `paceline doctor`.
 func (s *handler) checkup(ctx context.Context, q *request) (any, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	snap, err := s.State.Snapshot(ctx)
 	if err != nil {
 		return nil, err

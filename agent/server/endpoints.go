@@ -108,10 +108,7 @@ var endpoints = []endpoint{
 }
 
 func (s *handler) health(ctx context.Context, _ *request) (any, error) {
-	l, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	l := s.Daemon.Live(ctx)
 	h := &api.Health{
 		Node: l.Node, Version: l.Version, Cluster: l.Cluster, Coordinator: l.Coordinator,
 		Quorate: l.Quorum.Quorate, Problems: nonNil(l.Problems), Arbitrates: l.Arbitrates,
@@ -244,10 +241,7 @@ func (s *handler) token(ctx context.Context, q *request) (any, error) {
 // leave guards against taking the last copy of something down: for the node that was asked its resources move away first, so the
 // check is that they have somewhere to go. Another one is taken out only when it is gone.
 func (s *handler) leave(ctx context.Context, q *request, r api.LeaveRequest) (any, error) {
-	l, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	l := s.Daemon.Live(ctx)
 	r.Node = cmp.Or(r.Node, l.Node)
 	if another := q.who.forwarded != "" || r.Node != l.Node; another && isAlive(l, r.Node) {
 		return nil, api.Errorf(api.CodeRefused, "remove node "+r.Node,
@@ -276,10 +270,7 @@ func (s *handler) leave(ctx context.Context, q *request, r api.LeaveRequest) (an
 
 // forceQuorum is the last resort when the majority of the voters is lost for good.
 func (s *handler) forceQuorum(ctx context.Context, q *request, r api.ForceQuorumRequest) (any, error) {
-	l, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	l := s.Daemon.Live(ctx)
 	if l.Coordinator != "" && l.Quorum.Quorate {
 		return nil, q.refusal("the cluster has quorum, and %s is the coordinator", l.Coordinator).
 			WithHint("there is no need to force quorum; `paceline cluster status` shows the voters")

@@ -40,10 +40,7 @@ func (s *handler) explain(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	live, err := s.sampledLive(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.sampledLive(ctx)
 	now := time.Now()
 	p := s.planOf(ctx, snap, now)
 	commits, err := s.commits(ctx, q, originMax)
@@ -58,10 +55,7 @@ func (s *handler) explain(ctx context.Context, q *request) (any, error) {
 }
 
 func (s *handler) explainNode(ctx context.Context, snap status.Snapshot, name string) (any, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	now := time.Now()
 	p := s.planOf(ctx, snap, now)
 	return status.ExplainNode(snap, name, p, s.summarize(snap, live, p, now)), nil
@@ -69,8 +63,8 @@ func (s *handler) explainNode(ctx context.Context, snap status.Snapshot, name st
 
 // namesAwaited reports whether a request is about the peer for which the survivor of two is waiting, or which it is fencing.
 func namesAwaited(s *handler, q *request) bool {
-	live, err := s.Daemon.Live(q.Context())
+	live := s.Daemon.Live(q.Context())
 	name := q.query("resource")
 	_, awaited := live.Awaited[name]
-	return err == nil && (awaited || slices.ContainsFunc(live.Fencing, func(f api.FencePending) bool { return f.Target == name }))
+	return awaited || slices.ContainsFunc(live.Fencing, func(f api.FencePending) bool { return f.Target == name })
 }

@@ -60,9 +60,9 @@ func (s *handler) atCoordinator(ctx context.Context, e endpoint, q *request) err
 
 // route finds the coordinator. A witness without a vote has neither a log nor a session that names it: it asks those it hears.
 func (s *handler) route(ctx context.Context, who identity) (Route, error) {
-	live, err := s.Daemon.Live(ctx)
+	live := s.Daemon.Live(ctx)
 	witness := slices.ContainsFunc(live.Members, func(m status.Member) bool { return m.Name == live.Node && m.Role == api.RoleWitness })
-	if err != nil || live.Coordinator != "" || live.Quorum.Total > 0 && !witness || who.forwarded != "" {
+	if live.Coordinator != "" || live.Quorum.Total > 0 && !witness || who.forwarded != "" {
 		return s.Peers.Route(ctx)
 	}
 	for _, m := range live.Members {

@@ -38,10 +38,7 @@ func soughtOf(q *request) sought {
 
 // inspections answers for all nodes.
 func (s *handler) inspections(ctx context.Context, q *request) (any, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	out := &api.InspectionsReply{Nodes: []api.Inspection{}}
 	all := s.lookAtAll(ctx, q, live, soughtOf(q))
 	for _, node := range slices.Sorted(maps.Keys(all)) {
@@ -54,14 +51,12 @@ func (s *handler) inspections(ctx context.Context, q *request) (any, error) {
 
 // inspect looks at this node, and whether it has what is sought: of some classes a list cannot name all.
 func (s *handler) inspect(ctx context.Context, q *request, what sought) (*api.Inspection, error) {
-	l, err := s.Daemon.Live(ctx)
+	l := s.Daemon.Live(ctx)
+	agents, err := s.Agents.Agents(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &api.Inspection{Schema: api.Schema, Node: l.Node, Version: l.Version}
-	if out.Agents, err = s.Agents.Agents(ctx); err != nil {
-		return nil, err
-	}
+	out := &api.Inspection{Schema: api.Schema, Node: l.Node, Version: l.Version, Agents: agents}
 	for _, name := range what.agents {
 		if a, err := s.describe(ctx, q, name); err == nil {
 			out.Problems = append(out.Problems, a.Problems...)

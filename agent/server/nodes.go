@@ -62,11 +62,9 @@ func (s *handler) findNode(ctx context.Context, c *cib.CIB, name string) (*cib.N
 	if n := c.NodeByName(name); n != nil {
 		return n, nil
 	}
-	if live, err := s.Daemon.Live(ctx); err == nil {
-		for _, m := range live.Members {
-			if m.Name == name && m.Role == api.RoleWitness {
-				return nil, api.Errorf(api.CodeRefused, "", "%s is a witness: it votes but runs no resources", name)
-			}
+	for _, m := range s.Daemon.Live(ctx).Members {
+		if m.Name == name && m.Role == api.RoleWitness {
+			return nil, api.Errorf(api.CodeRefused, "", "%s is a witness: it votes but runs no resources", name)
 		}
 	}
 	return nil, api.Errorf(api.CodeNotFound, "", "there is no node %q", name).WithHint("known nodes: %s", status.List(c.Configuration.NodeNames()))
@@ -88,10 +86,7 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 	if err := q.may.MayWrite(snap.CIB, "node", "uname", node.Uname); err != nil {
 		return nil, forbidden(q, err)
 	}
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	configured, _ := snap.CIB.Option("fencing-action")
 	r.Action = cmp.Or(r.Action, configured, "reboot")
 	switch r.Action {

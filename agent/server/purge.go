@@ -66,10 +66,7 @@ func (s *handler) purge(ctx context.Context, q *request, r api.PurgeRequest) (an
 
 // purgeResults collects the reports of the nodes on which the caches are active.
 func (s *handler) purgeResults(ctx context.Context, snap status.Snapshot, orders map[string]purge.Done) ([]api.PurgeResult, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	planned, revision := s.State.Planned(ctx)
 	plan, err := s.Plan(snap, planned, revision)
 	if err != nil {

@@ -123,8 +123,8 @@ func (s *Server) tokenOf(ctx context.Context, hash string) (*cib.AccessToken, er
 				return t, nil
 			}
 		}
-		if l, err := s.Daemon.Live(ctx); err != nil || l.Coordinator == l.Node {
-			return nil, err
+		if l := s.Daemon.Live(ctx); l.Coordinator == l.Node {
+			return nil, nil
 		}
 		select {
 		case <-changed:

@@ -52,10 +52,7 @@ func (s *handler) setSecret(ctx context.Context, q *request, r api.SecretRequest
 	if err := secret.Check(r.Value); err != nil {
 		return nil, q.usageError("the value %v", err)
 	}
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	if live.Parameters != nil {
 		if faults := live.Parameters.SecretProblems(&snap.CIB.Configuration, name, r.Value); len(faults) > 0 {
 			return nil, invalidChange(q, faults, nil)

@@ -311,11 +311,7 @@ func writeError(w http.ResponseWriter, e *api.Error) {
 
 // node returns this node's name for messages.
 func (s *Server) node(ctx context.Context) string {
-	l, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return ""
-	}
-	return l.Node
+	return s.Daemon.Live(ctx).Node
 }
 
 func (q *request) usageError(format string, args ...any) *api.Error {

@@ -42,8 +42,8 @@ func (s *handler) snapshot(ctx context.Context, patient bool) (status.Snapshot, 
 	if !snap.Behind {
 		return snap, err
 	}
-	if live, err := s.Daemon.Live(ctx); !patient && live.Coordinator == "" {
-		return s.newerOf(snap), err
+	if !patient && s.Daemon.Live(ctx).Coordinator == "" {
+		return s.newerOf(snap), nil
 	}
 	search, cancel := context.WithTimeout(ctx, api.RouteWait)
 	defer cancel()
@@ -95,7 +95,7 @@ func (s *handler) partitioned(ctx context.Context) bool {
 	if _, err := s.Peers.Route(ctx); err == nil {
 		return false
 	}
-	live, _ := s.Daemon.Live(ctx)
+	live := s.Daemon.Live(ctx)
 	return live.Quorum.Total != 2 || live.Unheard
 }
 

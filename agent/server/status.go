@@ -54,10 +54,7 @@ func (s *handler) currentStatus(ctx context.Context, who identity) (*api.Status,
 }
 
 func (s *handler) localStatus(ctx context.Context, stale string) (*api.Status, error) {
-	live, err := s.sampledLive(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.sampledLive(ctx)
 	live.Stale = cmp.Or(live.Stale, stale)
 	snap, err := s.local.Snapshot(ctx)
 	if err != nil {
@@ -75,10 +72,10 @@ func (s *handler) localStatus(ctx context.Context, stale string) (*api.Status, e
 }
 
 // sampledLive is Live with the agents' samples. Unlike Live, it may wait briefly for other nodes.
-func (s *handler) sampledLive(ctx context.Context) (status.Live, error) {
-	live, err := s.Daemon.Live(ctx)
-	if err == nil && live.GatherSamples != nil {
+func (s *handler) sampledLive(ctx context.Context) status.Live {
+	live := s.Daemon.Live(ctx)
+	if live.GatherSamples != nil {
 		live.Samples = live.GatherSamples(ctx)
 	}
-	return live, err
+	return live
 }

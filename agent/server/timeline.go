@@ -201,10 +201,7 @@ func (s *handler) transition(ctx context.Context, q *request) (any, error) {
 		}
 		return nil, e.WithHint("`paceline history` lists the transitions; the oldest inputs are deleted automatically")
 	}
-	live, err := s.Daemon.Live(ctx)
-	if err != nil {
-		return nil, err
-	}
+	live := s.Daemon.Live(ctx)
 	reply.Again, err = reply.Input.Replay(live.Version, planGraph)
 	return reply, err
 }

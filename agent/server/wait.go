@@ -49,10 +49,7 @@ func (s *handler) waitUntil(ctx context.Context, d time.Duration, done func(stat
 	changed := s.Daemon.Changed(ctx)
 	for {
 		began := time.Now()
-		l, err := s.Daemon.Live(context.WithoutCancel(ctx))
-		if err != nil {
-			return nil, err
-		}
+		l := s.Daemon.Live(context.WithoutCancel(ctx))
 		r := &api.WaitReply{Revision: l.Planned, Settled: done(l), Pending: nonNil(l.Transition.Pending)}
 		if r.Settled {
 			return r, nil

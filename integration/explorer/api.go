@@ -89,7 +89,7 @@ func (b backend) Planned(ctx context.Context) (*scheduler.Result, uint64) {
 	return p.Plan, p.Planned
 }
 
-func (b backend) Live(ctx context.Context) (status.Live, error) {
+func (b backend) Live(ctx context.Context) status.Live {
 	p := b.progress(ctx)
 	live := status.Live{
 		Node: "n1", Coordinator: "n1", Cluster: "explorer", Quorum: api.Quorum{Quorate: true, Total: 1},
@@ -101,7 +101,7 @@ func (b backend) Live(ctx context.Context) (status.Live, error) {
 	for i, a := range slices.Concat(p.InFlight, p.Waiting) {
 		live.Transition.Pending = append(live.Transition.Pending, api.Action{Operation: a.Operation, Resource: a.Resource, Node: a.Node, InFlight: i < len(p.InFlight)})
 	}
-	return live, b.w.ctx.Err()
+	return live
 }
 
 func (b backend) Apply(ctx context.Context, c server.Command) (applied server.Applied, err error) {

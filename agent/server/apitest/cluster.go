@@ -116,10 +116,10 @@ func (c *Cluster) Snapshot(context.Context) (status.Snapshot, error) {
 }
 
 // Live answers the API.
-func (c *Cluster) Live(context.Context) (status.Live, error) {
+func (c *Cluster) Live(context.Context) status.Live {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.State, nil
+	return c.State
 }
 
 // Changed answers the API.
