@@ -164,6 +164,8 @@ func (w *world) weight(e *edge, loop []*edge) int {
 	switch {
 	case w.awaitsUnreachable(e, loop):
 		return -1
+	case e.flags == loadOnly && t.task == taskStart && slices.ContainsFunc(loop, func(k *edge) bool { return k.then.node != nil && k.then.node.remote() }):
+		return -1 // the room becomes free only after an action on a remote node that needs this start
 	case f.endsGuest(), f.pseudo && endsRole(f) && f.node != nil && f.node.kind == kindGuest:
 		return -1 // a guest that is lost, and what ran in it, ends with its container, and so not before it
 	case f.isProbe() && (beginning(t.task) == taskStop || t.task == taskDemote) && e.flags == 0:
