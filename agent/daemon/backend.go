@@ -161,7 +161,7 @@ func (b backend) Live(ctx context.Context) status.Live {
 			l.Quorum.Witness = m.Name
 		}
 	}
-	l.Vitals, l.Parameters = n.allVitals(), n.parameters
+	l.Vitals, l.Parameters, l.Sessions = n.allVitals(), n.parameters, p.Sessions
 	l.Links, l.Alerts = n.linkStates(), n.alerts.Receivers()
 	if local {
 		l.Sites = sitesOf(n.sites.View())

@@ -169,7 +169,7 @@ func (w *world) judgeRunnable(a *action) {
 // its dependents can stay.
 func (a *action) isLeftRunning() bool {
 	n, r := a.node, a.rsc
-	return (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && (!n.remote() || n.holdsLease()) && !n.online && r.isRunningOn(n) && raises(a.task)
+	return (n.maintenance || !r.managed && !n.expectedUp) && !n.unclean && (!n.remote() || n.holdsLease() || n.leaves()) && !n.online && r.isRunningOn(n) && raises(a.task)
 }
 
 // quorumForbids returns why a start or promotion may not happen in a partition like this one, or "".

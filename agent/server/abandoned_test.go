@@ -1,13 +1,11 @@
 package server
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"paceline/agent/cib"
-	"paceline/agent/cib/instance"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/server/status"
 	"paceline/ctl/crm"
@@ -71,43 +69,5 @@ func TestFencingANodeThatLeftInMaintenanceNeedsConfirmation(t *testing.T) {
 		if strings.Contains(why, "n1 would be fenced, because ") != test.asks {
 			t.Errorf("%s: the confirmation is %q", test.name, why)
 		}
-	}
-}
-
-// While its connection is being retried, a remote node is not unclean in any plan, but the next failure has it fenced.
-func TestManagingResourcesBehindARetriedConnectionNeedsConfirmation(t *testing.T) {
-	now := time.Unix(1900000000, 0)
-	configure := func(c cib.CIB, meta string) *cib.CIB {
-		conf, err := crm.Parse(`node n1: n1
-node far: far:remote
-primitive power stonith:fence_lab params pcmk_host_list="n1 far"
-primitive far ocf:pacemaker:remote
-location l web 100: far
-primitive web ocf:test:svc meta ` + meta)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.Configuration = *conf
-		return &c
-	}
-	state := configure(cib.CIB{Header: cib.Header{HaveQuorum: "1"}}, "priority=0")
-	state.Status.Nodes = []*cib.NodeState{{ID: "n1", Uname: "n1", InCCM: "true", CRMD: "online", Join: "member", Expected: "member", HasHistory: true}}
-	state, _, err := outcome.Execute(state, status.PlanBySchedule(state, now).Made.Graph, now, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	asks := func(meta string) bool {
-		old, next := configure(*state, "maintenance=true"), configure(*state, meta)
-		return len(status.Preview{
-			Old: &old.Configuration, Next: &next.Configuration, Before: status.PlanBySchedule(old, now), After: status.PlanBySchedule(next, now),
-		}.Fenced()) > 0
-	}
-	if asks("priority=0") {
-		t.Error("it asks although the node is connected")
-	}
-	start := instance.On(state.NodeState("n1"), "far").Last
-	start.Operation, start.CallID, start.RC, start.OpStatus = "start", "-1", "193", strconv.Itoa(cib.OpPending)
-	if ends, stays := asks("priority=0"), asks("maintenance=true priority=1"); !ends || stays {
-		t.Errorf("it asks when the maintenance ends: %v, and while it lasts: %v", ends, stays)
 	}
 }

@@ -93,7 +93,7 @@ func (b backend) Live(ctx context.Context) status.Live {
 	p := b.progress(ctx)
 	live := status.Live{
 		Node: "n1", Coordinator: "n1", Cluster: "explorer", Quorum: api.Quorum{Quorate: true, Total: 1},
-		Planned: p.Planned, Premature: p.Premature, Transition: api.Transition{Idle: p.Idle},
+		Planned: p.Planned, Premature: p.Premature, Sessions: p.Sessions, Transition: api.Transition{Idle: p.Idle},
 	}
 	if p.Idle {
 		live.Planned = p.Seen

@@ -23,6 +23,8 @@ const (
 type Options struct {
 	Detail Detail
 	Ignore []Rule // violations of these do not end the run
+	// Unconfirmed sends the commands for resources and nodes, and edits, without --yes.
+	Unconfirmed bool
 }
 
 // Outcome is the result of a run.

@@ -16,9 +16,11 @@ import (
 
 // This file has the steps that go through the API.
 
+func (w *world) confirms() bool { return !w.options.Unconfirmed }
+
 func resourceCommand(action, usage string) verb {
 	return verb{usage, "/v1/resources/{resource}/" + action, func(w *world, s Step) error {
-		body := api.ResourceRequest{Node: w.node(s.arg(1)), Until: api.Duration(s.duration(2)), Off: s.Verb == "unmaintain", Yes: s.Verb != "move"}
+		body := api.ResourceRequest{Node: w.node(s.arg(1)), Until: api.Duration(s.duration(2)), Off: s.Verb == "unmaintain", Yes: s.Verb != "move" && w.confirms()}
 		w.noteCommand(s)
 		r := begin(w, http.MethodPost, "/v1/resources/"+s.arg(0)+"/"+action, body)
 		if s.Verb == "move" || s.Verb == "restart" { // they wait for the cluster, and the scenario goes on meanwhile
@@ -35,7 +37,7 @@ func nodeCommand(action string) verb {
 			w.release(w.node(s.arg(0)))
 			w.resumeOn(w.node(s.arg(0)))
 		}
-		return post(w, "/v1/nodes/"+w.node(s.arg(0))+"/"+action, api.NodeRequest{Yes: true})
+		return post(w, "/v1/nodes/"+w.node(s.arg(0))+"/"+action, api.NodeRequest{Yes: w.confirms()})
 	}}
 }
 
@@ -149,7 +151,7 @@ func (w *world) configure(next *cib.Configuration) error {
 			x.leftBehind = x.leftBehind || far.powered && !w.layout(before).Stopped(before.Configuration.Resource(remoteNode), nil)
 		}
 	}
-	if err := post(w, "/v1/configuration", api.ChangeRequest{Configuration: next, Yes: true}); err != nil {
+	if err := post(w, "/v1/configuration", api.ChangeRequest{Configuration: next, Yes: w.confirms()}); err != nil {
 		return err
 	}
 	w.configurations = append(w.configurations, before.Configuration)

@@ -33,7 +33,8 @@ type Live struct {
 	Term        uint64
 	Quorum      api.Quorum
 	Members     []Member
-	Links       []api.Link // of this node to others, where it has several
+	Sessions    map[string]bool // by name, including remote nodes; nil unless this node is the coordinator
+	Links       []api.Link      // of this node to others, where it has several
 
 	Transition api.Transition
 	// Planned is the revision that the scheduler last planned for.
