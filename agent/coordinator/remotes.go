@@ -256,7 +256,8 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 		n.Unconnected = time.Time{}
 		return
 	}
-	if there && !n.probed && facts.LeftAlone.Has(st) && (r.Lost || stranded || r.Guest != nil) {
+	// The last probes precede only a stop of the connection, and the cluster stops none that is unmanaged.
+	if there && !n.probed && facts.LeftAlone.Has(st) && (r.Lost || stranded || r.Guest != nil || settings.IsLeftAlone(facts.LeftAlone.Of(st), r.Name)) {
 		c.commitOnce("vanished:"+r.ID, facts.Vanished.Update(st, true)...)
 	}
 	if r.Lost && s != nil { // let its lease expire

@@ -22,7 +22,7 @@ func (c *Core) isStranded(r settings.RemoteNode, st *cib.NodeState) bool {
 	managed := func(h *cib.ResourceHistory) bool {
 		return mayBeActive(h) && !settings.IsLeftAlone(alone, cib.BaseID(h.ID))
 	}
-	unprobed := alone == "" && facts.LeftAlone.Has(st) // since maintenance
+	unprobed := settings.BothLeftAlone(facts.LeftAlone.Of(st), alone) != alone // since the maintenance of a resource has ended
 	return unprobed || settings.InMembership(st) && c.isMigrationTarget(r.Name) || slices.ContainsFunc(st.Resources, managed)
 }
 
