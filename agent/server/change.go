@@ -107,7 +107,7 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	}
 	q.noteObjects(reply.Changes)
 	now := time.Now()
-	preview := status.Preview{Old: &snap.CIB.Configuration, Next: &next.Configuration, Before: s.planOf(ctx, snap, now), Away: status.Away(snap.CIB, live)}
+	preview := status.Preview{Old: &snap.CIB.Configuration, Next: &next.Configuration, Before: s.planOf(ctx, snap, now), Exposed: status.Exposed(snap.CIB, next, live)}
 	if err := checkTicketDependencies(q, snap.CIB, next, preview.Before); err != nil {
 		return nil, err
 	}

@@ -70,3 +70,40 @@ func TestEndingMaintenanceAsksBeforeANodeIsFenced(t *testing.T) {
 		}
 	}
 }
+
+func TestTheQuestionBeforeAFencingIsAboutEachNode(t *testing.T) {
+	const far = "conf primitive far ocf:pacemaker:remote params server=10.0.0.9 %s op monitor interval=10s\nconf location through far 100: n2\n"
+	for name, c := range map[string]struct{ configuration, steps, want string }{
+		"a clone stays in maintenance on another node": {
+			fmt.Sprintf(far, "") + "conf clone ca a",
+			"maintenance n3, maintenance far, settle, leave far, wait 5s, ready far", "far is reconnected, and may be fenced",
+		},
+		"the connection is not attempted": {
+			fmt.Sprintf(far, "reconnect_interval=300s") + "conf location there a 100: far",
+			"maintain a, settle, leave far, wait 15s, join far, wait 10s, unmaintain a", "resource cleanup far",
+		},
+		"a member is still waited for": {
+			"conf property node-timeout=20s",
+			"edit property maintenance-mode=true, settle, partition n3 60s, wait 12s, edit property maintenance-mode=false", "n3 would be fenced",
+		},
+		"the hint is followed": {
+			fmt.Sprintf(far, "reconnect_interval=300s") + "conf location there a 100: far",
+			"maintain a, settle, leave far, wait 15s, join far, wait 10s, cleanup far, wait 5s, unmaintain a", "",
+		},
+		"another resource is managed again": {
+			fmt.Sprintf(far, "") + "conf location there a 100: far\nconf primitive b ocf:x:S params svc=b\nconf location here b 100: n1",
+			"maintain a, maintain b, settle, leave far, wait 5s, unmaintain b", "",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			steps := "\ndo settle\ndo " + strings.ReplaceAll(c.steps, ", ", "\ndo ") + "\ndo wait 30s"
+			s, err := Parse("seed 1\nconf primitive a ocf:x:S params svc=a op monitor interval=10s\n" + c.configuration + steps)
+			must(t, err)
+			trace, _, _ := strings.Cut(strings.Join(Run(t, s, Options{Detail: Trace, Unconfirmed: true}).Trace, "\n"), "== all faults end")
+			_, question, asked := strings.Cut(trace, "refused: ")
+			if asked != (c.want != "") || !strings.Contains(question, c.want) || strings.Contains(trace, " fences ") {
+				t.Errorf("want the question %q, and no fencing:\n%s", c.want, trace)
+			}
+		})
+	}
+}

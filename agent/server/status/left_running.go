@@ -27,13 +27,22 @@ func LeftRunning(c *cib.CIB) (out []api.Problem) {
 	return out
 }
 
-// Away returns the remote nodes that have no session, and have neither been fenced nor left with nothing to recover. A plan does not show
-// that, because it counts on the connection that is on record or that it attempts next.
-func Away(c *cib.CIB, live Live) map[string]bool {
+// Exposed returns the nodes without a session whose fencing a change no longer prevents. A plan does not show them all: it waits for an
+// unreachable member, and counts on the connection of a remote node that is on record or that it attempts next.
+func Exposed(old, next *cib.CIB, live Live) map[string]bool {
 	out := map[string]bool{}
-	for _, r := range settings.RemoteNodes(c) {
-		if st := c.NodeState(r.ID); st != nil && st.Fenced == "" && r.Guest == nil && live.Sessions != nil && !live.Sessions[r.Name] {
-			out[r.Name] = len(outcome.StillActive(st)) > 0 || (len(r.Via) > 0 || r.Lost) && !facts.ShuttingDown(st)
+	for _, st := range old.Status.Nodes {
+		if st.Fenced != "" || live.Sessions == nil || live.Sessions[st.Uname] {
+			continue
+		}
+		before, after := settings.LeftAlone(old, st.Uname), settings.LeftAlone(next, st.Uname)
+		resumes := func(id string) bool {
+			return settings.IsLeftAlone(before, cib.BaseID(id)) && !settings.IsLeftAlone(after, cib.BaseID(id))
+		}
+		if r, isRemote := settings.RemoteNodeByName(old, st.Uname); !isRemote {
+			out[st.Uname] = st.Expected == "member" && settings.Of(&old.Configuration).Maintenance() && !settings.Of(&next.Configuration).Maintenance()
+		} else if r.Guest == nil {
+			out[st.Uname] = slices.ContainsFunc(outcome.StillActive(st), resumes) || (len(r.Via) > 0 || r.Lost) && !facts.ShuttingDown(st) && resumes(r.Name)
 		}
 	}
 	return out
@@ -51,16 +60,16 @@ func (p Preview) Fenced() []string {
 		offline, lost := p.Before.Nodes[node] == string(api.NodeOffline), p.Before.Nodes[node] == string(api.NodeUnclean)
 		connects := func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }
 		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
-		switch {
-		case p.Away[node] && slices.ContainsFunc(append(active, node), p.managesAgain):
-			out = append(out, node+" is not connected, and may be fenced: make sure that it is reachable, runs pacelined, and that its connection is started")
-		case p.After.Nodes[node] != string(api.NodeUnclean) || offline && !canFence(p.Old):
-		case lost && slices.ContainsFunc(p.After.Actions, fences) && !slices.ContainsFunc(p.Before.Actions, fences):
-			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
-		case lost, len(active) == 0:
-		case offline && slices.ContainsFunc(p.After.Actions, connects):
+		exposed, fenced := p.Exposed[node], slices.ContainsFunc(p.After.Actions, fences)
+		switch isRemote := p.Old.Resource(node) != nil; {
+		case exposed && isRemote && fenced:
+			out = append(out, fmt.Sprintf("%s would be fenced without an attempt to connect; to avoid that, start pacelined on it, start its connection, "+
+				"run `paceline resource cleanup %[1]s`, and wait until it is online", node))
+		case exposed && isRemote, offline && len(active) > 0 && p.After.Nodes[node] == string(api.NodeUnclean) && canFence(p.Old) && slices.ContainsFunc(p.After.Actions, connects):
 			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
-		case p.After.Blocked[active[0]] != "" && !slices.ContainsFunc(p.After.Actions, fences):
+		case exposed, lost && fenced && !slices.ContainsFunc(p.Before.Actions, fences):
+			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
+		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0, p.After.Blocked[active[0]] != "" && !fenced:
 		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
 		default:
@@ -69,8 +78,4 @@ func (p Preview) Fenced() []string {
 		}
 	}
 	return out
-}
-
-func (p Preview) managesAgain(id string) bool {
-	return p.Before.Made != nil && p.After.Made != nil && p.Before.Made.Unwatched().Primitives[id] && !p.After.Made.Unwatched().Primitives[id]
 }

@@ -16,7 +16,7 @@ import (
 type Preview struct {
 	Old, Next     *cib.Configuration
 	Before, After Plan
-	Away          map[string]bool // see Away; it may be nil
+	Exposed       map[string]bool // see Exposed; it may be nil
 }
 
 // Lost lists, in configuration order, the primitives that would keep running without the change, but run nowhere after it.
