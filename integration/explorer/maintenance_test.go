@@ -76,7 +76,7 @@ func TestTheQuestionBeforeAFencingIsAboutEachNode(t *testing.T) {
 	for name, c := range map[string]struct{ configuration, steps, want string }{
 		"a clone stays in maintenance on another node": {
 			fmt.Sprintf(far, "") + "conf clone ca a",
-			"maintenance n3, maintenance far, settle, leave far, wait 5s, ready far", "far is reconnected, and may be fenced",
+			"maintenance n3, maintenance far, settle, leave far, wait 5s, ready far", "far is not connected",
 		},
 		"the connection is not attempted": {
 			fmt.Sprintf(far, "reconnect_interval=300s") + "conf location there a 100: far",

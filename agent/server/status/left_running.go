@@ -41,8 +41,9 @@ func Exposed(old, next *cib.CIB, live Live) map[string]bool {
 		}
 		if r, isRemote := settings.RemoteNodeByName(old, st.Uname); !isRemote {
 			out[st.Uname] = st.Expected == "member" && settings.Of(&old.Configuration).Maintenance() && !settings.Of(&next.Configuration).Maintenance()
-		} else if r.Guest == nil {
-			out[st.Uname] = slices.ContainsFunc(outcome.StillActive(st), resumes) || (len(r.Via) > 0 || r.Lost) && !facts.ShuttingDown(st) && resumes(r.Name)
+		} else if g := r.Guest; g == nil || !g.Ended && old.Configuration.Resource(g.Container) != nil { // not the replica of a bundle
+			active := outcome.StillActive(st)
+			out[st.Uname] = slices.ContainsFunc(active, resumes) || resumes(r.Name) && (active != nil || (len(r.Via) > 0 || r.Lost) && !facts.ShuttingDown(st))
 		}
 	}
 	return out
@@ -61,15 +62,16 @@ func (p Preview) Fenced() []string {
 		connects := func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }
 		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
 		exposed, fenced := p.Exposed[node], slices.ContainsFunc(p.After.Actions, fences)
-		switch isRemote := p.Old.Resource(node) != nil; {
-		case exposed && isRemote && fenced:
-			out = append(out, fmt.Sprintf("%s would be fenced without an attempt to connect; to avoid that, start pacelined on it, start its connection, "+
-				"run `paceline resource cleanup %[1]s`, and wait until it is online", node))
-		case exposed && isRemote, offline && len(active) > 0 && p.After.Nodes[node] == string(api.NodeUnclean) && canFence(p.Old) && slices.ContainsFunc(p.After.Actions, connects):
-			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
+		switch {
+		case exposed && !slices.ContainsFunc(p.Old.Members(), func(n *cib.Node) bool { return n.Uname == node }):
+			out = append(out, fmt.Sprintf("%s is not connected, so it may be fenced, even if its daemon is back; to avoid that, "+
+				"start pacelined on it, and its connection if that is disabled, run `paceline resource cleanup %[1]s`, and wait until it is connected", node))
 		case exposed, lost && fenced && !slices.ContainsFunc(p.Before.Actions, fences):
 			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
-		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0, p.After.Blocked[active[0]] != "" && !fenced:
+		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0:
+		case offline && slices.ContainsFunc(p.After.Actions, connects):
+			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
+		case p.After.Blocked[active[0]] != "" && !fenced:
 		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
 		default:
