@@ -71,3 +71,32 @@ func TestFencingANodeThatLeftInMaintenanceNeedsConfirmation(t *testing.T) {
 		}
 	}
 }
+
+// The end of its VM's maintenance restarts a guest whose daemon is stopped. No plan shows that while the connection is on record.
+func TestEndingTheMaintenanceOfADisconnectedGuestNeedsConfirmation(t *testing.T) {
+	now := time.Unix(1900000000, 0)
+	configure := func(c cib.CIB, meta string) *cib.CIB {
+		conf, err := crm.Parse("node n1: n1\nnode guest: guest:remote\nprimitive vm ocf:test:svc meta remote-node=guest " + meta)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Configuration = *conf
+		return &c
+	}
+	state := configure(cib.CIB{Header: cib.Header{HaveQuorum: "1"}}, "\nproperty stonith-enabled=false")
+	state.Status.Nodes = []*cib.NodeState{
+		{ID: "n1", Uname: "n1", InCCM: "true", CRMD: "online", Join: "member", Expected: "member", HasHistory: true},
+		{ID: "guest", Uname: "guest", HasHistory: true},
+	}
+	state, _, err := outcome.Execute(state, status.PlanBySchedule(state, now).Made.Graph, now, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	exposed := func(meta string, session bool) bool {
+		live := status.Live{Sessions: map[string]bool{"n1": true, "guest": session}}
+		return status.Exposed(configure(*state, "maintenance=true"), configure(*state, meta), live)["guest"]
+	}
+	if ends, connected, lasts := exposed("", false), exposed("", true), exposed("maintenance=true priority=1", false); !ends || connected || lasts {
+		t.Errorf("it asks when the maintenance ends: %v; with a session: %v; while the maintenance lasts: %v", ends, connected, lasts)
+	}
+}
