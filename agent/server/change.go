@@ -10,6 +10,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/cib/settings"
 	"paceline/agent/server/status"
 	"paceline/agent/sys/lists"
 )
@@ -245,6 +246,11 @@ func dangers(e edit, p status.Preview) []string {
 	}
 	if e.drainedNode != "" {
 		why = append(why, patchedBeside(p.Old, e.drainedNode)...)
+	}
+	for _, id := range lists.Without(settings.Joined(p.Old), settings.Joined(p.Next)...) {
+		if p.Next.Resource(id) != nil {
+			why = append(why, id+" would confirm a fencing alone, although it may control only one power supply")
+		}
 	}
 	if p.DisablesFencing() {
 		why = append(why, "the cluster would have no fencing: the resources of a failed node could not be recovered safely")

@@ -44,6 +44,7 @@ func Devices(c *cib.CIB) []fencing.Device {
 		}
 	}
 	markWithoutWatcher(c, out)
+	markWithoutLevel(c, out)
 	return out
 }
 
@@ -209,7 +210,7 @@ func (s *Settings) withWatchdog(ids []string) []string {
 func (s *Settings) levelMatches(l cib.FencingLevel, target string) bool {
 	switch {
 	case l.Target != "":
-		return l.Target == target
+		return strings.EqualFold(l.Target, target)
 	case l.TargetPattern != "":
 		re, err := regexp.CompilePOSIX(l.TargetPattern) // the CIB's patterns are POSIX extended regular expressions
 		return err == nil && re.MatchString(target)

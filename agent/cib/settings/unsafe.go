@@ -121,6 +121,35 @@ func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {
 	}
 }
 
+// Joined returns the devices that a fencing topology lets confirm only together with others, as it does those of redundant power supplies.
+func Joined(c *cib.Configuration) (out []string) {
+	for _, l := range c.Topology {
+		for _, id := range l.Devices {
+			if !slices.ContainsFunc(c.Topology, func(k cib.FencingLevel) bool { return k.Target == l.Target && slices.Equal(k.Devices, []string{id}) }) {
+				out = append(out, id)
+			}
+		}
+	}
+	return lists.SortUnique(out)
+}
+
+// markWithoutLevel keeps joined devices from a node that several of them list, and that has no level: either would confirm alone. A disabled
+// device counts as listing every node.
+func markWithoutLevel(c *cib.CIB, devices []fencing.Device) {
+	joined := Joined(&c.Configuration)
+	for _, n := range c.Configuration.Nodes {
+		unrelated := func(d fencing.Device) bool { return slices.Contains(joined, d.ID) && !Lists(d, n.Uname) }
+		if len(joined)-lists.Count(devices, unrelated) < 2 || Levels(c, n.Uname) != nil {
+			continue
+		}
+		for i, d := range devices {
+			if slices.Contains(joined, d.ID) {
+				markUnsafe(&devices[i], n.Uname, d.ID+" may control only one power supply, because it shares a fencing level: add "+n.Uname+" to fencing_topology")
+			}
+		}
+	}
+}
+
 func markUnsafe(d *fencing.Device, node, why string) {
 	if d.Unsafe == nil {
 		d.Unsafe = map[string]string{}
