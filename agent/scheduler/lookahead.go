@@ -132,7 +132,8 @@ func (w *world) placedIn(o outlook, l lessons) *world {
 				return c.score >= infinity && needsAny(c.pri, taskStop, n) && !slices.ContainsFunc(c.pri.turns, stays)
 			}
 			runs := func(c *colocation) bool { return c.dep.active(false) }
-			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || (o == begun || o == overtaking && r.isDisplaced()) && w.voluntary(r) ||
+			moves := w.voluntary(r) || r.guest != nil && r.container != nil && w.voluntary(r.container) // a connection stops just before its VM
+			if o == firstStops && slices.ContainsFunc(r.dependentList(), runs) || (o == begun || o == overtaking && r.isDisplaced()) && moves ||
 				!needsAny(r, taskStop, n) && !slices.ContainsFunc(r.withListOfGroup(), losesPrimary) {
 				then.runOn(next.nodes[n.idx])
 			} else {
