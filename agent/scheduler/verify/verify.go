@@ -247,9 +247,7 @@ func (c *checker) off(node string) bool {
 	}
 	in.visiting = true
 	defer func() { in.visiting = false }()
-	unanswered := func(p probe) bool { // of a container with a known host, only where a second copy is possible
-		return (len(in.Active) == 0 || slices.Contains(in.Unknown, p.node)) && !c.order.follows(p.id)
-	}
+	unanswered := func(p probe) bool { return slices.Contains(in.Unknown, p.node) && !c.order.follows(p.id) }
 	return !in.has(resources.MigrateFrom, "") && !slices.ContainsFunc(in.probes, unanswered) &&
 		!slices.ContainsFunc(in.Active, func(host string) bool { return !c.ended(in, host, false) })
 }
