@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"paceline/resources/host/clock"
 )
 
 // DetachParameter is a query parameter of the requests that have a wait. If it is true, the response comes right after the commit, with
@@ -70,8 +72,8 @@ func (g *Goal) Await(ctx context.Context, cluster Observer, limit time.Duration)
 			return out, nil
 		}
 		// The status of a large cluster is costly, so it is read less often.
-		if err := pause(ctx, min(max(goalPoll, 4*time.Since(began)), time.Until(deadline))); err != nil {
-			return out, err
+		if !clock.Sleep(ctx, min(max(goalPoll, 4*time.Since(began)), time.Until(deadline))) {
+			return out, Errorf(CodeTimeout, "wait for the cluster", "interrupted")
 		}
 	}
 }
@@ -79,15 +81,6 @@ func (g *Goal) Await(ctx context.Context, cluster Observer, limit time.Duration)
 // passing reports whether an error is expected during an election, or while a daemon restarts.
 func passing(err error) bool {
 	return slices.Contains([]Code{CodeNoCoordinator, CodeUnreachable, CodeTimeout}, AsError(err, "", "").Code)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return Errorf(CodeTimeout, "wait for the cluster", "interrupted")
-	}
 }
 
 // Conclude replaces the reply's goal with the outcome of a wait of at most limit.
@@ -126,7 +119,7 @@ func (c *Client) change(ctx context.Context, path string, body any, wait Duratio
 func (c *Client) awaitCoordinator(ctx context.Context, limit time.Duration) {
 	for deadline := time.Now().Add(limit); time.Now().Before(deadline); {
 		_, err := c.Wait(ctx, 0, time.Millisecond)
-		if err == nil || AsError(err, "", "").Code != CodeNoCoordinator || pause(ctx, goalPoll) != nil {
+		if err == nil || AsError(err, "", "").Code != CodeNoCoordinator || !clock.Sleep(ctx, goalPoll) {
 			return
 		}
 	}

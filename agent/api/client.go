@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"paceline/agent/network/peer"
+	"paceline/resources/host/clock"
 )
 
 // SocketDefault is where a daemon listens if nobody says otherwise.
@@ -341,7 +342,7 @@ func exchange[T any](ctx context.Context, c *Client, method, path string, body [
 		defer c.During(ctx)()
 	}
 	resp, err := c.do(ctx, method, path, body)
-	for err != nil && method == http.MethodGet && occasionOf(ctx).Has(ByAgent) && AsError(err, "", "").Code == CodeNoCoordinator && pause(ctx, goalPoll) == nil {
+	for err != nil && method == http.MethodGet && occasionOf(ctx).Has(ByAgent) && AsError(err, "", "").Code == CodeNoCoordinator && clock.Sleep(ctx, goalPoll) {
 		resp, err = c.do(ctx, method, path, body)
 	}
 	if err != nil {

@@ -380,10 +380,8 @@ func (r *Runner) changeVoters(ctx context.Context, e ChangeVoters) {
 // by itself, so that one bad change spoils no other.
 func (r *Runner) commitLoop(ctx context.Context) {
 	for {
-		select {
-		case <-ctx.Done():
+		if !clock.Wait(ctx, r.kick) {
 			return
-		case <-r.kick:
 		}
 		for batch := r.take(); len(batch) > 0; batch = r.take() {
 			r.commitAll(ctx, batch)

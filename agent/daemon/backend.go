@@ -22,6 +22,7 @@ import (
 	"paceline/agent/services/hostcheck"
 	"paceline/agent/store"
 	"paceline/agent/store/quorum"
+	"paceline/resources/host/clock"
 )
 
 // backend answers the API's server whether the node belongs to a cluster or not.
@@ -73,9 +74,7 @@ func (n member) Route(ctx context.Context) (server.Route, error) {
 			}
 			return r, nil
 		}
-		select {
-		case <-kick:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, kick) {
 			return server.Route{}, api.Errorf(api.CodeNoCoordinator, "find the coordinator", "%s", n.verdictText())
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/server/access"
 	"paceline/agent/server/status"
+	"paceline/resources/host/clock"
 )
 
 // ServeRemote answers requests of people and programs outside the cluster: each carries the secret of an access token, which
@@ -123,13 +124,8 @@ func (s *Server) tokenOf(ctx context.Context, hash string) (*cib.AccessToken, er
 				return t, nil
 			}
 		}
-		if l := s.Daemon.Live(ctx); l.Coordinator == l.Node {
-			return nil, nil
-		}
-		select {
-		case <-changed:
-		case <-wait.Done():
-			return nil, nil // the time is up, and nobody knows it
+		if l := s.Daemon.Live(ctx); l.Coordinator == l.Node || !clock.Wait(wait, changed) {
+			return nil, nil // no newer state can have it, or the time is up
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
 	"paceline/resources/extension"
+	"paceline/resources/host/clock"
 )
 
 // serviceUnit is the daemon's unit.
@@ -195,9 +196,7 @@ func (in *invocation) awaitNode(what string, d time.Duration, reply *serviceRepl
 			}
 			why = "the cluster has not settled"
 		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, tick) {
 			return api.Errorf(api.CodeTimeout, what, "%s after %v", why, d).WithHint("run `paceline status` to see the progress")
 		}
 	}

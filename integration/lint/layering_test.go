@@ -98,7 +98,7 @@ var importRules = []importRule{
 		reason: "the control loop decides; the simulator replaces everything through which it acts",
 	},
 	{
-		from: "agent/api", only: "agent/cib agent/invariants agent/scheduler agent/timeline agent/network/peer resources",
+		from: "agent/api", only: "agent/cib agent/invariants agent/scheduler agent/timeline agent/network/peer resources resources/host/clock",
 		reason: "a client needs no server and no store",
 	},
 	{

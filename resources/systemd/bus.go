@@ -119,12 +119,10 @@ func (b *bus) get(ctx context.Context) (*godbus.Conn, error) {
 		b.wg.Go(func() { b.connect(d) })
 	}
 	b.mu.Unlock()
-	select {
-	case <-d.done:
-		return d.conn, d.err
-	case <-ctx.Done():
+	if !clock.Wait(ctx, d.done) {
 		return nil, ctx.Err()
 	}
+	return d.conn, d.err
 }
 
 // connect connects, and dispatches signals until the connection ends. It waits for a busy systemd.

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"paceline/resources"
+	"paceline/resources/host/clock"
 	"paceline/resources/host/statefile"
 )
 
@@ -143,12 +144,10 @@ func (q *reloads) after(ctx context.Context, f func() error) error {
 		q.wg.Go(func() { q.run(f) })
 	}
 	q.mu.Unlock()
-	select {
-	case <-mine.done:
-		return mine.err
-	case <-ctx.Done():
+	if !clock.Wait(ctx, mine.done) {
 		return fmt.Errorf("wait for systemd to reload: %w", ctx.Err())
 	}
+	return mine.err
 }
 
 func (q *reloads) run(f func() error) {

@@ -14,6 +14,7 @@ import (
 
 	"paceline/agent/network/peer"
 	agent "paceline/resources/agents/remote"
+	"paceline/resources/host/clock"
 	"paceline/resources/host/watch"
 )
 
@@ -176,10 +177,7 @@ func (s *Connections) Watch(ctx context.Context, node string, changed func(why s
 				next = after(ctx, watchPause) // a probe may replace it with a new one
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-next:
-		}
+		clock.Wait(ctx, next)
 	}
 }
 

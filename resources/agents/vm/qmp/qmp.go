@@ -187,12 +187,10 @@ func (c *Client) Pass(ctx context.Context, name string, f *os.File) error {
 
 // do is Do with a control message, which may be nil.
 func (c *Client) do(ctx context.Context, command string, arguments, result any, control []byte) error {
-	select {
-	case <-c.turn:
-		defer func() { c.turn <- struct{}{} }()
-	case <-ctx.Done():
+	if !clock.Wait(ctx, c.turn) {
 		return fmt.Errorf("%s: QEMU is busy with another command: %w", command, context.Cause(ctx))
 	}
+	defer func() { c.turn <- struct{}{} }()
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", command, context.Cause(ctx))
 	}
