@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
+	"paceline/agent/network/membership"
 )
 
 // The peer's delay may have run out while this node stood still.
@@ -45,5 +46,20 @@ func TestTheHeadStartFollowsTheLatestOperation(t *testing.T) {
 	c.Status.Nodes[0].Resources = []*cib.ResourceHistory{{ID: "power", Ops: []*cib.OpRecord{monitor, start}}}
 	if got, want := courtesy(c), courtesyMin+200*time.Millisecond; got != want {
 		t.Errorf("the head start is %v, want %v", got, want)
+	}
+}
+
+// After an election without a winner, neither node has led in the newest term.
+func TestAFormerCoordinatorGoesAfterItsFollower(t *testing.T) {
+	delay := func(leader string) time.Duration {
+		p := newPair(t, device(&cib.CIB{}))
+		p.step(Viewed{View: p.view})
+		p.step(LeaderIs{ID: leader, Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 5})
+		p.step(LeaderIs{Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 6})
+		p.peer(membership.Failed)
+		return p.fences[0].Order.Delay
+	}
+	if former, follower := delay("id-a"), delay("id-b"); former-follower < switchTime {
+		t.Errorf("the former coordinator waits for %v, and its follower for %v", former, follower)
 	}
 }
