@@ -247,9 +247,11 @@ func dangers(e edit, p status.Preview) []string {
 	if e.drainedNode != "" {
 		why = append(why, patchedBeside(p.Old, e.drainedNode)...)
 	}
-	for _, id := range lists.Without(settings.Joined(p.Old), settings.Joined(p.Next)...) {
-		if p.Next.Resource(id) != nil {
-			why = append(why, id+" would confirm a fencing alone, although it may control only one power supply")
+	for _, node := range p.Next.NodeNames() {
+		for _, id := range settings.Joined(settings.Levels(&cib.CIB{Configuration: *p.Old}, node)) {
+			if p.Next.Resource(id) != nil && settings.ConfirmsAlone(settings.Levels(&cib.CIB{Configuration: *p.Next}, node), id) {
+				why = append(why, id+" would no longer share a fencing level of "+node+", although it may control only one power supply")
+			}
 		}
 	}
 	if p.DisablesFencing() {

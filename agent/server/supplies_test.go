@@ -33,6 +33,7 @@ func TestOnePowerSupplyFencesNoNodeWithoutALevel(t *testing.T) {
 		{"the other device is disabled", listsBoth + " meta target-role=Stopped", "fencing_topology n1: a,b", 0, false},
 		{"only one device lists the node", "params pcmk_host_list=n1", "fencing_topology n1: a,b", 0, true},
 		{"the device also has a level to itself", listsBoth, "fencing_topology n1: a,b a", 0, true},
+		{"another kind of node has one supply", listsBoth, "fencing_topology pattern:n1 a,b pattern:other a", 0, false},
 		{"a level in another case", listsBoth, "fencing_topology n1: a,b n2: a,b", 1, true},
 	} {
 		state := &cib.CIB{Configuration: *withPDUs(t, c.b, c.topology)}
@@ -44,10 +45,12 @@ func TestOnePowerSupplyFencesNoNodeWithoutALevel(t *testing.T) {
 }
 
 func TestLettingOnePowerSupplyConfirmNeedsConfirmation(t *testing.T) {
-	old := withPDUs(t, listsBoth, "fencing_topology n1: a,b")
-	for topology, asks := range map[string]bool{"": true, "fencing_topology n1: a": true, "fencing_topology n1: a b": true, "fencing_topology n1: b,a": false} {
+	old := withPDUs(t, listsBoth, "fencing_topology n1: a,b N2: a,b")
+	for topology, asks := range map[string]bool{
+		"": true, "fencing_topology n1: a N2: a,b": true, "fencing_topology n1: a b N2: a,b": true, "fencing_topology n1: b,a N2: a,b": false,
+	} {
 		why := strings.Join(dangers(edit{}, status.Preview{Old: old, Next: withPDUs(t, listsBoth, topology)}), "; ")
-		if strings.Contains(why, "a would confirm a fencing alone") != asks {
+		if strings.Contains(why, "a would no longer share a fencing level of n1") != asks {
 			t.Errorf("%q: the confirmation is %q", topology, why)
 		}
 	}

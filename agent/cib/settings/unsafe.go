@@ -121,22 +121,23 @@ func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {
 	}
 }
 
-// Joined returns the devices that a fencing topology lets confirm only together with others, as it does those of redundant power supplies.
-func Joined(c *cib.Configuration) (out []string) {
-	for _, l := range c.Topology {
-		for _, id := range l.Devices {
-			if !slices.ContainsFunc(c.Topology, func(k cib.FencingLevel) bool { return k.Target == l.Target && slices.Equal(k.Devices, []string{id}) }) {
-				out = append(out, id)
-			}
-		}
-	}
-	return lists.SortUnique(out)
+// ConfirmsAlone reports whether the levels of a node let a device confirm its fencing without another one.
+func ConfirmsAlone(levels [][]string, device string) bool {
+	return levels == nil || slices.ContainsFunc(levels, func(l []string) bool { return slices.Equal(l, []string{device}) })
+}
+
+// Joined returns the devices that confirm only together with others, as those of redundant power supplies do.
+func Joined(levels [][]string) []string {
+	return lists.WithoutFunc(slices.Concat(levels...), func(id string) bool { return ConfirmsAlone(levels, id) })
 }
 
 // markWithoutLevel keeps joined devices from a node that several of them list, and that has no level: either would confirm alone. A disabled
 // device counts as listing every node.
 func markWithoutLevel(c *cib.CIB, devices []fencing.Device) {
-	joined := Joined(&c.Configuration)
+	var joined []string
+	for _, n := range c.Configuration.Nodes {
+		joined = union(joined, Joined(Levels(c, n.Uname)))
+	}
 	for _, n := range c.Configuration.Nodes {
 		unrelated := func(d fencing.Device) bool { return slices.Contains(joined, d.ID) && !Lists(d, n.Uname) }
 		if len(joined)-lists.Count(devices, unrelated) < 2 || Levels(c, n.Uname) != nil {
