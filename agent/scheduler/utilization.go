@@ -266,7 +266,7 @@ func (w *world) orderLoad() {
 			if start.node != nil && len(r.util) > 0 {
 				w.order(mark(start.node), start, loadOnly)
 				// Once stopped, an instance loses its rank, and could be started again where it was. So it leaves only when the room is free.
-				if from := r.current(); from != nil && from != start.node && from.usable() && !r.failed && r.inClone() != nil && !r.exchangeable() {
+				if from := r.current(); from.usable() && from != start.node && !r.failed && r.inClone() != nil && !r.exchangeable() {
 					w.order(mark(start.node), w.existing(r, taskStop, from), yields)
 				}
 			}

@@ -10,7 +10,6 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
-	"paceline/resources"
 )
 
 // LeftRunning reports the unmanaged resources that a stopped daemon has left running. A plan counts them as stopped until they are managed again.
@@ -59,7 +58,6 @@ func (p Preview) Fenced() []string {
 	for _, node := range slices.Sorted(maps.Keys(p.After.Nodes)) {
 		fences := func(a api.Action) bool { return a.Resource == "" && a.Node == node }
 		offline, lost := p.Before.Nodes[node] == string(api.NodeOffline), p.Before.Nodes[node] == string(api.NodeUnclean)
-		connects := func(a api.Action) bool { return a.Resource == node && a.Operation == resources.Start }
 		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
 		exposed, fenced := p.Exposed[node], slices.ContainsFunc(p.After.Actions, fences)
 		switch {
@@ -69,8 +67,6 @@ func (p Preview) Fenced() []string {
 		case exposed, lost && fenced && !slices.ContainsFunc(p.Before.Actions, fences):
 			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
 		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0:
-		case offline && slices.ContainsFunc(p.After.Actions, connects):
-			out = append(out, node+" is reconnected, and may be fenced if that fails: make sure that it is reachable and runs pacelined")
 		case p.After.Blocked[active[0]] != "" && !fenced:
 		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
