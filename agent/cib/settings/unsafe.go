@@ -139,12 +139,9 @@ func markWithoutLevel(c *cib.CIB, devices []fencing.Device) {
 		joined = union(joined, Joined(Levels(c, n.Uname)))
 	}
 	for _, n := range c.Configuration.Nodes {
-		unrelated := func(d fencing.Device) bool { return slices.Contains(joined, d.ID) && !Lists(d, n.Uname) }
-		if len(joined)-lists.Count(devices, unrelated) < 2 || Levels(c, n.Uname) != nil {
-			continue
-		}
+		related := len(joined) - lists.Count(devices, func(d fencing.Device) bool { return slices.Contains(joined, d.ID) && !Lists(d, n.Uname) })
 		for i, d := range devices {
-			if slices.Contains(joined, d.ID) {
+			if related > 1 && slices.Contains(joined, d.ID) && Levels(c, n.Uname) == nil {
 				markUnsafe(&devices[i], n.Uname, d.ID+" may control only one power supply, because it shares a fencing level: add "+n.Uname+" to fencing_topology")
 			}
 		}

@@ -40,7 +40,7 @@ func Exposed(old, next *cib.CIB, live Live) map[string]bool {
 		}
 		if r, isRemote := settings.RemoteNodeByName(old, st.Uname); !isRemote {
 			out[st.Uname] = st.Expected == "member" && settings.Of(&old.Configuration).Maintenance() && !settings.Of(&next.Configuration).Maintenance()
-		} else if g := r.Guest; g == nil || !g.Ended && old.Configuration.Resource(g.Container) != nil { // not the replica of a bundle
+		} else if g := r.Guest; g == nil || !g.Ended && old.Resource(g.Container) != nil { // not the replica of a bundle
 			active := outcome.StillActive(st)
 			out[st.Uname] = slices.ContainsFunc(active, resumes) || resumes(r.Name) && (active != nil || (len(r.Via) > 0 || r.Lost) && !facts.ShuttingDown(st))
 		}
@@ -66,8 +66,8 @@ func (p Preview) Fenced() []string {
 				"start pacelined on it, and its connection if that is disabled, run `paceline resource cleanup %[1]s`, and wait until it is connected", node))
 		case exposed, lost && fenced && !slices.ContainsFunc(p.Before.Actions, fences):
 			out = append(out, node+" would be fenced, because it is unreachable; to avoid that, wait until `paceline status` shows it online")
-		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0:
-		case p.After.Blocked[active[0]] != "" && !fenced:
+		case p.After.Nodes[node] != string(api.NodeUnclean), offline && !canFence(p.Old), lost, len(active) == 0,
+			p.After.Blocked[active[0]] != "" && !fenced:
 		case !offline:
 			out = append(out, node+" would be fenced: "+p.After.NodeWhy[node])
 		default:
