@@ -57,7 +57,8 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	apart := -t.fixedLead(target)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.peer.Silence()).Sub(now), 0)
 	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
-	if t.led == t.selfID {         // also in an earlier term: if nobody has won the newest, the other side waits like a follower
+	// The last known leader goes last, even if its term has ended: after an election without a winner, its peer waits as a follower.
+	if t.led == t.selfID {
 		margin *= 2
 		wait += courtesy(t.snap) + own // the other's own, and then its device
 	}
