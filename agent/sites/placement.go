@@ -27,7 +27,7 @@ func placementObstacle(c *cib.CIB, ticket string, now time.Time) (obstacle strin
 	if err == nil {
 		// An agent may report its promotion score only once the site holds the ticket.
 		if waiting := unpromoted(plan, deps); len(waiting) > 0 {
-			plan, err = planWithTicket(withPromotionScores(c, waiting), ticket, now)
+			plan, err = planWithTicket(whatif.WithPromotionScores(c, func(string) bool { return true }, waiting...), ticket, now)
 		}
 	}
 	if err != nil {
@@ -85,18 +85,6 @@ func unpromoted(plan *scheduler.Result, deps []settings.TicketDependency) []stri
 		}
 	}
 	return out
-}
-
-// withPromotionScores returns the state with a positive promotion score for the primitives on every node.
-func withPromotionScores(c *cib.CIB, primitives []string) *cib.CIB {
-	for _, st := range c.Status.Nodes {
-		for _, id := range primitives {
-			if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+id, new("1"))); err == nil {
-				c = next
-			}
-		}
-	}
-	return c
 }
 
 // planWithTicket returns the plan of the stable state that follows a grant.

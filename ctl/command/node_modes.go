@@ -5,7 +5,6 @@ import (
 
 	"paceline/agent/api"
 	"paceline/ctl/render"
-	"paceline/resources/extension"
 )
 
 var nodeClearstateCommand = command{
@@ -80,7 +79,7 @@ var nodeServerCommand = command{
 }
 
 func runNodeServer(in *invocation) error {
-	st, err := in.status()
+	nodes, err := in.namedNodes("find")
 	if err != nil {
 		return err
 	}
@@ -89,15 +88,8 @@ func runNodeServer(in *invocation) error {
 		Address string `json:"address"`
 	}
 	list := []server{}
-	for _, n := range st.Nodes {
-		if len(in.args) == 0 || slices.Contains(in.args, n.Name) {
-			list = append(list, server{n.Name, n.Address})
-		}
-	}
-	for _, want := range in.args {
-		if extension.FindNode(st.Nodes, want) == nil {
-			return notThere("find node "+want, "node", want, "run `paceline node list` to list nodes")
-		}
+	for _, n := range nodes {
+		list = append(list, server{n.Name, n.Address})
 	}
 	if in.json() {
 		return writeNodesJSON(in, list)

@@ -120,8 +120,22 @@ var nodeShowCommand = command{
 	examples: []string{"paceline node show", "paceline node show node2 --json"},
 }
 
-func runNodeShow(in *invocation) error {
+// namedNodes returns the nodes that the arguments name, or all nodes without arguments. verb is for the error.
+func (in *invocation) namedNodes(verb string) ([]api.Node, error) {
 	st, err := in.status()
+	if err != nil {
+		return nil, err
+	}
+	for _, want := range in.args {
+		if extension.FindNode(st.Nodes, want) == nil {
+			return nil, notThere(verb+" node "+want, "node", want, "run `paceline node show` to list nodes")
+		}
+	}
+	return slices.DeleteFunc(st.Nodes, func(n api.Node) bool { return len(in.args) > 0 && !slices.Contains(in.args, n.Name) }), nil
+}
+
+func runNodeShow(in *invocation) error {
+	nodes, err := in.namedNodes("show")
 	if err != nil {
 		return err
 	}
@@ -130,15 +144,8 @@ func runNodeShow(in *invocation) error {
 		return err
 	}
 	list := []nodeDetail{}
-	for _, n := range st.Nodes {
-		if len(in.args) == 0 || slices.Contains(in.args, n.Name) {
-			list = append(list, nodeDetail{n, attributesOf(state.CIB, n.Name)})
-		}
-	}
-	for _, want := range in.args {
-		if extension.FindNode(st.Nodes, want) == nil {
-			return notThere("show node "+want, "node", want, "run `paceline node show` to list nodes")
-		}
+	for _, n := range nodes {
+		list = append(list, nodeDetail{n, attributesOf(state.CIB, n.Name)})
 	}
 	if in.json() {
 		return writeNodesJSON(in, list)

@@ -10,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
+	"paceline/agent/scheduler/whatif"
 )
 
 // How long an idle cluster may take to start a resource that has not failed.
@@ -144,24 +145,11 @@ func (c Commit) promotedWithScores(ids []string, plan func(*cib.CIB) Plan) map[s
 	}
 	scored := c.Next
 	for _, id := range ids {
-		scored = withPromotionScores(scored, id, places(c.After.Wanted, func(instance string) bool { return BaseID(instance) == id }))
+		scored = whatif.WithPromotionScores(scored, func(node string) bool { return basesOn(c.After.Wanted, node)[id] }, id)
 	}
 	promoted := promotedIn(plan(scored).Wanted)
 	maps.DeleteFunc(promoted, func(id string, _ bool) bool { return !slices.Contains(ids, id) })
 	return promoted
-}
-
-// withPromotionScores returns the state with a positive promotion score for a primitive on the nodes.
-func withPromotionScores(c *cib.CIB, primitive string, nodes []string) *cib.CIB {
-	for _, st := range c.Status.Nodes {
-		if !slices.Contains(nodes, st.Uname) {
-			continue
-		}
-		if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+primitive, new("1"))); err == nil {
-			c = next
-		}
-	}
-	return c
 }
 
 func redefined(old, next *cib.Resource) bool {
