@@ -179,7 +179,9 @@ func (j *judge) topology() {
 		if l.TargetAttribute != "" && l.TargetValue == "" {
 			j.error("target-value", "target-attribute requires a target-value")
 		}
-		j.node("target", l.Target)
+		if !slices.ContainsFunc(j.c.Nodes, func(n *Node) bool { return strings.EqualFold(n.Uname, l.Target) }) {
+			j.node("target", l.Target)
+		}
 		if _, err := regexp.CompilePOSIX(l.TargetPattern); err != nil {
 			j.error("target-pattern", "invalid regular expression %q: %s", l.TargetPattern, err)
 		}

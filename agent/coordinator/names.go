@@ -133,7 +133,7 @@ func carryFailedTest(c *cib.CIB, old, name string) []cib.Change {
 		return nil
 	}
 	test := *last
-	test.Target = name
+	test.Target, test.Action = name, fencing.Test
 	return []cib.Change{fencer.Record(test)}
 }
 

@@ -79,14 +79,15 @@ func ToVerify(c *cib.CIB, devices []fencing.Device) []fencing.Device {
 	return devices
 }
 
-// LastFenceTest returns the newest proof that a node can be fenced, or the failed test that followed it; nil if there is neither. A manual
-// confirmation proves nothing, and a failed real fencing is reported separately.
+// LastFenceTest returns the newest proof that a node can be fenced, or the failed test that followed it; nil if there is neither. A fencing
+// that an operator requested counts as a test. A manual confirmation proves nothing, and an automatic fencing may fail only because of the
+// outage that caused it.
 func LastFenceTest(c *cib.CIB, node string) *cib.FenceEvent {
 	for _, e := range slices.Backward(c.Status.Fencing) {
 		if e.Target != node || e.State == fencing.StatePending || e.Device == "manual" || e.Action == fencing.On {
 			continue
 		}
-		if e.State == fencing.StateOK || e.Action == fencing.Test && !failedDevicesDeleted(c, e.Detail) {
+		if e.State == fencing.StateOK || (e.Action == fencing.Test || strings.HasPrefix(e.Origin, "user ")) && !failedDevicesDeleted(c, e.Detail) {
 			return e
 		}
 	}

@@ -67,6 +67,12 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		{"a rehearsal that failed", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", Device: "power", State: "failed", Detail: "wrong password", Completed: 5}}
 		}, "the last fence test of n2 failed: wrong password"},
+		{"a requested fencing that failed", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
+			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "user root", State: "failed", Detail: "power on n1: forbidden", Completed: 5}}
+		}, "the last fence test of n2 failed: power on n1: forbidden"},
+		{"an automatic fencing that failed during an outage", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
+			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "coordinator", State: "failed", Detail: "power on n1: timeout", Completed: 5}}
+		}, ""},
 		{"a failed test of a deleted device", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", State: "failed", Detail: "old on n1: timeout; old on n3: timeout", Completed: 5}}
 		}, ""},
