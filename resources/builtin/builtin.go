@@ -67,6 +67,10 @@ type Config struct {
 	Variables func() map[string]string
 }
 
+func (c Config) cluster() cluster.Config {
+	return cluster.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger}
+}
+
 // native is the table of agents in process.
 var native = []struct {
 	agent resources.Agent
@@ -75,23 +79,13 @@ var native = []struct {
 	{process.Agent, func(c Config) resources.Runner {
 		return process.New(process.Config{RunDir: c.StateDir, Output: c.Output, Cgroup: c.Cgroup, Logger: c.Logger})
 	}},
-	{balancer.Agent, func(c Config) resources.Runner {
-		return balancer.New(balancer.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger})
-	}},
-	{cache.Agent, func(c Config) resources.Runner {
-		return cache.New(cache.Config{RunDir: c.StateDir, Cluster: c.Host, Logger: c.Logger})
-	}},
+	{balancer.Agent, func(c Config) resources.Runner { return balancer.New(c.cluster()) }},
+	{cache.Agent, func(c Config) resources.Runner { return cache.New(c.cluster()) }},
 	{check.Agent, func(c Config) resources.Runner { return check.New(c.attribute()) }},
 	{health.Disk, func(c Config) resources.Runner { return health.NewDisk(c.attribute()) }},
-	{dlm.Agent, func(c Config) resources.Runner {
-		return dlm.New(dlm.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger})
-	}},
-	{dns.Agent, func(c Config) resources.Runner {
-		return dns.New(dns.Config{RunDir: c.StateDir, Cluster: c.Host, Logger: c.Logger})
-	}},
-	{dnsupdate.Agent, func(c Config) resources.Runner {
-		return dnsupdate.New(dnsupdate.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger})
-	}},
+	{dlm.Agent, func(c Config) resources.Runner { return dlm.New(c.cluster()) }},
+	{dns.Agent, func(c Config) resources.Runner { return dns.New(c.cluster()) }},
+	{dnsupdate.Agent, func(c Config) resources.Runner { return dnsupdate.New(c.cluster()) }},
 	{file.Agent, func(c Config) resources.Runner { return file.New(c.StateDir) }},
 	{filelease.Agent, func(c Config) resources.Runner { return filelease.New(filelease.Config{RunDir: c.StateDir}) }},
 	{hook.Agent, func(c Config) resources.Runner {
@@ -101,9 +95,7 @@ var native = []struct {
 		return job.New(job.Config{RunDir: c.StateDir, LogDir: c.JobLogs, Cgroup: c.Cgroup, Logger: c.Logger})
 	}},
 	{health.Load, func(c Config) resources.Runner { return health.NewLoad(c.attribute()) }},
-	{member.Agent, func(c Config) resources.Runner {
-		return member.New(member.Config{RunDir: c.StateDir, Host: c.Host, Logger: c.Logger})
-	}},
+	{member.Agent, func(c Config) resources.Runner { return member.New(c.cluster()) }},
 	{mount.Agent, func(c Config) resources.Runner { return mount.New(mount.Config{RunDir: c.StateDir, Logger: c.Logger}) }},
 	{ping.Agent, func(c Config) resources.Runner { return ping.New(c.attribute()) }},
 	{postgres.Agent, func(c Config) resources.Runner {

@@ -1,6 +1,6 @@
 // Package cluster is a native agent's view of its cluster: the nodes, their state, and the active resources.
 //
-// An agent that needs it takes a Host in its Config, or the View that is part of it. An agent that runs as an OCF executable gets nil, and
+// An agent that needs it takes a Host in its Config. An agent that runs as an OCF executable gets nil, and
 // reports that it needs the daemon.
 //
 // Guarantees: a returned State is never modified. It lists the instances that the cluster has recorded as active. An absent instance is not

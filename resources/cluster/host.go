@@ -3,9 +3,17 @@ package cluster
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"time"
 )
+
+// Config configures an agent that needs only its cluster.
+type Config struct {
+	RunDir string       // emptied by a reboot
+	Host   Host         // nil outside the daemon, where start fails
+	Logger *slog.Logger // nil: none
+}
 
 // Host is the daemon as a native agent sees it. It is nil on remote nodes, and where the agent runs as an OCF executable.
 type Host interface {

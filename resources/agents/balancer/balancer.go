@@ -38,13 +38,6 @@ const (
 // vipParams are the parameters that are passed on to the vip agent.
 var vipParams = []string{"ip", "nic", "cidr_netmask", "dad", "announce_interval"}
 
-// Config configures the agent.
-type Config struct {
-	RunDir string       // emptied by a reboot
-	Host   cluster.Host // nil outside the daemon, where start fails
-	Logger *slog.Logger // nil: none
-}
-
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
@@ -58,7 +51,7 @@ type Runner struct {
 }
 
 // New creates the agent.
-func New(c Config) *Runner {
+func New(c cluster.Config) *Runner {
 	r := &Runner{vip: vip.New(vip.Config{RunDir: c.RunDir, Logger: c.Logger, OneShot: c.Host == nil}), host: c.Host, log: supervisor.Logger(c.Logger),
 		notes: native.NewNotes(c.RunDir, pool.BalancerType)}
 	r.Agent = &native.Agent{

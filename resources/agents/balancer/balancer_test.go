@@ -15,6 +15,7 @@ import (
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 
 	"github.com/vishvananda/netlink"
@@ -138,7 +139,7 @@ func TestFollowsThePool(t *testing.T) {
 	c := pooltest.New("test", params)
 	c.Change(func(f *pool.Facts) { f.Attributes["one"] = one })
 	dir := t.TempDir()
-	r := New(Config{RunDir: dir, Host: c})
+	r := New(cluster.Config{RunDir: dir, Host: c})
 	run(t, r, "monitor", params, 7, "")
 	run(t, r, "start", params, 0, "")
 	run(t, r, "monitor", params, 0, "")
@@ -149,7 +150,7 @@ func TestFollowsThePool(t *testing.T) {
 	awaitMember(t, hosts[2], "host2")
 	r.Close()
 	awaitMember(t, hosts[2], "host2")
-	r = New(Config{RunDir: dir, Host: c})
+	r = New(cluster.Config{RunDir: dir, Host: c})
 	t.Cleanup(r.Close)
 	run(t, r, "monitor", params, 0, "")
 	c.Change(func(f *pool.Facts) { f.Attributes["one"] = one; f.Lost = []string{"two"} })
@@ -191,7 +192,7 @@ func TestRestartKeepsRules(t *testing.T) {
 // What cannot work is said in words, and leaves nothing behind.
 func TestBadInput(t *testing.T) {
 	nstest.Hosts(t, 1)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
 	t.Cleanup(r.Close)
 	for _, c := range []struct {
 		name, value string
@@ -211,7 +212,7 @@ func TestBadInput(t *testing.T) {
 			t.Errorf("%s=%s left rules behind: %v", c.name, c.value, err)
 		}
 	}
-	outside := New(Config{RunDir: t.TempDir()})
+	outside := New(cluster.Config{RunDir: t.TempDir()})
 	t.Cleanup(outside.Close)
 	run(t, outside, "monitor", params, 7, "")
 	run(t, outside, "start", params, 5, "only inside the paceline daemon")
@@ -221,7 +222,7 @@ func TestBadInput(t *testing.T) {
 // An address that another host has is refused, and no rule for it is left behind.
 func TestAddressInUse(t *testing.T) {
 	hosts := nstest.Hosts(t, 1)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
 	t.Cleanup(r.Close)
 	taken := map[string]string{"ip": hosts[0].IP.String(), "ports": "80"}
 	run(t, r, "start", taken, 1, "is already in use")
@@ -233,7 +234,7 @@ func TestAddressInUse(t *testing.T) {
 // Somebody removes the rules, as a flush does on old kernels: a monitor sees it, and a restart mends it.
 func TestRulesAreGone(t *testing.T) {
 	nstest.Hosts(t, 1)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", params)})
 	t.Cleanup(r.Close)
 	run(t, r, "start", params, 0, "")
 	if err := r.kernel.RemoveHolder("front", netip.MustParseAddr("10.66.0.100")); err != nil {

@@ -19,6 +19,7 @@ import (
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 
 	"github.com/vishvananda/netlink"
@@ -37,7 +38,7 @@ func quick(pairs ...string) map[string]string {
 // started runs a balancer in the test's own namespace.
 func started(t *testing.T, c *pooltest.Cluster, params map[string]string) *Runner {
 	t.Helper()
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	run(t, r, "start", params, 0, "")
 	t.Cleanup(func() {
@@ -303,7 +304,7 @@ func TestSharedAddress(t *testing.T) {
 	enableForwarding(t)
 	c := pooltest.New("test", nil)
 	c.Change(func(f *pool.Facts) { f.CutOff = true })
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	do := func(i int, operation string, want resources.ExitCode) {
 		t.Helper()

@@ -33,13 +33,6 @@ var meta = resources.MetaData{
 	Actions: supervisor.Actions(supervisor.Timeouts{resources.Start: time.Minute, resources.ValidateAll: 20 * time.Second}),
 }
 
-// Config configures the agent.
-type Config struct {
-	RunDir  string       // emptied by a reboot
-	Cluster cluster.View // nil outside the daemon, where start fails
-	Logger  *slog.Logger // nil: none
-}
-
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
@@ -51,8 +44,8 @@ type Runner struct {
 }
 
 // New creates the agent.
-func New(c Config) *Runner {
-	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger)}
+func New(c cluster.Config) *Runner {
+	r := &Runner{view: c.Host, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger)}
 	r.Agent = &native.Agent{
 		Meta:       meta,
 		Operations: supervisor.Operations(r.start, r.stop, r.monitor),

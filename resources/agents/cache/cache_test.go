@@ -86,7 +86,7 @@ func TestPagesLeaveTheCache(t *testing.T) {
 		for _, key := range []string{"shieldwww.example.com/1", "https://www.example.com/a/2", "http://x/a/3"} {
 			s.page(key)
 		}
-		r := New(Config{RunDir: s.run, Cluster: &s.board})
+		r := New(cluster.Config{RunDir: s.run, Host: boardHost{board: &s.board}})
 		s.do(r, resources.Monitor, resources.NotRunning)
 		s.do(r, resources.Start, resources.GenericError) // no coordinator reports the purges
 		s.purge("/a/2")
@@ -107,7 +107,7 @@ func TestPagesLeaveTheCache(t *testing.T) {
 		s.do(r, resources.Monitor, resources.OK)
 		r.Close() // an upgrade
 		s.purge("/1")
-		r = New(Config{RunDir: s.run, Cluster: &s.board})
+		r = New(cluster.Config{RunDir: s.run, Host: boardHost{board: &s.board}})
 		s.do(r, resources.Monitor, resources.OK)
 		s.wants("an order given without a daemon", "http://x/a/5")
 		s.do(r, resources.Stop, resources.OK)

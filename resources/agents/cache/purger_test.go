@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/cluster"
 	"paceline/resources/cluster/purge"
 )
 
@@ -35,7 +36,7 @@ func (s *scene) must(err error) {
 func (s *scene) started() *Runner {
 	s.t.Helper()
 	s.tell(true)
-	r := New(Config{RunDir: s.run, Cluster: &s.board})
+	r := New(cluster.Config{RunDir: s.run, Host: boardHost{board: &s.board}})
 	s.t.Cleanup(r.Close)
 	s.do(r, resources.Start, resources.OK)
 	return r

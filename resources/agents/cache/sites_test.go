@@ -31,7 +31,7 @@ func TestAStartAmongSites(t *testing.T) {
 			s := newScene(t)
 			s.page(page)
 			s.board.Set(cluster.State{Fresh: true, Sites: c.sites, Resources: []cluster.Resource{{Name: "purges", Purges: &purge.Orders{}}}})
-			r := New(Config{RunDir: s.run, Cluster: &s.board})
+			r := New(cluster.Config{RunDir: s.run, Host: boardHost{board: &s.board}})
 			defer r.Close()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()

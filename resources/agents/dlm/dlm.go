@@ -36,13 +36,6 @@ const (
 	stopPoll   = 100 * time.Millisecond
 )
 
-// Config is how the agent runs.
-type Config struct {
-	RunDir string       // emptied by a reboot
-	Host   cluster.Host // nil: it cannot be started
-	Logger *slog.Logger
-}
-
 // system is the machine's part, which tests replace.
 type system struct {
 	loadModule func(context.Context) error
@@ -76,7 +69,7 @@ type Runner struct {
 }
 
 // New makes the agent.
-func New(c Config) *Runner {
+func New(c cluster.Config) *Runner {
 	r := &Runner{
 		host: c.Host, log: c.Logger, notes: native.NewNotes(c.RunDir, "dlm"), socket: controller.Socket(filepath.Join(c.RunDir, "dlm.sock")),
 		system:         system{controller.LoadModule, controller.Lockspaces, controller.Rival, controller.Spawn},

@@ -14,6 +14,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/dlm/lockspace"
 	"paceline/resources/agents/dlm/plock"
+	"paceline/resources/cluster"
 )
 
 // mounted returns two nodes that share the lockspace "files".
@@ -143,7 +144,7 @@ func TestStopWaitsForTheKernelToDiscardALockspace(t *testing.T) {
 }
 
 func TestStopUsesItsWholeTimeout(t *testing.T) {
-	r := New(Config{RunDir: t.TempDir()})
+	r := New(cluster.Config{RunDir: t.TempDir()})
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		r.system.lockspaces = func() []string {
@@ -231,7 +232,7 @@ func TestStoppedDaemonDelaysStopsButNotMonitors(t *testing.T) {
 
 // Each attempt to join pauses the other nodes' locking, so a start that is repeated for it would pause them forever.
 func TestRefusedJoinDoesNotExcuseAStart(t *testing.T) {
-	r, began := New(Config{RunDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}), time.Now().Add(-time.Second)
+	r, began := New(cluster.Config{RunDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}), time.Now().Add(-time.Second)
 	join := func(outcome lockspace.State) {
 		r.setStatus(lockspace.Status{Blocked: true, Spaces: []lockspace.SpaceStatus{{Name: "files", State: lockspace.Joining}}})
 		r.setStatus(lockspace.Status{Spaces: []lockspace.SpaceStatus{{Name: "files", State: outcome}}})

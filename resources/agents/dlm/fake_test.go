@@ -100,7 +100,7 @@ func (l *lab) await(what string, holds func() bool) {
 }
 
 func (n *node) startDaemon() {
-	n.runner = New(Config{RunDir: n.dir, Host: n, Logger: slog.New(slog.DiscardHandler)})
+	n.runner = New(cluster.Config{RunDir: n.dir, Host: n, Logger: slog.New(slog.DiscardHandler)})
 	n.runner.system = system{func(context.Context) error { return nil }, n.lockspaces, func() bool { return false }, n.spawn}
 	n.runner.surveyInterval = 10 * time.Millisecond
 	listener, err := net.Listen("unix", filepath.Join(n.dir, "peer"))

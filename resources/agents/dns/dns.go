@@ -87,13 +87,6 @@ func readConfig(params map[string]string) (config, error) {
 	return c, v.Err()
 }
 
-// Config configures the agent.
-type Config struct {
-	RunDir  string       // emptied by a reboot
-	Cluster cluster.View // nil outside the daemon, where start fails
-	Logger  *slog.Logger // nil: none
-}
-
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
@@ -132,8 +125,8 @@ type zoneInputs struct {
 }
 
 // New creates the agent.
-func New(c Config) *Runner {
-	r := &Runner{view: c.Cluster, notes: native.NewNotes(c.RunDir, "dns"), log: supervisor.Logger(c.Logger)}
+func New(c cluster.Config) *Runner {
+	r := &Runner{view: c.Host, notes: native.NewNotes(c.RunDir, "dns"), log: supervisor.Logger(c.Logger)}
 	r.Agent = &native.Agent{
 		Meta: meta,
 		Operations: map[string]native.Operation{

@@ -13,8 +13,9 @@ import (
 	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 
-	"github.com/miekg/dns"
 	"paceline/resources/agents/dns/names"
+
+	"github.com/miekg/dns"
 )
 
 func TestMain(m *testing.M) {
@@ -76,7 +77,7 @@ func TestLife(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	dir := t.TempDir()
-	r := New(Config{RunDir: dir, Cluster: &board})
+	r := New(cluster.Config{RunDir: dir, Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	run(t, r, resources.Monitor, resources.NotRunning, "")
 	run(t, r, resources.Start, resources.GenericError, "this node has no current resource state from a coordinator")
@@ -106,7 +107,7 @@ func TestLife(t *testing.T) {
 
 	r.Close()
 	awaits(t, "udp", "connection refused")
-	next := New(Config{RunDir: dir, Cluster: &board})
+	next := New(cluster.Config{RunDir: dir, Host: boardHost{board: &board}})
 	t.Cleanup(next.Close)
 	run(t, next, resources.Monitor, resources.OK, "")
 	awaits(t, "tcp", all)
@@ -121,7 +122,7 @@ func TestIPv6(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	run(t, r, resources.Start, resources.OK, "", "listen", "::1 127.0.0.1")
 	for _, network := range []string{"udp", "tcp"} {
@@ -138,7 +139,7 @@ func TestPortTaken(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	other, err := net.Listen("tcp", home)
 	if err != nil {
@@ -150,7 +151,7 @@ func TestPortTaken(t *testing.T) {
 	run(t, r, resources.Start, resources.OK, "")
 	run(t, r, resources.Stop, resources.OK, "")
 	run(t, r, resources.Start, resources.GenericError, "no address of this node is in [10.9.0.0/16]", "listen", "10.9.0.0/16")
-	run(t, New(Config{RunDir: t.TempDir()}), resources.Start, resources.NotInstalled, "only inside the paceline daemon")
+	run(t, New(cluster.Config{RunDir: t.TempDir()}), resources.Start, resources.NotInstalled, "only inside the paceline daemon")
 }
 
 // A client over the UDP rate limit gets a truncated response, and is answered over TCP.
@@ -158,7 +159,7 @@ func TestRate(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	run(t, r, resources.Start, resources.OK, "", "rate", "3")
 	awaits(t, "udp", "NOERROR, tc")
@@ -173,7 +174,7 @@ func TestAnswersAreCounted(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	ask := func(network, name string, kind uint16) {
 		t.Helper()
@@ -223,7 +224,7 @@ func TestIdleTCPClients(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	run(t, r, resources.Start, resources.OK, "")
 	closed := make(chan time.Duration, hostMax+1)

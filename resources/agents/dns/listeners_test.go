@@ -59,7 +59,7 @@ func TestZonesShareAPort(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	do := func(operation, resource, zone, records string) resources.Result {
 		return r.Run(t.Context(), resources.Request{Agent: Agent, Resource: resource, Node: "node1", Operation: operation, Timeout: time.Minute,
@@ -106,7 +106,7 @@ func TestVirtualIPArrivesLater(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	run(t, r, resources.Start, resources.OK, "", "listen", "10.0.0.0/24 2001:db8::100")
 	addAddress(t, "10.0.0.100/32")
@@ -124,7 +124,7 @@ func TestOtherAddressesArriveLater(t *testing.T) {
 	nstest.Need(t)
 	var board cluster.Board
 	board.Set(scene())
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	const listen, server = "127.0.0.1 10.1.0.0/24", "10.1.0.1:53"
 	monitor := func() resources.ExitCode {

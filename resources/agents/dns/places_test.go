@@ -175,7 +175,7 @@ func TestUnboundAsksForItsClients(t *testing.T) {
 	}
 	var board cluster.Board
 	board.Set(s)
-	r := New(Config{RunDir: t.TempDir(), Cluster: &board})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: boardHost{board: &board}})
 	t.Cleanup(r.Close)
 	table := write(t, "places", []byte("127.1.0.0/16 east\n127.2.0.0/16 west\n* north\n"))
 	run(t, r, resources.Start, resources.OK, "", "places", table, "listen", "127.0.0.1")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 )
 
@@ -41,7 +42,7 @@ func TestHAProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	echo(t)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
 	t.Cleanup(r.Close)
 	params := map[string]string{"health_port": "8099", "ports": "80"}
 	run(t, r, "start", 5*time.Second, params, 0, "")

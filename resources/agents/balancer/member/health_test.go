@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 )
 
@@ -39,7 +40,7 @@ func TestHealth(t *testing.T) {
 	}
 	nstest.Need(t)
 	c := pooltest.New("test", nil)
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	params := map[string]string{"health_port": "8099", "ports": "80"}
 	run(t, r, "start", 5*time.Second, params, 0, "")
@@ -71,7 +72,7 @@ func TestHealth(t *testing.T) {
 	if got := ask(t, ""); !strings.Contains(got, "refused") {
 		t.Errorf("after the stop the port says %q", got)
 	}
-	withoutHost := New(Config{RunDir: t.TempDir()}) // no DNS name can lead to it
+	withoutHost := New(cluster.Config{RunDir: t.TempDir()}) // no DNS name can lead to it
 	t.Cleanup(withoutHost.Close)
 	run(t, withoutHost, "start", 5*time.Second, map[string]string{}, 6, "neither balancer nor health_port is set")
 }
@@ -79,7 +80,7 @@ func TestHealth(t *testing.T) {
 // A stop does not wait for the instance's loop, which may be about to update it once more.
 func TestACanceledLoopLeavesTheHealthPortClosed(t *testing.T) {
 	nstest.Need(t)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	s := &instance{resource: "x", m: member{Health: 8099}}

@@ -85,13 +85,6 @@ func (m *member) Validate(context.Context) error {
 	return nil
 }
 
-// Config configures the agent.
-type Config struct {
-	RunDir string       // emptied by a reboot
-	Host   cluster.Host // nil outside the daemon, where start fails
-	Logger *slog.Logger // nil: none
-}
-
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
@@ -105,7 +98,7 @@ type Runner struct {
 }
 
 // New creates the agent.
-func New(c Config) *Runner {
+func New(c cluster.Config) *Runner {
 	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, "member"), log: supervisor.Logger(c.Logger), linger: linger}
 	r.Agent = plugin.NewWith(plugin.Info{
 		Name: Agent.Type, Version: "1.0", Short: "Makes the node a backend of a load balancer or DNS name, and drains it before a stop",

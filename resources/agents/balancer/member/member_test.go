@@ -16,6 +16,7 @@ import (
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 
 	"github.com/vishvananda/netlink"
@@ -107,7 +108,7 @@ func TestDrain(t *testing.T) {
 	hosts := nstest.Hosts(t, 2)
 	echo(t)
 	c := pooltest.New("test", service)
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	run(t, r, "monitor", 5*time.Second, plain, 7, "")
 	run(t, r, "start", 5*time.Second, plain, 0, "")
@@ -166,7 +167,7 @@ func TestBackendsKnowOfADrainFirst(t *testing.T) {
 	nstest.Hosts(t, 1)
 	c := pooltest.New("test", service)
 	dir := t.TempDir()
-	r := New(Config{RunDir: dir, Host: c})
+	r := New(cluster.Config{RunDir: dir, Host: c})
 	t.Cleanup(r.Close)
 	other := pool.Member{Address: netip.MustParseAddr("10.66.0.1"), Weight: 100, Notice: true}
 	c.Change(func(f *pool.Facts) { f.Attributes["other"] = other.String() })
@@ -179,7 +180,7 @@ func TestBackendsKnowOfADrainFirst(t *testing.T) {
 	}
 
 	published := &attributeLog{Cluster: c}
-	stopping := New(Config{RunDir: dir, Host: published})
+	stopping := New(cluster.Config{RunDir: dir, Host: published})
 	t.Cleanup(stopping.Close)
 	r.Close()
 	run(t, stopping, "stop", time.Minute, plain, 0, "")
@@ -216,7 +217,7 @@ func TestDrainEnds(t *testing.T) {
 	nstest.Hosts(t, 1)
 	echo(t)
 	c := pooltest.New("test", service)
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	talks, err := net.Dial("tcp", "10.66.0.99:80")
 	if err != nil {
@@ -252,7 +253,7 @@ func TestStartAfterACut(t *testing.T) {
 	nstest.Hosts(t, 1)
 	c := pooltest.New("test", service)
 	c.Change(func(f *pool.Facts) { f.CutOff = true })
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	run(t, r, "start", time.Second, plain, 1, "isolated from the cluster")
 	back := time.AfterFunc(200*time.Millisecond, func() { c.Change(func(f *pool.Facts) { f.CutOff = false }) })
@@ -267,7 +268,7 @@ func TestStartAfterACut(t *testing.T) {
 func TestWeights(t *testing.T) {
 	nstest.Hosts(t, 1)
 	c := pooltest.New("test", service)
-	r := New(Config{RunDir: t.TempDir(), Host: c})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: c})
 	t.Cleanup(r.Close)
 	run(t, r, "start", 5*time.Second, map[string]string{"balancer": "front", "slow_start": "1h"}, 0, "")
 	if m := says(t, c); m == nil || m.Weight != 100/steps {
@@ -289,14 +290,14 @@ func TestWeights(t *testing.T) {
 
 func TestBadInput(t *testing.T) {
 	nstest.Hosts(t, 1)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", nil)})
 	t.Cleanup(r.Close)
 	run(t, r, "start", time.Second, plain, 1, "balancer front is not in the configuration")
 	run(t, r, "start", time.Second, map[string]string{"balancer": "front", "weight": "1000"}, 6, "weight")
-	elsewhere := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", map[string]string{"ip": "192.0.2.1", "ports": "80"})})
+	elsewhere := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", map[string]string{"ip": "192.0.2.1", "ports": "80"})})
 	t.Cleanup(elsewhere.Close)
 	run(t, elsewhere, "start", time.Second, plain, 1, "this node has no address in the subnet of 192.0.2.1: use way=nat for backends in other subnets")
-	outside := New(Config{RunDir: t.TempDir()})
+	outside := New(cluster.Config{RunDir: t.TempDir()})
 	t.Cleanup(outside.Close)
 	run(t, outside, "start", time.Second, plain, 5, "only inside the paceline daemon")
 	run(t, outside, "stop", time.Second, plain, 0, "")
@@ -305,7 +306,7 @@ func TestBadInput(t *testing.T) {
 // Somebody removes the rules: a monitor sees it, and a restart mends it.
 func TestRulesAreGone(t *testing.T) {
 	nstest.Hosts(t, 1)
-	r := New(Config{RunDir: t.TempDir(), Host: pooltest.New("test", service)})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pooltest.New("test", service)})
 	t.Cleanup(r.Close)
 	run(t, r, "start", 5*time.Second, plain, 0, "")
 	if err := r.kernel.RemoveMember("front", netip.MustParseAddr("10.66.0.100")); err != nil {

@@ -15,7 +15,7 @@ func TestDrainWaitsForResolverCaches(t *testing.T) { synctest.Test(t, testWhoCom
 
 func testWhoComesByName(t *testing.T) {
 	pools := pooltest.New("test", nil)
-	r := New(Config{RunDir: t.TempDir(), Host: pools})
+	r := New(cluster.Config{RunDir: t.TempDir(), Host: pools})
 	t.Cleanup(r.Close)
 	params := map[string]string{}
 	run(t, r, "validate-all", time.Second, params, 0, "")

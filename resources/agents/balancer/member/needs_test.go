@@ -10,6 +10,7 @@ import (
 
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/agents/balancer/pool/pooltest"
+	"paceline/resources/cluster"
 	"paceline/resources/nstest"
 )
 
@@ -23,7 +24,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 }
 
 // newRunner returns an agent whose rules are removed after the test.
-func newRunner(t *testing.T, c Config) *Runner {
+func newRunner(t *testing.T, c cluster.Config) *Runner {
 	c.RunDir = t.TempDir()
 	r := New(c)
 	t.Cleanup(func() {
@@ -42,7 +43,7 @@ func TestNeeds(t *testing.T) {
 	c := pooltest.New("test", service)
 	other := pool.Member{Address: netip.MustParseAddr("10.66.0.1"), Weight: 100}
 	c.Change(func(f *pool.Facts) { f.Attributes["other"] = other.String() })
-	r := newRunner(t, Config{Host: c})
+	r := newRunner(t, cluster.Config{Host: c})
 	params := map[string]string{"balancer": "front", "needs": "web-ok", "weight": "50", "health_port": "8099"}
 	run(t, r, "start", time.Minute, params, 0, "")
 	for _, value := range []string{"", "1", "0", "3000"} {
@@ -79,7 +80,7 @@ func (c *slowCommits) SetTransient(ctx context.Context, node, name, value string
 func TestStartWhileRulesExpire(t *testing.T) {
 	nstest.Hosts(t, 1)
 	c := &slowCommits{Cluster: pooltest.New("test", service), before: func() {}}
-	r := newRunner(t, Config{Host: c})
+	r := newRunner(t, cluster.Config{Host: c})
 	r.linger = 300 * time.Millisecond
 	params := map[string]string{"balancer": "front", "drain": "0s"}
 	run(t, r, "start", time.Minute, params, 0, "")
@@ -105,7 +106,7 @@ func TestFirewallArrivesLater(t *testing.T) {
 	hosts := nstest.Hosts(t, 2)
 	echo(t)
 	c := pooltest.New("test", service)
-	r := newRunner(t, Config{Host: c})
+	r := newRunner(t, cluster.Config{Host: c})
 	run(t, r, "start", time.Minute, plain, 0, "")
 	holder(t, hosts[0], []pool.Member{*says(t, c)})
 	connects := func() (ok bool) {

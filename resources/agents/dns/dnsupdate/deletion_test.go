@@ -48,7 +48,7 @@ func TestStopWithAStaleView(t *testing.T) {
 			s.Instances = append(s.Instances, cluster.Instance{Resource: "push", Node: "node1", Role: "Started", Ending: true})
 		}
 		board.Set(s)
-		r := New(Config{RunDir: t.TempDir(), Host: laggingHost{testHost{Board: &board}, x.deletedIn}})
+		r := New(cluster.Config{RunDir: t.TempDir(), Host: laggingHost{testHost{Board: &board}, x.deletedIn}})
 		t.Cleanup(r.Close)
 		for _, operation := range []string{resources.Start, resources.Monitor, resources.Stop} { // the monitor waits for the update
 			res := r.Run(t.Context(), resources.Request{Agent: Agent, Resource: "push", Operation: operation, Timeout: time.Minute, Revision: x.revision,

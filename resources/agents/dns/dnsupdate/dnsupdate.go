@@ -72,13 +72,6 @@ func parameters() []resources.Parameter {
 	return out
 }
 
-// Config configures the agent.
-type Config struct {
-	RunDir string       // emptied by a reboot
-	Host   cluster.Host // nil outside the daemon, where start fails
-	Logger *slog.Logger // nil: none
-}
-
 // Runner is the agent.
 type Runner struct {
 	*native.Agent
@@ -92,7 +85,7 @@ type Runner struct {
 }
 
 // New creates the agent.
-func New(c Config) *Runner {
+func New(c cluster.Config) *Runner {
 	r := &Runner{host: c.Host, notes: native.NewNotes(c.RunDir, Agent.Type), log: supervisor.Logger(c.Logger), last: map[string]*former{}}
 	r.Agent = &native.Agent{
 		Meta: meta,

@@ -68,9 +68,9 @@ func TestLife(t *testing.T) {
 		s.Instances = append(s.Instances, cluster.Instance{Resource: "push", Node: "node1", Role: "Started", Ending: ending})
 		board.Set(s)
 	}
-	r := New(Config{RunDir: dir, Host: testHost{Board: &board}})
+	r := New(cluster.Config{RunDir: dir, Host: testHost{Board: &board}})
 	t.Cleanup(r.Close)
-	run(New(Config{RunDir: dir}), resources.Start, resources.NotInstalled, "only inside the paceline daemon")
+	run(New(cluster.Config{RunDir: dir}), resources.Start, resources.NotInstalled, "only inside the paceline daemon")
 	set(true, false, true, true)
 	run(r, resources.Monitor, resources.NotRunning, "")
 	run(r, resources.ValidateAll, resources.NotConfigured, "no primitive, group or clone is named wbe", "records", "www=wbe")
@@ -106,7 +106,7 @@ func TestLife(t *testing.T) {
 
 	r.Close() // the next daemon goes on
 	set(true, false, false, true)
-	next := New(Config{RunDir: dir, Host: testHost{Board: &board}})
+	next := New(cluster.Config{RunDir: dir, Host: testHost{Board: &board}})
 	t.Cleanup(next.Close)
 	run(next, resources.Monitor, resources.OK, "", "ttl", "7")
 	has("7 [10.0.0.12]")

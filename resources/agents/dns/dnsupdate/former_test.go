@@ -107,7 +107,7 @@ func (c *cast) heard(heard ...bool) {
 }
 
 func (c *cast) node(name string) *Runner {
-	r := New(Config{RunDir: c.TempDir(), Host: testHost{Board: &c.board, dir: c.memory, node: name}})
+	r := New(cluster.Config{RunDir: c.TempDir(), Host: testHost{Board: &c.board, dir: c.memory, node: name}})
 	c.Cleanup(r.Close)
 	return r
 }
