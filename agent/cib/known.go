@@ -301,13 +301,19 @@ func checkEnum(value string, allowed []string) error {
 
 // oneOf lists alternatives: "expected a, b or c".
 func oneOf(list []string) string {
-	switch len(list) {
-	case 0:
+	if len(list) == 0 {
 		return "no value is allowed"
-	case 1:
-		return "expected " + list[0]
 	}
-	return "expected " + strings.Join(list[:len(list)-1], ", ") + " or " + list[len(list)-1]
+	return "expected " + Enumerate(list, "or")
+}
+
+// Enumerate joins words for a sentence: "a, b or c".
+func Enumerate(words []string, conjunction string) string {
+	last := len(words) - 1
+	if last < 1 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:last], ", ") + " " + conjunction + " " + words[last]
 }
 
 // UnstartedAttribute is an attribute of the record of a stop that failed: the node never began to start what it was to stop.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -175,3 +176,11 @@ var (
 	isoDateUnits = map[rune]int64{'Y': 365 * msDay, 'M': 30 * msDay, 'W': 7 * msDay, 'D': msDay, 'S': msSecond}
 	isoTimeUnits = map[rune]int64{'H': msHour, 'M': msMinute, 'S': msSecond}
 )
+
+// FormatDuration writes a duration as configurations have it: in seconds, or else in milliseconds.
+func FormatDuration(d time.Duration) string {
+	if d%time.Second == 0 {
+		return fmt.Sprintf("%ds", d/time.Second)
+	}
+	return fmt.Sprintf("%dms", max(1, d.Milliseconds()))
+}

@@ -499,10 +499,7 @@ func taskOn(k *rsc, task string, n *node) bool {
 			return slices.ContainsFunc(l.running, func(m *node) bool { return hostFor(m, task) == n })
 		})
 	}
-	if hostOf(k.assigned) != n {
-		return false
-	}
-	return task != taskPromote || k.next == rolePromoted
+	return hostOf(k.assigned) == n && (task != taskPromote || k.next == rolePromoted)
 }
 
 // cloneMin returns how many instances must run before what is ordered after r starts; 0 if it waits for all of them.

@@ -73,8 +73,8 @@ func (r *rsc) because(n *node, kind, object, format string, args ...any) Why {
 }
 
 // becauseOf is because with the other resource of a constraint.
-func (r *rsc) becauseOf(partner string, n *node, kind, object, format string, args ...any) Why {
-	y := r.because(n, kind, object, format, args...)
+func (r *rsc) becauseOf(partner, kind, object, format string, args ...any) Why {
+	y := r.because(nil, kind, object, format, args...)
 	y.Partner = partner
 	return y
 }
@@ -175,7 +175,7 @@ func (w *world) whyOrder(r *rsc) []Why {
 	for _, i := range w.awaited(r) {
 		o := w.orderings[i]
 		if !goesOn(o.first, o.firstTask == taskPromote) {
-			out = append(out, r.becauseOf(o.first.id, nil, WhyOrder, o.id, "constraint %s orders it after %s, which will not be %s%s", o.id, o.first.id,
+			out = append(out, r.becauseOf(o.first.id, WhyOrder, o.id, "constraint %s orders it after %s, which will not be %s%s", o.id, o.first.id,
 				map[bool]string{true: "promoted", false: "active"}[o.firstTask == taskPromote], stoppedText(o.first)))
 			out[len(out)-1].Needed = lacks(o.first, o.firstTask == taskPromote)
 		}
@@ -188,7 +188,7 @@ func (w *world) whyGroup(r *rsc) []Why {
 	if g := r.parent; g.isGroup() && g.ordered {
 		for _, k := range r.earlierMembers() {
 			if k.placed && k.assigned == nil {
-				return []Why{r.becauseOf(k.base, nil, WhyOrder, g.base, "%s, which precedes it in group %s, will not be active%s", k.base, g.base,
+				return []Why{r.becauseOf(k.base, WhyOrder, g.base, "%s, which precedes it in group %s, will not be active%s", k.base, g.base,
 					stoppedText(k))}
 			}
 		}
@@ -272,7 +272,7 @@ func (w *world) whyTogether(r *rsc) []Why {
 		if lacks(c.pri, c.priRole == rolePromoted) != "" {
 			text = primaryOf(c) + ", but no instance is promoted"
 		}
-		out = append(out, r.becauseOf(c.pri.id, nil, WhyColocation, c.id, "constraint %s colocates it with %s", c.id, text))
+		out = append(out, r.becauseOf(c.pri.id, WhyColocation, c.id, "constraint %s colocates it with %s", c.id, text))
 		out[len(out)-1].Needed = lacks(c.pri, c.priRole == rolePromoted)
 	}
 	return out

@@ -32,7 +32,6 @@ func newState() *state {
 type Applied struct {
 	Revision       uint64 // of the state after the command
 	ConfigRevision uint64
-	Index          uint64 // of the log entry
 }
 
 // step applies an entry. With an error the new state differs from the old in index, term and format only.
@@ -65,7 +64,7 @@ func (s *state) step(apply applyFunc, e *entry, index, term uint64) (*state, App
 			Configuration: &changed.Configuration,
 		})
 	}
-	return &next, Applied{Revision: next.Revision, ConfigRevision: next.ConfigRevision, Index: index}, nil
+	return &next, Applied{Revision: next.Revision, ConfigRevision: next.ConfigRevision}, nil
 }
 
 // sameStatus leaves out the counters of the header, which may rise with a change that sets what is set already.

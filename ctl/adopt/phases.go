@@ -112,10 +112,11 @@ func StateOf(conf *cib.Configuration) (State, error) {
 	if at < 0 {
 		return State{}, nil
 	}
-	phase, _ := conf.Options[at].Get(phaseOption)
-	cause, _ := conf.Options[at].Get(causeOption)
-	epoch, _ := conf.Options[at].Get(epochOption)
-	text, _ := conf.Options[at].Get(stepOption)
+	set := conf.Options[at]
+	phase, _ := set.Get(phaseOption)
+	cause, _ := set.Get(causeOption)
+	epoch, _ := set.Get(epochOption)
+	text, _ := set.Get(stepOption)
 	step, err := strconv.ParseUint(text, 10, 64)
 	if _, known := rules[Phase(phase)]; !known || err != nil {
 		return State{}, fmt.Errorf("unknown phase %q or step %q in the options %s: use the same release on all nodes", phase, text, cib.AdoptionSet)

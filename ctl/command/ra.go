@@ -188,9 +188,9 @@ func runAgentInfo(in *invocation) error {
 	in.printf("\nOperations and recommended timeouts:\n\n")
 	w := extension.Table(in.Out)
 	for _, op := range a.Actions {
-		row := "  " + op.Name + "\ttimeout=" + timeText(time.Duration(op.Timeout))
+		row := "  " + op.Name + "\ttimeout=" + cib.FormatDuration(time.Duration(op.Timeout))
 		if op.Interval > 0 {
-			row += "\tinterval=" + timeText(time.Duration(op.Interval))
+			row += "\tinterval=" + cib.FormatDuration(time.Duration(op.Interval))
 		}
 		fmt.Fprintln(w, row+render.Prefixed("\trole=", op.Role))
 	}

@@ -87,8 +87,7 @@ func runOperations(in *invocation) error {
 	var wanted []string
 	if id := in.arg(0); id != "" {
 		if wanted = inside(&state.CIB.Configuration, id); len(wanted) == 0 {
-			_, err := around(&state.CIB.Configuration, id)
-			return err
+			return noResource(id, state.CIB.Configuration.ResourceIDs())
 		}
 	}
 	if node := in.arg(1); node != "" && state.CIB.NodeByName(node) == nil {
@@ -227,11 +226,9 @@ func (in *invocation) showFailcount(id, node string) error {
 	if err != nil {
 		return err
 	}
-	base := cib.BaseID(id)
-	wanted := inside(&state.CIB.Configuration, base)
+	wanted := inside(&state.CIB.Configuration, cib.BaseID(id))
 	if len(wanted) == 0 {
-		_, err := around(&state.CIB.Configuration, id)
-		return err
+		return noResource(id, state.CIB.Configuration.ResourceIDs())
 	}
 	if node != "" && state.CIB.NodeByName(node) == nil {
 		return noNode(&state.CIB.Configuration, node)

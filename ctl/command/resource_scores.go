@@ -29,8 +29,7 @@ func runScores(in *invocation) error {
 	for _, id := range in.args {
 		ids := inside(&state.CIB.Configuration, id)
 		if len(ids) == 0 {
-			_, err := around(&state.CIB.Configuration, id)
-			return err
+			return noResource(id, state.CIB.Configuration.ResourceIDs())
 		}
 		wanted = append(wanted, ids...)
 	}

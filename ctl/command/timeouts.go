@@ -52,7 +52,7 @@ func adviseTimeouts(r *cib.Resource, a *api.Agent) bool {
 		least, known := timeouts.of(op)
 		ms, err := cib.ParseMilliseconds(op.Timeout)
 		if known && least > 0 && op.IDRef == "" && (op.Timeout == "" || err == nil && time.Duration(ms)*time.Millisecond < least) {
-			op.Timeout, changed = timeText(least), true
+			op.Timeout, changed = cib.FormatDuration(least), true
 		}
 	}
 	if r.Operations.IDRef != "" {
@@ -63,12 +63,12 @@ func adviseTimeouts(r *cib.Resource, a *api.Agent) bool {
 		if has || timeouts[name] <= 0 {
 			continue
 		}
-		op := &cib.Op{Name: name, Interval: "0", Timeout: timeText(timeouts[name])}
+		op := &cib.Op{Name: name, Interval: "0", Timeout: cib.FormatDuration(timeouts[name])}
 		if name == "monitor" {
 			op.Interval = "10s"
 			for _, action := range a.Actions {
 				if action.Name == name && action.Interval > 0 {
-					op.Interval = timeText(time.Duration(action.Interval))
+					op.Interval = cib.FormatDuration(time.Duration(action.Interval))
 					break
 				}
 			}
@@ -78,12 +78,4 @@ func adviseTimeouts(r *cib.Resource, a *api.Agent) bool {
 		changed = true
 	}
 	return changed
-}
-
-// timeText writes a time as people write it in configurations.
-func timeText(d time.Duration) string {
-	if d%time.Second == 0 {
-		return fmt.Sprintf("%ds", d/time.Second)
-	}
-	return fmt.Sprintf("%dms", d.Milliseconds())
 }

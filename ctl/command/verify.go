@@ -380,7 +380,7 @@ func (k *checker) operations(r *cib.Resource, a *api.Agent) {
 func (k *checker) timeout(r *cib.Resource, op, text string, least time.Duration) {
 	from := ""
 	if text == "" {
-		text, from = timeText(settings.DefaultTimeout(settings.Of(k.c).Agent(r), op)), " (the default)"
+		text, from = cib.FormatDuration(settings.DefaultTimeout(settings.Of(k.c).Agent(r), op)), " (the default)"
 		for _, s := range cib.OrderSets(k.c.OpDefaults) {
 			if v, ok := s.Get("timeout"); ok && s.Rule == nil {
 				text = v

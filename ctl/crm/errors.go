@@ -66,9 +66,4 @@ func (p place) unknown(name string, known []string, format string, args ...any) 
 }
 
 // or lists alternatives: "a, b or c".
-func or(list []string) string {
-	if len(list) < 2 {
-		return strings.Join(list, "")
-	}
-	return strings.Join(list[:len(list)-1], ", ") + " or " + list[len(list)-1]
-}
+func or(list []string) string { return cib.Enumerate(list, "or") }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
 )
 
@@ -124,10 +125,10 @@ func (c *converter) announcements(block *statement) params {
 	}
 	var p params
 	if delay := setting("garp_master_delay"); delay > 5*time.Second { // by default, the last of four follows after 5 s
-		p = append(p, param{"arp_interval", crmDuration(delay / 3)})
+		p = append(p, param{"arp_interval", cib.FormatDuration(delay / 3)})
 	}
 	if refresh := setting("garp_master_refresh"); refresh > 0 {
-		p = append(p, param{"announce_interval", crmDuration(max(refresh, time.Second))})
+		p = append(p, param{"announce_interval", cib.FormatDuration(max(refresh, time.Second))})
 	}
 	return p
 }

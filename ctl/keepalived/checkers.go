@@ -3,6 +3,7 @@ package keepalived
 import (
 	"cmp"
 	"net/netip"
+	"paceline/agent/cib"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,7 +59,7 @@ func (c *converter) convertCheck(vs virtualServer, server *statement, ip netip.A
 	// paceline retries at the normal interval. A shorter one detects a failure in the same time as keepalived does.
 	interval = min(interval, (interval+time.Duration(retries)*pause)/time.Duration(retries+1))
 	return append(p, params{
-		{"check_interval", crmDuration(interval)}, {"check_timeout", crmDuration(timeout)}, {"rise", "1"}, {"fall", strconv.Itoa(retries + 1)},
+		{"check_interval", cib.FormatDuration(interval)}, {"check_timeout", cib.FormatDuration(timeout)}, {"rise", "1"}, {"fall", strconv.Itoa(retries + 1)},
 	}...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/ctl/crm"
 )
 
@@ -120,7 +121,7 @@ func (im *importer) text(at Place) string {
 	lines := []string{"property stonith-enabled=false"}
 	im.add(Review, at, "the output disables fencing, as keepalived has none; remove its property statement if the cluster has fence devices")
 	if len(im.units) > 0 {
-		lines[0] += " node-timeout=" + crmDuration(im.nodeTimeout)
+		lines[0] += " node-timeout=" + cib.FormatDuration(im.nodeTimeout)
 		im.add(Review, at, "a node that loses the network of an address but keeps its carrier and another cluster link is replaced only if a gateway, "+
 			"a third node or a client responds on that network")
 		im.add(Review, at, "an address can return to a repaired node a few seconds later than with keepalived; the backup serves it meanwhile")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
 )
 
@@ -102,7 +103,7 @@ func (im *importer) groupLines(u *unit) []string {
 		im.add(Review, first.Place, "the nodes differ in preempt_delay or advert_int; this node's delay applies to all")
 	}
 	// VRRP does not remember failures.
-	group += " move-delay=" + crmDuration(first.delay) + " failure-move-after=0 failure-timeout=10s"
+	group += " move-delay=" + cib.FormatDuration(first.delay) + " failure-move-after=0 failure-timeout=10s"
 	lines := append([]string{group}, im.onlyOn(u.id, nodes)...)
 	for i, r := range roles {
 		if r.node == "" {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"paceline/agent/cib"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,7 +114,7 @@ func (c *converter) scheduling(vs *virtualServer) params {
 			timeout = c.duration(s, 0)
 		}
 		if timeout > 0 {
-			p = params{{"persist", "source"}, {"persist_timeout", crmDuration(timeout)}}
+			p = params{{"persist", "source"}, {"persist_timeout", cib.FormatDuration(timeout)}}
 		}
 	}
 	return p

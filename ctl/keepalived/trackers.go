@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"paceline/agent/cib"
 	"slices"
 	"strconv"
 	"time"
@@ -106,7 +107,7 @@ func (c *converter) scriptTracker(s *statement) string {
 	c.extraWords(script, 1)
 	interval := c.duration(c.setting(s, "interval"), time.Second)
 	p := append(c.scriptProbe(script, id), params{
-		{"check_interval", crmDuration(interval)}, {"attempt_timeout", crmDuration(c.duration(c.setting(s, "timeout"), interval))},
+		{"check_interval", cib.FormatDuration(interval)}, {"attempt_timeout", cib.FormatDuration(c.duration(c.setting(s, "timeout"), interval))},
 		{"rise", strconv.Itoa(c.integer(c.setting(s, "rise"), 1, 1000, 1))}, {"fall", strconv.Itoa(c.integer(c.setting(s, "fall"), 1, 1000, 1))},
 	}...)
 	if c.setting(s, "init_fail") != nil {
@@ -138,12 +139,12 @@ func (c *converter) processTracker(s *statement) string {
 	}
 	return c.tracker(id, params{
 		{"kind", "process"}, {"target", process.arg(0)},
-		{"check_interval", crmDuration(pollInterval)}, {"rise", polls("fork_delay")}, {"fall", polls("terminate_delay")},
+		{"check_interval", cib.FormatDuration(pollInterval)}, {"rise", polls("fork_delay")}, {"fall", polls("terminate_delay")},
 	})
 }
 
 func (c *converter) linkTracker(nic string) string {
 	return c.tracker(c.id("link "+nic, "link-"+nic), params{
-		{"kind", "link"}, {"target", nic}, {"check_interval", crmDuration(pollInterval)}, {"rise", "1"}, {"fall", "1"},
+		{"kind", "link"}, {"target", nic}, {"check_interval", cib.FormatDuration(pollInterval)}, {"rise", "1"}, {"fall", "1"},
 	})
 }

@@ -45,7 +45,7 @@ type (
 	// Heard is for people: a test came, or a tie was won.
 	Heard struct{ Text string }
 	// Claim wants the slot on that device taken anew: another one has it.
-	Claim struct{ Why string }
+	Claim struct{}
 )
 
 func (Take) act()  {}
@@ -69,10 +69,10 @@ func (w *Watch) Looked(i int, begun time.Time, r Row) []Act {
 	switch {
 	case r.OwnerErr != nil:
 		d.trouble = "its slot: " + r.OwnerErr.Error()
-		return []Act{Claim{d.trouble}}
+		return []Act{Claim{}}
 	case r.Owner.Node != w.node || r.Owner.Boot != w.boot:
 		d.trouble = fmt.Sprintf("its slot belongs to node %q", r.Owner.Node)
-		return []Act{Claim{d.trouble}}
+		return []Act{Claim{}}
 	}
 	var acts []Act
 	good := false

@@ -185,19 +185,11 @@ func (f *Feeder) finish(why string, end func(Timer, string) error) error {
 	return end(t, why)
 }
 
-// State is how the watchdog stands, for people.
-type State struct {
-	Armed     bool
-	Condemned string // why it is not fed any more
-	Late      string // the proof that is missing
-}
-
-// State returns how the watchdog stands.
-func (f *Feeder) State() State {
+// Armed reports whether the watchdog is running.
+func (f *Feeder) Armed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, why := f.guard.MayFeed(f.cfg.Now())
-	return State{Armed: f.timer != nil, Condemned: why, Late: f.late}
+	return f.timer != nil
 }
 
 // Close ends the feeding. The timer is disarmed only if that is asked for and the node is not condemned: else it goes on to

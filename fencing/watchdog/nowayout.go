@@ -32,10 +32,7 @@ func Unstoppable(name string) bool {
 		return false
 	}
 	var st unix.Stat_t
-	if unix.Stat(name, &st) != nil {
-		return false
-	}
-	return unstoppable("/sys", unix.Major(st.Rdev), unix.Minor(st.Rdev))
+	return unix.Stat(name, &st) == nil && unstoppable("/sys", unix.Major(st.Rdev), unix.Minor(st.Rdev))
 }
 
 // unstoppable reads nowayout below the sysfs root. /dev/watchdog (10:130) is a legacy name of the first device.

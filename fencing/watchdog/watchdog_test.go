@@ -208,7 +208,7 @@ func TestCondemnedIsFinal(t *testing.T) {
 		if err := f.Arm(); err != nil {
 			return
 		}
-		if f.State().Condemned == "" {
+		if _, why := f.guard.MayFeed(f.cfg.Now()); why == "" {
 			t.Error("the reason is forgotten")
 		}
 	})

@@ -17,10 +17,7 @@ func List(names []string) string {
 	if len(names) > most {
 		return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
 	}
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+	return cib.Enumerate(names, "and")
 }
 
 // Moment formats a time in the local time zone.

@@ -23,7 +23,6 @@ type Vitals struct {
 type Hazard struct {
 	Resource  string
 	Parameter string // empty if it is the agent itself
-	Value     string
 	Why, Hint string
 }
 
@@ -59,10 +58,10 @@ func claimedBy(a cib.Agent) string {
 }
 
 func (v Vitals) hazard(a cib.Agent, parameter, value string) (Hazard, bool) {
-	h := Hazard{Parameter: parameter, Value: value}
+	h := Hazard{Parameter: parameter}
 	switch {
 	case a.Class == "systemd" || a.Class == "service" || a.Class == "lsb":
-		h.Value, h.Hint = a.Type, "leave this unit to systemd"
+		h.Hint = "leave this unit to systemd"
 		if what := systemUnits[strings.TrimSuffix(a.Type, ".service")]; what != "" {
 			h.Why = fmt.Sprintf("%s is %s: stopping it would get the node fenced", a.Type, what)
 		} else if point, is := strings.CutSuffix(a.Type, ".mount"); is {

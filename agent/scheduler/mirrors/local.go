@@ -7,7 +7,6 @@ import (
 
 // Local is what DRBD on one node knows of a resource.
 type Local struct {
-	Known   bool // DRBD has the resource
 	Primary bool
 	volumes map[string]string // disk states
 	peers   map[string]*peer  // by node ID
@@ -43,7 +42,7 @@ func ReadEvents(text string) Local {
 		}
 		switch words[1] {
 		case "resource":
-			l.Known, l.Primary = true, f["role"] == "Primary"
+			l.Primary = f["role"] == "Primary"
 		case "device":
 			l.volumes[f["volume"]] = f["disk"]
 		case "connection":

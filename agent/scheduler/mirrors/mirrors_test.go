@@ -131,7 +131,7 @@ exists -
 
 func TestEqualCopies(t *testing.T) {
 	l := ReadEvents(events)
-	if !l.Known || !l.Primary || !l.Connected("1") || l.Connected("2") || l.Connected("3") {
+	if !l.Primary || !l.Connected("1") || l.Connected("2") || l.Connected("3") {
 		t.Errorf("read %+v", l)
 	}
 	for from, to := range map[string]string{

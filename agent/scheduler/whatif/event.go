@@ -163,12 +163,7 @@ func (f Failure) happen(c *cib.CIB, now time.Time) (*cib.CIB, error) {
 	if f.Operation == "" {
 		f.Operation = resources.Monitor
 	}
-	var places []scheduler.Placement
-	for _, p := range scheduler.Plan(c, now).Initial {
-		if f.names(p.Resource, p.Node) {
-			places = append(places, p)
-		}
-	}
+	places := lists.Filter(scheduler.Plan(c, now).Initial, func(p scheduler.Placement) bool { return f.names(p.Resource, p.Node) })
 	base := cib.BaseID(f.Resource)
 	conf := c.Resource(base)
 	if conf == nil && len(places) == 0 {

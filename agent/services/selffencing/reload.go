@@ -8,7 +8,7 @@ import (
 )
 
 // Armed reports whether the watchdog is counting. It keeps counting through a reload, until the next daemon has a session.
-func (g *Guard) Armed() bool { return g.watchdog != nil && g.watchdog.State().Armed }
+func (g *Guard) Armed() bool { return g.watchdog != nil && g.watchdog.Armed() }
 
 // KeepsDevices returns an error unless a daemon that starts with next uses the watchdog and the shared disks of the running one.
 func KeepsDevices(running, next config.File) error {

@@ -2,8 +2,8 @@ package quorum
 
 import (
 	"fmt"
+	"paceline/agent/cib"
 	"sort"
-	"strings"
 )
 
 // Voter is a member of the voter set as this node sees it.
@@ -107,9 +107,4 @@ func countVoters(n int) string {
 	return fmt.Sprintf("%d voters", n)
 }
 
-func list(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
-}
+func list(names []string) string { return cib.Enumerate(names, "and") }
