@@ -133,9 +133,11 @@ func TestDevicesWithoutPowerStateEndNoWait(t *testing.T) {
 	second.ID = "second"
 	supplies.Configuration.Resources = append(supplies.Configuration.Resources, &second)
 	supplies.Configuration.Topology = []cib.FencingLevel{{ID: "both", Target: "b", Index: "1", Devices: []string{supplies.Configuration.Resources[0].ID, "second"}}}
+	unnamed := device(&cib.CIB{})
+	unnamed.Configuration.Topology = []cib.FencingLevel{{ID: "only", Target: "b", Index: "1", Devices: []string{"watchdog"}}}
 	pill.Configuration.Resources[0].Agent.Type = "sbd"
 	other.Configuration.Resources[0].Params[0].Pairs = []cib.NVPair{{Name: "pcmk_host_list", Value: "a"}}
-	for name, c := range map[string]*cib.CIB{"one of two supplies": supplies, "a pill": pill, "another node's": other} {
+	for name, c := range map[string]*cib.CIB{"one of two supplies": supplies, "in no level of the node": unnamed, "a pill": pill, "another node's": other} {
 		p := newPair(t, c).trusts().follows()
 		if p.loses(); len(p.asked) != 0 {
 			p.answer(saysOff)

@@ -247,12 +247,8 @@ func dangers(e edit, p status.Preview) []string {
 	if e.drainedNode != "" {
 		why = append(why, patchedBeside(p.Old, e.drainedNode)...)
 	}
-	for _, node := range p.Next.NodeNames() {
-		for _, id := range settings.Joined(settings.Levels(&cib.CIB{Configuration: *p.Old}, node)) {
-			if p.Next.Resource(id) != nil && settings.ConfirmsAlone(settings.Levels(&cib.CIB{Configuration: *p.Next}, node), id) {
-				why = append(why, id+" would no longer share a fencing level of "+node+", although it may control only one power supply")
-			}
-		}
+	if ids := settings.Separated(p.Old, p.Next); len(ids) > 0 {
+		why = append(why, status.List(ids)+" could then confirm a fencing without the rest of a fencing level, although each may control only one power supply")
 	}
 	if p.DisablesFencing() {
 		why = append(why, "the cluster would have no fencing: the resources of a failed node could not be recovered safely")

@@ -50,7 +50,7 @@ func TestLettingOnePowerSupplyConfirmNeedsConfirmation(t *testing.T) {
 		"": true, "fencing_topology n1: a N2: a,b": true, "fencing_topology n1: a b N2: a,b": true, "fencing_topology n1: b,a N2: a,b": false,
 	} {
 		why := strings.Join(dangers(edit{}, status.Preview{Old: old, Next: withPDUs(t, listsBoth, topology)}), "; ")
-		if strings.Contains(why, "a would no longer share a fencing level of n1") != asks {
+		if strings.Contains(why, "could then confirm a fencing without") != asks {
 			t.Errorf("%q: the confirmation is %q", topology, why)
 		}
 	}

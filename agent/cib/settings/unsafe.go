@@ -36,8 +36,9 @@ func AgentScope(agent string, parameters []string) string {
 }
 
 func conflicts(c *cib.CIB, devices []fencing.Device) []Conflict {
+	levels, _ := topologies(c)
 	var keys []string
-	uses, names, levels := map[string][]use{}, map[string]string{}, map[string][][]string{}
+	uses, names := map[string][]use{}, map[string]string{}
 	for i, d := range devices {
 		if d.Scope == "" || d.Scope == fencing.Plugs && d.Params["plug"]+d.Params["port"]+d.Params["pcmk_host_map"] == "" {
 			continue // each node is its own plug
@@ -76,7 +77,7 @@ func (k *Conflict) describe(first fencing.Device, machine string) {
 }
 
 // usedFor lists the nodes for which a fencing would use the device: it lists them, their topology names it if they have one, and another
-// node may run it. levels keeps the topologies between calls.
+// node may run it.
 func usedFor(c *cib.CIB, d fencing.Device, levels map[string][][]string) []string {
 	static := fencing.HostCheck(d) == fencing.StaticList
 	listed := listedNodes(d)
@@ -85,12 +86,7 @@ func usedFor(c *cib.CIB, d fencing.Device, levels map[string][][]string) []strin
 		if static && !containsNode(listed, n.Uname) {
 			continue
 		}
-		ways, known := levels[n.Uname]
-		if !known {
-			ways = Levels(c, n.Uname)
-			levels[n.Uname] = ways
-		}
-		named := len(ways) == 0 || slices.ContainsFunc(ways, func(ids []string) bool { return slices.Contains(ids, d.ID) })
+		named := levels[n.Uname] == nil || slices.Contains(slices.Concat(levels[n.Uname]...), d.ID)
 		if named && slices.ContainsFunc(c.Configuration.Nodes, func(by *cib.Node) bool {
 			return by != n && by.Type != cib.NodeRemote && !slices.Contains(d.Banned, by.Uname)
 		}) {
@@ -116,33 +112,6 @@ func markWithoutWatcher(c *cib.CIB, devices []fencing.Device) {
 		for _, st := range c.Status.Nodes {
 			if st.Software().SBDWatcher == cib.SoftwareAbsent {
 				markUnsafe(&devices[i], st.Uname, d.ID+" ("+cib.SBDAgent+") needs the sbd daemon on the node to be fenced, and none is reported there")
-			}
-		}
-	}
-}
-
-// ConfirmsAlone reports whether the levels of a node let a device confirm its fencing without another one.
-func ConfirmsAlone(levels [][]string, device string) bool {
-	return levels == nil || slices.ContainsFunc(levels, func(l []string) bool { return slices.Equal(l, []string{device}) })
-}
-
-// Joined returns the devices that confirm only together with others, as those of redundant power supplies do.
-func Joined(levels [][]string) []string {
-	return lists.WithoutFunc(slices.Concat(levels...), func(id string) bool { return ConfirmsAlone(levels, id) })
-}
-
-// markWithoutLevel keeps joined devices from a node that several of them list, and that has no level: either would confirm alone. A disabled
-// device counts as listing every node.
-func markWithoutLevel(c *cib.CIB, devices []fencing.Device) {
-	var joined []string
-	for _, n := range c.Configuration.Nodes {
-		joined = union(joined, Joined(Levels(c, n.Uname)))
-	}
-	for _, n := range c.Configuration.Nodes {
-		related := len(joined) - lists.Count(devices, func(d fencing.Device) bool { return slices.Contains(joined, d.ID) && !Lists(d, n.Uname) })
-		for i, d := range devices {
-			if related > 1 && slices.Contains(joined, d.ID) && Levels(c, n.Uname) == nil {
-				markUnsafe(&devices[i], n.Uname, d.ID+" may control only one power supply, because it shares a fencing level: add "+n.Uname+" to fencing_topology")
 			}
 		}
 	}

@@ -73,9 +73,9 @@ func cutsPower(d fencing.Device, node string) bool {
 	return !ByAccess(d) && !isTimed(d) && d.Agent != "" && !strings.HasPrefix(d.Agent, "fence_heuristics_") && settings.MayReach(d, node)
 }
 
-// reportsPower reports whether a device's "off" means that the node has no power.
+// reportsPower reports whether a device's "off" means that the node has no power. That holds only for one that could confirm its fencing alone.
 func reportsPower(c *cib.CIB, d fencing.Device, node string) bool {
-	return cutsPower(d, node) && switchedWith(c, d.ID, node) == d.ID
+	return cutsPower(d, node) && settings.ConfirmsAlone(settings.Levels(c, node), d.ID)
 }
 
 // aimed tells the devices that send poison pills which boot of the target they are for, and all devices its identity. It changes its argument.
