@@ -9,8 +9,11 @@ import (
 	"paceline/fencing"
 )
 
+// headStart returns how long the side that did not coordinate waits for its peer.
+func headStart(c *cib.CIB) time.Duration { return courtesy(c) + switchMargin(c) }
+
 // takesTurns reports whether the head start is long enough for a power switch. Random delays would only make the two sides' orders coincide.
-func takesTurns(c *cib.CIB) bool { return courtesy(c)+switchMargin(c) >= switchTime }
+func takesTurns(c *cib.CIB) bool { return headStart(c) >= switchTime }
 
 // randomDelay returns the most that the devices can add at random (pcmk_delay_max) to a fencing of target by its peer.
 func randomDelay(c *cib.CIB, target string) (most time.Duration) {
@@ -60,15 +63,20 @@ func courtesy(c *cib.CIB) time.Duration {
 	return min(courtesyMin+2*fencer.ResponseTime(c), courtesyMax)
 }
 
-// switchMargin is what courtesy lacks of switchTime: monitors switch nothing, so they do not show how long "off" takes. It is 0 with poison
-// pills alone, which decide a race themselves. So do SCSI reservations, with which the waiting node's lease would expire.
+// switchMargin is what courtesy lacks of switchTime for each device of the longest level: monitors switch nothing, so they do not show how
+// long "off" takes. It is 0 with poison pills alone, which decide a race themselves. So do SCSI reservations,
+// with which the waiting node's lease would expire.
 func switchMargin(c *cib.CIB) (margin time.Duration) {
+	longest := 1
+	for _, l := range c.Configuration.Topology {
+		longest = max(longest, len(l.Devices))
+	}
 	for _, d := range settings.Devices(c) {
 		if d.Unfencing == fencing.UnfencedByTarget {
 			return 0
 		}
 		if d.Agent != settings.PillAgent {
-			margin = switchTime
+			margin = switchTime * time.Duration(longest)
 		}
 	}
 	return max(margin-courtesy(c), 0)

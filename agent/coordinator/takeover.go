@@ -93,6 +93,7 @@ type LeaderIs struct {
 	CIB     *cib.CIB
 	Contact uint64
 	Term    uint64 // the newest that the node knows of
+	Won     uint64 // the newest term in which it was elected, even if it never began to lead
 	// Committed says that the node knows the voter set to be committed. A leader that removes one of three acts by the set of
 	// two before the other of the two knows of it.
 	Committed bool

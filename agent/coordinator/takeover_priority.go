@@ -12,10 +12,13 @@ import (
 
 // priorityDelay returns how long self delays its fencing of target because target has the higher priority (priority-fencing-delay).
 //
-// Both nodes must reach the same result, or they fence each other at the same time.
+// Both nodes must reach the same result, or they fence each other at the same time. A follower whose peer may have committed other priorities
+// therefore claims no lead, if its usual wait is far enough from both times at which the peer may begin.
 func (t *Takeover) priorityDelay(self, target string) time.Duration {
-	delay := settings.Of(&t.snap.Configuration).Duration("priority-fencing-delay")
-	if delay == 0 || nodePriority(t.snap, target) <= nodePriority(t.snap, self) {
+	c := t.snap
+	delay := settings.Of(&c.Configuration).Duration("priority-fencing-delay")
+	unsure := target == t.self && t.undecided && !t.ledLast() && delay >= 2*headStart(c)
+	if delay == 0 || unsure || nodePriority(c, target) <= nodePriority(c, self) {
 		return 0
 	}
 	return delay

@@ -14,6 +14,7 @@ import (
 type race struct {
 	led      string        // the newest leader that was known
 	ledTerm  uint64        // the term in which it led
+	won      bool          // this node has won the newest term: the peer may follow it before it leads
 	met      time.Time     // the last contact with the peer
 	looked   time.Time     // the last LeaderIs, which a pair gets several times in a detection time
 	resumed  time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
@@ -31,7 +32,7 @@ func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
 	} else if t.partner != "" && now.Sub(t.looked) > 2*t.detect {
 		t.resumed = now
 	}
-	if t.looked = now; e.ID != "" {
+	if t.looked, t.won = now, e.Won > 0 && e.Won == e.Term; e.ID != "" {
 		t.led, t.ledTerm = e.ID, e.Term
 	}
 }
@@ -51,17 +52,22 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	t.late, t.behind = false, 0 // what is tried again is not held back again
 	own, other := randomDelay(t.snap, target), randomDelay(t.snap, t.self)
 	idle := t.isIdleBeside(t.self, target)
-	if t.peer.IsOff() || !idle && (t.ledLast() && !late || own > 0 && other > 0) {
+	if t.peer.IsOff() || !idle && ((t.ledLast() || t.won) && !late || own > 0 && other > 0) {
 		return 0
 	}
 	apart := -t.fixedLead(target)
 	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.peer.Silence()).Sub(now), 0)
 	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
-	// The last known leader goes last, even if its term has ended: after an election without a winner, its peer waits as a follower.
-	if t.led == t.selfID {
-		margin *= 2
-		wait += courtesy(t.snap) + own // the other's own, and then its device
+	// The last known leader goes after a follower, even if its term has ended: after an election without a winner, its peer waits as one.
+	// A winner that has not led goes after both, because it cannot know whether its peer has heard of it.
+	var ahead time.Duration
+	if t.won && !t.ledLast() {
+		ahead = 2
+	} else if t.led == t.selfID {
+		ahead = 1
 	}
+	margin += ahead * margin
+	wait += ahead * (courtesy(t.snap) + own) // the other's own, and then its device
 	var held time.Duration
 	switch {
 	case idle:
@@ -98,7 +104,7 @@ func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Ti
 	if randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
 		return nil
 	}
-	switch least := courtesy(t.snap) + switchMargin(t.snap); {
+	switch least := headStart(t.snap); {
 	case lead == 0:
 		if lead, held = least, min(held, t.concededLead(f.Target)); t.isIdleBeside(t.self, f.Target) {
 			held = t.idleWait(f.Target)
@@ -135,5 +141,5 @@ func (t *Takeover) yield(target string, late time.Duration) time.Duration {
 
 // yielded returns the delay of a side that yields its lead.
 func yielded(c *cib.CIB, lead time.Duration) time.Duration {
-	return lead + lead/2 + 3*(courtesy(c)+switchMargin(c)) // a late coordinator waits for two courtesies itself
+	return lead + lead/2 + 3*headStart(c) // a late coordinator waits for two courtesies itself
 }

@@ -33,6 +33,7 @@ type duel struct {
 type duelist struct {
 	*Takeover
 	off, won bool
+	supplies int // that are on, beyond the last one
 }
 
 const (
@@ -91,7 +92,12 @@ func (d *duel) release(side int, o fencing.Order) {
 		d.after(min(d.failure, o.Budget), func() { answer(false) })
 	default:
 		d.note(s.self + " switches")
-		d.after(d.takes, func() { d.sides[1-side].off = true; answer(true) })
+		d.after(d.takes, func() {
+			peer := d.sides[1-side]
+			peer.supplies--
+			peer.off = peer.supplies < 0
+			answer(true)
+		})
 	}
 }
 
@@ -150,8 +156,8 @@ func (d *duel) drawRevival(members []membership.Member) {
 	})
 }
 
-// playDuel plays a partition. monitor is how long the last monitor of the device took.
-func playDuel(seed uint64, query, monitor time.Duration) *duel {
+// playDuel plays a partition. monitor is how long the last monitor of the device took. A twist changes the last that each side has learned.
+func playDuel(seed uint64, query, monitor time.Duration, twists ...func(d *duel, last *[2]LeaderIs)) *duel {
 	d := &duel{query: query, takes: duelSwitch, Rand: rand.New(rand.NewPCG(seed, 1)), agenda: map[time.Duration][]func(){}}
 	d.broken, d.failure = d.within(time.Minute)-15*time.Second, d.within(time.Second<<d.IntN(5))
 	state := LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, CIB: d.drawState(), Committed: true, Contact: 1, Term: 1}
@@ -193,13 +199,20 @@ func playDuel(seed uint64, query, monitor time.Duration) *duel {
 		d.takes = 4 * time.Second
 		d.drawRevival(members)
 	}
-	state.ID = ""
+	last := [2]LeaderIs{state, state}
+	for _, twist := range twists {
+		twist(d, &last)
+	}
+	for side := range last {
+		d.tell(side, last[side])
+		last[side].ID = ""
+	}
 	for end := 4 * time.Minute; d.now < end; d.now += duelTick {
 		for _, do := range d.agenda[d.now] {
 			do()
 		}
 		for side, s := range d.sides {
-			if d.tell(side, state); s.off {
+			if d.tell(side, last[side]); s.off {
 				end = min(end, d.now+d.takes+duelTick)
 			}
 		}
@@ -235,5 +248,46 @@ func TestAOneWayLinkHasOneWinner(t *testing.T) {
 		if d := playDuel(seed, oneWay, 0); d.sides[0].off == d.sides[1].off {
 			t.Errorf("seed %d: both nodes are off, or neither: %s", seed, strings.Join(d.trace, "; "))
 		}
+	}
+}
+
+// plainState returns a state without delays or standby, in which b runs a resource with a priority.
+func plainState(known *cib.CIB, priority string) *cib.CIB {
+	c := device(known)
+	c.Configuration.Topology, c.Configuration.Nodes = nil, []*cib.Node{{ID: "id-a", Uname: "a"}, {ID: "id-b", Uname: "b"}}
+	c.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "priority-fencing-delay", Value: "15s"}}}}
+	c.Configuration.Resources = append(c.Configuration.Resources,
+		&cib.Resource{ID: "web", Kind: cib.KindPrimitive, Meta: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "priority", Value: priority}}}}})
+	b := *c.Status.Nodes[1]
+	b.Resources = []*cib.ResourceHistory{{ID: "web", Ops: []*cib.OpRecord{{ID: "web_last_0", Operation: "start", CallID: "1", RC: "0", OpStatus: "0", IntervalMS: "0"}}}}
+	c.Status.Nodes = []*cib.NodeState{c.Status.Nodes[0], &b}
+	return c
+}
+
+func TestSidesThatDifferHaveOneWinner(t *testing.T) {
+	for name, twist := range map[string]func(*duel, *[2]LeaderIs){
+		"b has won an election, and committed nothing": func(d *duel, last *[2]LeaderIs) {
+			last[0].ID, last[0].Term = d.of("", "id-b"), 2
+			last[1].ID, last[1].Term, last[1].Won = "", 2, 2
+		},
+		"b has not learned of a commit": func(d *duel, last *[2]LeaderIs) {
+			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))
+			last[1].Undecided = true
+		},
+		"b has two power supplies": func(d *duel, last *[2]LeaderIs) {
+			c := plainState(last[0].CIB, "0")
+			second := device(c).Configuration.Resources[0]
+			second.ID, c.Configuration.Resources = "second", append(c.Configuration.Resources, second)
+			c.Configuration.Topology = []cib.FencingLevel{{Target: "b", Index: "1", Devices: []string{"power", "second"}}, {Target: "a", Index: "1", Devices: []string{"power"}}}
+			last[0].CIB, last[1].CIB, d.sides[1].supplies, d.takes = c, c, 1, 3*time.Second
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(200) {
+				if d := playDuel(seed, 2*duelTick, 0, twist); d.sides[0].off == d.sides[1].off {
+					t.Fatalf("seed %d: both nodes are off, or neither: %s", seed, strings.Join(d.trace, "; "))
+				}
+			}
+		})
 	}
 }

@@ -17,8 +17,12 @@ func (s *Store) follow(r *run) {
 	for {
 		var retry <-chan time.Time
 		_, id := node.LeaderWithID()
-		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id)}
+		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id), Won: last.Won}
 		if node.State() == raft.Leader {
+			if now.Won != now.Term { // the barrier may block, while the others already follow
+				now.Won = now.Term
+				s.tellLeader(r, Leadership{Term: now.Term, Won: now.Won})
+			}
 			if led != now.Term && s.barrier(r) && node.State() == raft.Leader && node.CurrentTerm() == now.Term {
 				led = now.Term
 				s.updateOwnAddress(r)
