@@ -260,12 +260,17 @@ func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
 	}
 }
 
+// bracket makes the pseudo actions that begin and end a task of a collection.
+func (w *world) bracket(r *rsc, task string) (begin, end *action) {
+	begin, end = w.action(r, task, nil, 0), w.action(r, ending(task), nil, 0)
+	w.order(begin, end, 0)
+	return begin, end
+}
+
 // actMarks makes the pseudo actions that begin and end the start and the stop of a collection.
 func (w *world) actMarks(r *rsc) (start, running, stop, stopped *action) {
-	start, running = w.action(r, taskStart, nil, 0), w.action(r, taskRunning, nil, 0)
-	stop, stopped = w.action(r, taskStop, nil, 0), w.action(r, taskStopped, nil, 0)
-	w.order(start, running, 0)
-	w.order(stop, stopped, 0)
+	start, running = w.bracket(r, taskStart)
+	stop, stopped = w.bracket(r, taskStop)
 	w.order(stopped, start, 0)
 	return start, running, stop, stopped
 }
@@ -349,9 +354,7 @@ func (w *world) orderMembers(prev, k *rsc, promotable bool) {
 
 // pairs makes the marks around promotion and demotion.
 func (w *world) pairs(r *rsc) (promote, promoted, demoted *action) {
-	promote, promoted = w.action(r, taskPromote, nil, 0), w.action(r, taskPromoted, nil, 0)
-	demote, demoted := w.action(r, taskDemote, nil, 0), w.action(r, taskDemoted, nil, 0)
-	w.order(promote, promoted, 0)
-	w.order(demote, demoted, 0)
+	promote, promoted = w.bracket(r, taskPromote)
+	_, demoted = w.bracket(r, taskDemote)
 	return promote, promoted, demoted
 }

@@ -90,7 +90,7 @@ func (w *world) orderPair(s orderSpec, first, then *rsc, requireAll string) {
 	if !s.symmetric {
 		return
 	}
-	back := &ordering{id: s.id, first: then, then: first, firstTask: inverse(s.thenTask), thenTask: inverse(s.firstTask),
+	back := &ordering{id: s.id, first: then, then: first, firstTask: inverse[s.thenTask], thenTask: inverse[s.firstTask],
 		flags: s.flags(true), inverse: true, mandatory: s.kind == orderMandatory}
 	switch {
 	case o.clonMin || first.cloneMin() > 0:
@@ -144,19 +144,7 @@ func (s orderSpec) flags(back bool) edgeFlag {
 	return f
 }
 
-func inverse(task string) string {
-	switch task {
-	case taskStart:
-		return taskStop
-	case taskStop:
-		return taskStart
-	case taskPromote:
-		return taskDemote
-	case taskDemote:
-		return taskPromote
-	}
-	return ""
-}
+var inverse = map[string]string{taskStart: taskStop, taskStop: taskStart, taskPromote: taskDemote, taskDemote: taskPromote}
 
 // orderSets makes the orderings within and between the sets of a constraint.
 func (w *world) orderSets(c *cib.Order, s orderSpec) {
@@ -221,7 +209,7 @@ func (w *world) orderSome(s orderSpec, a, b *setMembers) {
 	}
 	for _, f := range a.rscs {
 		for _, t := range b.first() {
-			back := &ordering{id: s.id, first: t, then: f, firstTask: inverse(s.thenTask), thenTask: inverse(s.firstTask),
+			back := &ordering{id: s.id, first: t, then: f, firstTask: inverse[s.thenTask], thenTask: inverse[s.firstTask],
 				inverse: true, loose: true}
 			if back.firstTask != "" && back.thenTask != "" {
 				w.orderings = append(w.orderings, back)

@@ -344,7 +344,7 @@ func (o *overlap) holdForcers(h hold, same *action) {
 		if a == same || !a.holdable() || !a.interruptsInPlace() {
 			continue
 		}
-		for _, first := range forcers(a.rsc, inverse(a.task)) {
+		for _, first := range forcers(a.rsc, inverse[a.task]) {
 			more := hold{}
 			more.add(first.rsc, func(b *action) bool { return b.task == beginning(first.task) && !b.again })
 			maps.Copy(h, more)

@@ -115,7 +115,12 @@ func (n *node) joinedAfter(k *record) bool {
 // outlived reports whether a remote node has joined after the last failure of its connection, as after a reboot in maintenance.
 // It is then fenced only if it cannot be reconnected.
 func (n *node) outlived(conn *rsc) bool {
-	return conn.hist.has(func(k *record) bool { return k.failed }) && !conn.hist.has(func(k *record) bool { return k.failed && !n.joinedAfter(k) })
+	return conn.failedOnly(n.joinedAfter)
+}
+
+// failedOnly reports whether a resource has failures, and all of them match.
+func (r *rsc) failedOnly(match func(*record) bool) bool {
+	return r.hist.has(func(k *record) bool { return k.failed }) && !r.hist.has(func(k *record) bool { return k.failed && !match(k) })
 }
 
 // loseConnection does what a connection's failure calls for: its node is fenced, and it is made again at once, or only
@@ -306,8 +311,7 @@ func (n *node) leaves() bool { return n.attrs["shutdown"] != "" && n.attrs["shut
 // neverThere tells whether the machine of a remote node answered that it runs nothing for the cluster, and never did: then nothing is to be
 // recovered from it, and somebody has to install it first.
 func (w *world) neverThere(conn *rsc, n *node) bool {
-	return (n.stat == nil || n.stat.Boot == "") && conn.hist.has(func(k *record) bool { return k.failed }) &&
-		!conn.hist.has(func(k *record) bool { return k.failed && (k.task != taskStart || k.rc != rcNotInstalled) })
+	return (n.stat == nil || n.stat.Boot == "") && conn.failedOnly(func(k *record) bool { return k.task == taskStart && k.rc == rcNotInstalled })
 }
 
 // neverGuest tells whether the connection into a machine found, and said, that nothing of ours runs there, as nothing ever did: no other host mends that.

@@ -79,7 +79,7 @@ var nodeServerCommand = command{
 }
 
 func runNodeServer(in *invocation) error {
-	nodes, err := in.namedNodes("find")
+	nodes, err := in.namedNodes()
 	if err != nil {
 		return err
 	}

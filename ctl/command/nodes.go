@@ -120,22 +120,22 @@ var nodeShowCommand = command{
 	examples: []string{"paceline node show", "paceline node show node2 --json"},
 }
 
-// namedNodes returns the nodes that the arguments name, or all nodes without arguments. verb is for the error.
-func (in *invocation) namedNodes(verb string) ([]api.Node, error) {
+// namedNodes returns the nodes that the arguments name, or all nodes without arguments.
+func (in *invocation) namedNodes() ([]api.Node, error) {
 	st, err := in.status()
 	if err != nil {
 		return nil, err
 	}
 	for _, want := range in.args {
 		if extension.FindNode(st.Nodes, want) == nil {
-			return nil, notThere(verb+" node "+want, "node", want, "run `paceline node show` to list nodes")
+			return nil, notThere("show node "+want, "node", want, "run `paceline node show` to list nodes")
 		}
 	}
 	return slices.DeleteFunc(st.Nodes, func(n api.Node) bool { return len(in.args) > 0 && !slices.Contains(in.args, n.Name) }), nil
 }
 
 func runNodeShow(in *invocation) error {
-	nodes, err := in.namedNodes("show")
+	nodes, err := in.namedNodes()
 	if err != nil {
 		return err
 	}

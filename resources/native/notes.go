@@ -61,10 +61,7 @@ func (n Notes) Resources() []string {
 func (n Notes) Save(resource string, made any) error {
 	raw, err := json.Marshal(made)
 	if err == nil {
-		err = os.MkdirAll(n.dir, 0o755)
-	}
-	if err == nil {
-		err = statefile.Write(n.file(resource), 0o600, note{Boot: BootID(), Made: raw})
+		err = statefile.Create(n.file(resource), 0o600, note{Boot: BootID(), Made: raw})
 	}
 	if err != nil {
 		return fmt.Errorf("save the state of %s: %w", resource, err)

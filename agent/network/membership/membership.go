@@ -32,7 +32,7 @@ type Config struct {
 	Version     string
 	LogFormat   int    // the newest that this node reads
 	Lineage     uint64 // of its log at the start; see SetLineage
-	Role        string // RoleVoter, RoleWitness, RoleMember
+	Role        string // RoleVoter, RoleWitness or "member"
 	Address     string // IP address to bind and to be called at
 	Port        int    // of the gossip, UDP and TCP
 	PeerPort    int

@@ -20,7 +20,6 @@ const (
 const (
 	RoleVoter   = "voter-eligible"
 	RoleWitness = "witness"
-	RoleMember  = "member"
 )
 
 // Member is one node as the gossip knows it.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -106,17 +105,5 @@ func (o runSpec) run() error {
 	default:
 		end.Code, end.How = -1, err.Error()
 	}
-	return write(o.Result, end)
-}
-
-// write replaces a file that only the daemon's user may read.
-func write(path string, what any) error {
-	err := os.MkdirAll(filepath.Dir(path), 0o755)
-	if err == nil {
-		err = statefile.Write(path, 0o600, what)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
+	return statefile.Create(o.Result, 0o600, end)
 }

@@ -85,7 +85,7 @@ func (r *Runner) launch(ctx context.Context, req resources.Request, w resources.
 		due = w.Due.Format(time.RFC3339)
 	}
 	env := append(s.identity.Environment(s.env...), "PACELINE_JOB="+req.Resource, "PACELINE_JOB_RUN="+w.Key, "PACELINE_JOB_DUE="+due, "PACELINE_NODE="+req.Node)
-	err := write(r.orderFile(req.Resource), runSpec{
+	err := statefile.Create(r.orderFile(req.Resource), 0o600, runSpec{
 		Key: w.Key, Command: s.command, Directory: s.directory, Env: env, Cred: s.identity.Cred, Log: log, Secrets: output.Secrets(req), Result: r.resultFile(req.Resource),
 	})
 	if err != nil {

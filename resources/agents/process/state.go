@@ -2,8 +2,6 @@ package process
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"paceline/resources/host/cgroup"
 	"paceline/resources/host/output"
@@ -52,11 +50,7 @@ func load(path string) (state, bool) {
 }
 
 func (s state) save(path string) error {
-	err := os.MkdirAll(filepath.Dir(path), 0o755)
-	if err == nil {
-		err = statefile.Write(path, 0o644, s)
-	}
-	if err != nil {
+	if err := statefile.Create(path, 0o644, s); err != nil {
 		return fmt.Errorf("record process %d: %w", s.PID, err)
 	}
 	return nil

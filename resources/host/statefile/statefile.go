@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -23,6 +24,14 @@ func Write[T any](path string, mode os.FileMode, state T) error {
 		_ = os.Remove(temporary)
 	}
 	return err
+}
+
+// Create is Write, and makes the directory if it is missing.
+func Create[T any](path string, mode os.FileMode, state T) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return Write(path, mode, state)
 }
 
 // Read decodes the file that Write has written.
