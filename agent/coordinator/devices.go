@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -65,14 +66,17 @@ func courtesy(c *cib.CIB) time.Duration {
 
 // switchMargin is what courtesy lacks of switchTime for each device of the longest level: monitors switch nothing, so they do not show how
 // long "off" takes. It is 0 with poison pills alone, which decide a race themselves. So do SCSI reservations,
-// with which the waiting node's lease would expire.
+// unless they are a later level; with them, the waiting node's lease would expire.
 func switchMargin(c *cib.CIB) (margin time.Duration) {
+	var fallbacks []string
 	longest := 1
 	for _, l := range c.Configuration.Topology {
-		longest = max(longest, len(l.Devices))
+		if longest = max(longest, len(l.Devices)); l.Index != "1" {
+			fallbacks = append(fallbacks, l.Devices...)
+		}
 	}
 	for _, d := range settings.Devices(c) {
-		if d.Unfencing == fencing.UnfencedByTarget {
+		if d.Unfencing == fencing.UnfencedByTarget && !slices.Contains(fallbacks, d.ID) {
 			return 0
 		}
 		if d.Agent != settings.PillAgent {
