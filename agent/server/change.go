@@ -248,7 +248,7 @@ func dangers(e edit, p status.Preview) []string {
 		why = append(why, patchedBeside(p.Old, e.drainedNode)...)
 	}
 	if ids := settings.Separated(p.Old, p.Next); len(ids) > 0 {
-		why = append(why, status.List(ids)+" could then confirm a fencing without the rest of a fencing level, although each may control only one power supply")
+		why = append(why, "a fencing level with "+status.List(ids)+" would shrink or no longer apply: a device that controls only one power supply could then confirm a fencing")
 	}
 	if p.DisablesFencing() {
 		why = append(why, "the cluster would have no fencing: the resources of a failed node could not be recovered safely")

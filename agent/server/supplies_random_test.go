@@ -19,6 +19,7 @@ import (
 type rack struct {
 	nodes    map[string]string     // the attribute "rack" of each node
 	devices  map[string]string     // the target role of each device
+	unlisted map[string]string     // a node that a device does not list
 	topology map[string][][]string // by target, as the crm language writes it
 }
 
@@ -29,7 +30,8 @@ func (r rack) parse(t *testing.T) (*cib.Configuration, string) {
 		fmt.Fprintf(&text, "node %s: %[1]s attributes rack=%s\n", name, r.nodes[name])
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.devices)) {
-		fmt.Fprintf(&text, "primitive %s stonith:fence_x params pcmk_host_list=\"n1 n2 n3 n4\" meta target-role=%s\n", id, r.devices[id])
+		hosts := strings.Join(lists.Without([]string{"n1", "n2", "n3", "n4"}, r.unlisted[id]), " ")
+		fmt.Fprintf(&text, "primitive %s stonith:fence_x params pcmk_host_list=%q meta target-role=%s\n", id, hosts, r.devices[id])
 	}
 	for _, target := range slices.Sorted(maps.Keys(r.topology)) {
 		if levels := lists.WithoutFunc(r.topology[target], func(l []string) bool { return len(l) == 0 }); len(levels) > 0 {
@@ -55,7 +57,7 @@ func (r rack) change(rng *rand.Rand, supplies []string) (previewed bool) {
 	targets := slices.Sorted(maps.Keys(r.topology))
 	levels := r.topology[targets[rng.IntN(len(targets))]]
 	at := rng.IntN(len(levels))
-	switch rng.IntN(7) {
+	switch rng.IntN(9) {
 	case 0:
 		delete(r.nodes, node)
 		return false
@@ -81,6 +83,15 @@ func (r rack) change(rng *rand.Rand, supplies []string) (previewed bool) {
 				levels[i] = lists.Without(levels[i], device)
 			}
 		}
+	case 7: // a typing error
+		if len(levels[at]) > 1 {
+			levels[at] = append(slices.Clone(levels[at][1:]), levels[at][1])
+		}
+	case 8: // a node that has its own levels is recabled, and they are outdated
+		if levels := r.topology[node+":"]; r.nodes[node] != "" && slices.Contains(slices.Concat(levels...), device) {
+			r.unlisted[device] = node
+			clear(levels)
+		}
 	}
 	return true
 }
@@ -90,7 +101,7 @@ func TestNoUnconfirmedChangesLetSomePowerSuppliesConfirm(t *testing.T) {
 	for seed := range uint64(1500) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		supplies := []string{"a", "b", "c"}[:2+rng.IntN(2)]
-		r := rack{nodes: map[string]string{"n1": "1", "n2": "2"}, devices: map[string]string{"bmc": "Started"}, topology: map[string][][]string{}}
+		r := rack{nodes: map[string]string{"n1": "1", "n2": "2"}, devices: map[string]string{"bmc": "Started"}, unlisted: map[string]string{}, topology: map[string][][]string{}}
 		joined := slices.Concat([]string{"ping"}[:rng.IntN(2)], supplies)
 		for _, id := range joined {
 			r.devices[id] = "Started"

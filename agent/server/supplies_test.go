@@ -48,9 +48,10 @@ func TestLettingOnePowerSupplyConfirmNeedsConfirmation(t *testing.T) {
 	old := withPDUs(t, listsBoth, "fencing_topology n1: a,b N2: a,b")
 	for topology, asks := range map[string]bool{
 		"": true, "fencing_topology n1: a N2: a,b": true, "fencing_topology n1: a b N2: a,b": true, "fencing_topology n1: b,a N2: a,b": false,
+		"fencing_topology N2: a,b": true, "fencing_topology n1: a,a N2: a,b": true, "fencing_topology pattern:.* a,b": false,
 	} {
 		why := strings.Join(dangers(edit{}, status.Preview{Old: old, Next: withPDUs(t, listsBoth, topology)}), "; ")
-		if strings.Contains(why, "could then confirm a fencing without") != asks {
+		if strings.Contains(why, "would shrink or no longer apply") != asks {
 			t.Errorf("%q: the confirmation is %q", topology, why)
 		}
 	}

@@ -31,6 +31,9 @@ func topologies(c *cib.CIB) (all map[string][][]string, joined []string) {
 		all[n.Uname] = Levels(c, n.Uname)
 	}
 	for _, levels := range all {
+		for i, l := range levels { // as the fencer uses it, each device once
+			levels[i] = lists.SortUnique(slices.Clone(l))
+		}
 		joined = union(joined, slices.DeleteFunc(slices.Concat(levels...), func(id string) bool { return hasLevel(levels, id) }))
 	}
 	return all, joined
@@ -50,15 +53,18 @@ func markWithoutLevel(c *cib.CIB, devices []fencing.Device) {
 	}
 }
 
-// Separated returns the devices that a change leaves in a smaller level, or that are joined only before it.
+// Separated returns the devices of the shared levels that a change shrinks or takes from a node, and those that are joined only before it.
 func Separated(old, next *cib.Configuration) []string {
 	before, ids := topologies(&cib.CIB{Configuration: *old})
 	after, joined := topologies(&cib.CIB{Configuration: *next})
 	ids = lists.Without(ids, joined...)
 	for target, levels := range after {
-		for _, l := range levels {
-			if !hasLevel(before[target], l...) && slices.ContainsFunc(before[target], func(was []string) bool { return len(was) > len(l) && lists.Overlap(was, l) }) {
-				ids = append(ids, l...)
+		for _, was := range before[target] {
+			shrunk := func(l []string) bool {
+				return len(l) < len(was) && lists.Overlap(was, l) && !hasLevel(before[target], l...)
+			}
+			if len(was) > 1 && !lists.Overlap(was, slices.Concat(levels...)) || slices.ContainsFunc(levels, shrunk) {
+				ids = append(ids, was...)
 			}
 		}
 	}

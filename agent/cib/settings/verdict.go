@@ -96,7 +96,7 @@ func LastFenceTest(c *cib.CIB, node string) *cib.FenceEvent {
 
 // failedDevice finds the devices that the detail of a failed test blames. The event has no field for them, and older releases accept no new one.
 // Stored events may have the wording of an older release.
-var failedDevice = regexp.MustCompile(`(?:^|; |cannot be used: )(?:([\w.-]+) (?:on \S+: |\(fence_sbd\) needs )|no (?:online node other than|live node but) the target may run ([\w.-]+))`)
+var failedDevice = regexp.MustCompile(`(?:^|; |cannot be used: )(?:([\w.-]+) (?:(?:\w+ )?on [^:;]+: |\(fence_sbd\) needs )|no (?:online node other than|live node but) the target may run ([\w.-]+))`)
 
 // failedDevicesDeleted reports whether a test failed only because of devices that are no longer configured.
 func failedDevicesDeleted(c *cib.CIB, detail string) bool {

@@ -68,8 +68,11 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "test", Device: "power", State: "failed", Detail: "wrong password", Completed: 5}}
 		}, "the last fence test of n2 failed: wrong password"},
 		{"a requested fencing that failed", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
-			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "user root", State: "failed", Detail: "power on n1: forbidden", Completed: 5}}
-		}, "the last fence test of n2 failed: power on n1: forbidden"},
+			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "user root", State: "failed", Detail: "power off on n1: forbidden", Completed: 5}}
+		}, "the last fence test of n2 failed: power off on n1: forbidden"},
+		{"a requested fencing that failed on a deleted device", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
+			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "user root", State: "failed", Detail: "old off on n1 and n3: forbidden", Completed: 5}}
+		}, ""},
 		{"an automatic fencing that failed during an outage", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, _ *Plan) {
 			c.Status.Fencing = []*cib.FenceEvent{{Target: "n2", Action: "reboot", Origin: "coordinator", State: "failed", Detail: "power on n1: timeout", Completed: 5}}
 		}, ""},
