@@ -262,7 +262,7 @@ func (w *world) orderStop(first *rsc, then *action, flags edgeFlag) {
 
 // bracket makes the pseudo actions that begin and end a task of a collection.
 func (w *world) bracket(r *rsc, task string) (begin, end *action) {
-	begin, end = w.action(r, task, nil, 0), w.action(r, ending(task), nil, 0)
+	begin, end = w.action(r, task, nil, 0), w.action(r, ending[task], nil, 0)
 	w.order(begin, end, 0)
 	return begin, end
 }
@@ -322,7 +322,7 @@ func (w *world) probeBeforeLater(before []*rsc, k *rsc) {
 
 // wrap puts the actions of a member between the two marks of its collection.
 func (w *world) wrap(r, k *rsc, task string, flags edgeFlag) {
-	begin, end := w.action(r, task, nil, 0), w.action(r, ending(task), nil, 0)
+	begin, end := w.action(r, task, nil, 0), w.action(r, ending[task], nil, 0)
 	w.orderAfter(begin, k.acting(task), forcesFirst|upward)
 	w.orderBefore(k.endsOf(task), end, forcesThen|upward|flags)
 	if task == taskStop && k.primitive() {

@@ -58,10 +58,8 @@ func (w *world) unpackHistory() {
 			if n == nil || n.unpacked {
 				continue
 			}
-			if n.remote() {
-				if round == 0 || round == 1 && n.bundle || !w.unpackRemote(n, s, round == 2) {
-					continue
-				}
+			if n.remote() && (round == 0 || round == 1 && n.bundle || !w.unpackRemote(n, s, round == 2)) {
+				continue
 			}
 			n.unpacked = true
 			compact := w.newCompactReader(n, s)

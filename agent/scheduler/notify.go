@@ -31,7 +31,7 @@ func (w *world) actNotifications() {
 func (w *world) notifyClone(r *rsc) {
 	var phases []*phase
 	for _, t := range notifiedTasks {
-		begin, end := w.existing(r, t, nil), w.existing(r, ending(t), nil)
+		begin, end := w.existing(r, t, nil), w.existing(r, ending[t], nil)
 		if begin == nil || end == nil || !begin.done() && !end.done() || !w.anyReal(r, t) {
 			continue
 		}

@@ -80,7 +80,7 @@ func (w *world) expandOrdering(o *ordering) {
 // endsOf are the actions whose completion means that the task of a resource is complete.
 func (r *rsc) endsOf(task string) []*action {
 	if !r.primitive() {
-		task = ending(task)
+		task = ending[task]
 	}
 	return r.acting(task)
 }
@@ -96,19 +96,7 @@ func (w *world) beginsOf(r *rsc, task string) []*action {
 	return nil
 }
 
-func ending(task string) string {
-	switch task {
-	case taskStart:
-		return taskRunning
-	case taskStop:
-		return taskStopped
-	case taskPromote:
-		return taskPromoted
-	case taskDemote:
-		return taskDemoted
-	}
-	return ""
-}
+var ending = map[string]string{taskStart: taskRunning, taskStop: taskStopped, taskPromote: taskPromoted, taskDemote: taskDemoted}
 
 func beginning(task string) string {
 	switch task {

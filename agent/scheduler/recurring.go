@@ -37,7 +37,7 @@ func (w *world) isUnmonitored(r *rsc) bool {
 
 // recurs reports whether an operation is a valid recurring one.
 func (w *world) recurs(r *rsc, op *cib.Op) bool {
-	return opInterval(op) > 0 && ending(op.Name) == "" && !w.repeated(r, op)
+	return opInterval(op) > 0 && ending[op.Name] == "" && !w.repeated(r, op)
 }
 
 // keepMonitors lets an instance keep the monitors of its present role, or get them, if all that would change it turns out to be blocked.
@@ -67,7 +67,7 @@ func (w *world) keepMonitors() {
 
 // changes reports whether the plan starts, stops, promotes or demotes a primitive.
 func (r *rsc) changes() bool {
-	return r.primitive() && slices.ContainsFunc(r.acts, func(a *action) bool { return ending(a.task) != "" && a.done() })
+	return r.primitive() && slices.ContainsFunc(r.acts, func(a *action) bool { return ending[a.task] != "" && a.done() })
 }
 
 func (w *world) keepMonitorsOn(r *rsc, n *node) {

@@ -91,7 +91,7 @@ func (b *stopSteps) end(r *rsc, task string) int {
 	if r.primitive() {
 		return b.step(r, task)
 	}
-	i, added := b.find(stopKey{r.base, ending(task)}, transition.StopStep{})
+	i, added := b.find(stopKey{r.base, ending[task]}, transition.StopStep{})
 	if added {
 		for _, k := range r.kids {
 			b.link(b.end(k, task), i, true)

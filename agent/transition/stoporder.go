@@ -213,10 +213,7 @@ func (r *stopRound) require(step int) {
 
 // pending reports whether a step has yet to be done for an instance. A failed demotion is replaced by the stop.
 func (r *stopRound) pending(step int, x StopInstance) bool {
-	if !r.required[step] || x.Goal == GoalUnmanaged {
-		return false
-	}
-	return !r.steps[step].Demote || x.Promoted && x.Demote != AttemptFailed
+	return r.required[step] && x.Goal != GoalUnmanaged && (!r.steps[step].Demote || x.Promoted && x.Demote != AttemptFailed)
 }
 
 // before returns what holds a step up: a dependent that is not done yet (AttemptRunning), or one that cannot be stopped. It looks through

@@ -42,9 +42,8 @@ type JoinReply struct {
 
 // JoinRefused is the error of a member that was asked and said no; asking another would not help.
 type JoinRefused struct {
-	Status int             // HTTP status
-	Body   json.RawMessage // what the member said; JSON as a rule
-	Text   string          // the same for people
+	Body json.RawMessage // what the member said; JSON as a rule
+	Text string          // the same for people
 }
 
 // Error returns what the member said.
@@ -114,7 +113,7 @@ func joinAt(ctx context.Context, alpn string, t Token, address string, body []by
 		return JoinReply{}, fmt.Errorf("read the reply: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		said := &JoinRefused{Status: resp.StatusCode, Text: refusalText(resp.Status, text)}
+		said := &JoinRefused{Text: refusalText(resp.Status, text)}
 		if json.Valid(text) {
 			said.Body = text
 		}

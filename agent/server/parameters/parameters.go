@@ -16,6 +16,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
 	"paceline/agent/network/nodeapi"
+	"paceline/agent/server/status"
 	"paceline/agent/sys/lists"
 	"paceline/resources"
 	"paceline/resources/builtin/extensions"
@@ -197,10 +198,7 @@ func invalid(why string) string {
 // NewProblems implements status.ParameterReview.
 func (r *Review) NewProblems(old, next *cib.Configuration) []api.Problem {
 	oldList, nextList := r.primitives(old), r.primitives(next)
-	before, joint := byID(oldList), jointFaults(oldList)
-	out := slices.DeleteFunc(jointFaults(nextList), func(p api.Problem) bool {
-		return slices.ContainsFunc(joint, func(known api.Problem) bool { return known.What == p.What })
-	})
+	before, out := byID(oldList), status.Added(jointFaults(oldList), jointFaults(nextList))
 	for _, p := range nextList {
 		was, existed := before[p.id]
 		// A known fault excuses no further clone or mount of the device.

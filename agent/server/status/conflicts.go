@@ -30,10 +30,9 @@ func deviceConflicts(c *cib.CIB) []api.Problem {
 	return out
 }
 
-// newConflicts lists the conflicts that a change brings. They do not refuse it, so that two addresses can be swapped one at a time.
-func newConflicts(old, next *cib.CIB) []api.Problem {
-	known := deviceConflicts(old)
-	return slices.DeleteFunc(deviceConflicts(next), func(p api.Problem) bool {
+// Added returns the problems whose text is not among the known ones. It changes the second list.
+func Added(known, next []api.Problem) []api.Problem {
+	return slices.DeleteFunc(next, func(p api.Problem) bool {
 		return slices.ContainsFunc(known, func(k api.Problem) bool { return k.What == p.What })
 	})
 }

@@ -102,6 +102,7 @@ func Differences(old, next *cib.Configuration) []api.Change {
 }
 
 // NewProblems returns the warnings and errors that a change introduces. Existing problems block no change; the status shows them.
+// Conflicts of devices only warn, so that two addresses can be swapped one at a time.
 func NewProblems(old, next *cib.CIB) (warnings, faults []api.Problem) {
 	known := lists.Set(cib.Validate(old))
 	warnings = []api.Problem{}
@@ -114,7 +115,7 @@ func NewProblems(old, next *cib.CIB) (warnings, faults []api.Problem) {
 			warnings = append(warnings, w)
 		}
 	}
-	return append(warnings, newConflicts(old, next)...), append(faults, newJobFaults(&old.Configuration, &next.Configuration)...)
+	return append(warnings, Added(deviceConflicts(old), deviceConflicts(next))...), append(faults, newJobFaults(&old.Configuration, &next.Configuration)...)
 }
 
 // Reboots describes the running virtual machines that the change would shut down and boot again, and those among the resources in

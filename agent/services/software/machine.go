@@ -28,7 +28,7 @@ func (m Machine) Scan(ctx context.Context) cib.Software {
 		switch p.name {
 		case "pacemakerd", "pacemaker-contr": // the controller outlives a killed pacemakerd; the kernel cuts names at 15 bytes
 			// pcs and crmsh run `pacemaker-controld metadata`, and agents ask pacemakerd for its version. Neither manages anything.
-			if !slices.ContainsFunc(p.args[1:], func(arg string) bool { return slices.Contains(queries, arg) }) {
+			if !lists.Overlap(p.args[1:], queries) {
 				s.Pacemaker = cib.SoftwareRunning
 			}
 		case "keepalived":
