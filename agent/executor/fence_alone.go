@@ -15,7 +15,8 @@ import (
 // 10). It returns nil when the device confirmed the action.
 //
 // A node whose storage was revoked keeps running, and must not fence back. So it queries its own access at the revokers before and after each
-// order to such a device: of two nodes that revoke each other's access, at least one then notices.
+// order: of two nodes that fence each other, at least one then notices. A node that has lost its SBD devices gives no order, because its
+// watchdog may reset it before it can take over.
 func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool, revokers ...fencing.Device) error {
 	if o.Target == e.cfg.Node {
 		return errors.New(againstItself)
@@ -44,6 +45,9 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 		if paused := e.now().Sub(arrived) - o.Delay; paused > max(e.lease.lease, LeaseMin) {
 			return fmt.Sprintf("this node was paused for %v, longer than its lease", paused)
 		}
+		if e.cfg.Disks != nil && e.cfg.Disks.Proof() != nil {
+			return "this node cannot read its SBD devices, so its watchdog is about to reset it"
+		}
 		return ""
 	}, revokers...)
 	e.mu.Lock()
@@ -52,13 +56,17 @@ func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() b
 	return err
 }
 
-// checkAccess fails once a device has reported this node's access as revoked, until the next session. An order to a power device makes no
-// query, which would use up its head start. A device that does not respond must not prevent a takeover by another.
+// checkAccess fails once a device has reported this node's access as revoked, until the next session. An order to a power device waits
+// only briefly for that, so as not to use up a head start. A device that does not respond must not prevent a takeover by another.
 func (e *Executor) checkAccess(ctx context.Context, o fencing.Order, revokers []fencing.Device) error {
-	ctx, cancel := context.WithTimeout(ctx, o.Budget/4)
+	limit := o.Budget / 4
+	if o.Device.Unfencing == "" {
+		limit = min(limit, max(o.Delay, time.Second))
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for _, d := range revokers {
-		if o.Device.Unfencing != "" && e.fenceResult(o, e.cfg.Fence(ctx, fencing.Order{Device: d, Action: fencing.Status, Target: e.cfg.Node})).PowerOff() {
+		if e.fenceResult(o, e.cfg.Fence(ctx, fencing.Order{Device: d, Action: fencing.Status, Target: e.cfg.Node})).PowerOff() {
 			e.revoked.Store(true)
 		}
 	}

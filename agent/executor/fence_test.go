@@ -326,12 +326,18 @@ func TestANodeWithoutStorageAccessDoesNotTakeOver(t *testing.T) {
 				t.Errorf("%s: the switch has acted: %v, and the result is %v", name, acted, err)
 			}
 			acted, queries = false, 0
-			if err := fence(bmc); acted != c.succeeds || queries > 0 {
+			if err := fence(bmc); acted != c.succeeds {
 				t.Errorf("%s: the BMC has acted: %v, after %d queries, and the result is %v", name, acted, queries, err)
 			}
 			dial(t, e, hello(5)).close()
+			acted = false
+			if err := fence(bmc); acted != c.acts || (err == nil) != c.succeeds {
+				t.Errorf("%s: as the first order after a new session, the BMC has acted: %v, and the result is %v", name, acted, err)
+			}
+			dial(t, e, hello(6)).close()
+			c.before, c.after = nil, nil
 			if err := fence(bmc); err != nil {
-				t.Errorf("%s: after a new session: %v", name, err)
+				t.Errorf("%s: with access after a new session: %v", name, err)
 			}
 			stopExecutor(t, e)
 		})

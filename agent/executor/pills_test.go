@@ -2,8 +2,10 @@ package executor
 
 import (
 	"bytes"
+	"context"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -15,11 +17,15 @@ import (
 type sharedDisk struct {
 	mu   sync.Mutex
 	data [sbd.Size]byte
+	lost atomic.Bool
 }
 
 func (*sharedDisk) Name() string { return "sda" }
 
 func (d *sharedDisk) Read(block, count int) ([]byte, error) {
+	if d.lost.Load() {
+		return nil, syscall.EIO
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return bytes.Clone(d.data[block*sbd.BlockSize : (block+count)*sbd.BlockSize]), nil
@@ -67,4 +73,28 @@ func TestASessionVoidsEarlierPillsAlsoForTheNextDaemon(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestANodeWithoutItsDisksGivesNoOrderOfATakeover(t *testing.T) {
+	bubble(t, func(t *testing.T, dir string, a *agents) {
+		disks, times := []sbd.Medium{new(sharedDisk)}, sbd.Times{Watchdog: 2 * time.Second, Lease: 5 * time.Second}
+		if _, err := sbd.Create(t.Context(), disks, sbd.CreateOptions{Times: times}); err != nil {
+			t.Fatal(err)
+		}
+		cfg, orders := config(dir, a), 0
+		cfg.Fence = func(context.Context, fencing.Order) error { orders++; return nil }
+		cfg.Disks = sbd.NewStation(sbd.Config{Node: "n1", Boot: "1", Devices: disks, Times: times, Doom: func(string) {}, End: func(string, bool) {}})
+		defer cfg.Disks.Close(false)
+		cfg.Disks.Start()
+		time.Sleep(sbd.Poll)
+		e, order := start(t, cfg), fencing.Order{Target: "n2", Action: fencing.Off, Budget: time.Minute}
+		if err := e.FenceAlone(t.Context(), order, nil); err != nil {
+			t.Fatal(err)
+		}
+		disks[0].(*sharedDisk).lost.Store(true)
+		order.Delay = 10 * time.Second
+		if err := e.FenceAlone(t.Context(), order, func() bool { return true }); err == nil || orders != 1 {
+			t.Errorf("after %d orders, the result is %v", orders, err)
+		}
+	})
 }
