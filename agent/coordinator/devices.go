@@ -70,9 +70,11 @@ func courtesy(c *cib.CIB) time.Duration {
 func switchMargin(c *cib.CIB) (margin time.Duration) {
 	var fallbacks []string
 	longest := 1
-	for _, l := range c.Configuration.Topology {
-		if longest = max(longest, len(l.Devices)); l.Index != "1" {
-			fallbacks = append(fallbacks, l.Devices...)
+	for _, n := range c.Configuration.Members() {
+		for i, level := range settings.Levels(c, n.Uname) {
+			if longest = max(longest, len(level)); i > 0 {
+				fallbacks = append(fallbacks, level...)
+			}
 		}
 	}
 	for _, d := range settings.Devices(c) {
