@@ -105,9 +105,6 @@ func (p DoctorInput) fencing() api.Check {
 	c.Findings = append(c.Findings, failedPowerOns(p.CIB, p.Now)...)
 	gaps := unfenceables(p.CIB, p.Live, p.Status)
 	for _, n := range p.Status.Nodes {
-		if !n.IsFullMember() {
-			continue
-		}
 		if at := slices.IndexFunc(gaps, func(u unfenceable) bool { return u.node == n.Name }); at >= 0 {
 			if u := gaps[at]; u.name != "pill-gap" { // already reported
 				add(&c, api.SeverityError, u.name, n.Name, u.hint, "%s", u.text(n.Name))
@@ -115,6 +112,7 @@ func (p DoctorInput) fencing() api.Check {
 			continue
 		}
 		switch last := testedOn(p.CIB, n.Name); {
+		case !n.IsFullMember():
 		case last == nil:
 			add(&c, api.SeverityWarning, "fencing-untested", n.Name, fenceTestHint(n.Name), "fencing of %s has never been tested", n.Name)
 		case p.Now.Sub(last.When) > fenceTestMaxAge:

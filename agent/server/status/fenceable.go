@@ -26,18 +26,17 @@ type unfenceable struct {
 func (u unfenceable) text(nodes ...string) string { return u.before + List(nodes) + u.after }
 
 // unfenceables lists the nodes that no working device covers: none lists them, those that do are unsafe or work on no other node, or the
-// last fence test failed. Nodes that self-fence by watchdog are skipped, and so are witnesses and remote nodes without a wrong or
-// unidentified device.
+// last fence test failed. Nodes that self-fence by watchdog are skipped, and so are witnesses and guests. A remote node that no
+// device lists is reported separately.
 func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
 	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
-	hasWrong := map[string]bool{}
-	settings.WrongDevices(c, e.devices, func(_ *fencing.Device, node, _ string) { hasWrong[node] = true })
-	for failed := range facts.Unidentified.All(c) {
-		hasWrong[failed.Node.Uname] = true
+	listed := map[string]bool{}
+	for _, r := range settings.RemoteNodes(c) {
+		listed[r.Name] = r.Guest == nil && slices.ContainsFunc(e.devices, func(d fencing.Device) bool { return settings.Lists(d, r.Name) })
 	}
 	for _, n := range st.Nodes {
-		if !n.IsFullMember() && !hasWrong[n.Name] || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
+		if !n.IsFullMember() && !listed[n.Name] || endsByWatchdog(st.Fencing.Watchdog, n.Name) {
 			continue
 		}
 		u := fencingGap(c, st, e, n.Name)

@@ -46,6 +46,12 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 		{"a node that no device lists", []*cib.Resource{device("p1", "n1"), device("p2", "n2")}, nil, "no fence device covers n3"},
 		{"a remote node that no device lists", []*cib.Resource{device("power", "n1 n2 n3"), far}, nil, "no fence device covers remote node far"},
 		{"a remote node with a device", []*cib.Resource{device("power", "n1 n2 n3 far"), far}, nil, ""},
+		{"a remote node without the level of its devices", []*cib.Resource{device("a", "n1 n2 n3 far"), device("b", "n1 n2 n3 far"), far}, func(c *cib.CIB, p *Plan) {
+			c.Configuration.Nodes = append(c.Configuration.Nodes, &cib.Node{ID: "far", Uname: "far", Type: cib.NodeRemote})
+			c.Status.Nodes = append(c.Status.Nodes, &cib.NodeState{ID: "far", Uname: "far", InCCM: "true"})
+			p.Nodes["far"] = "online"
+			c.Configuration.Topology = []cib.FencingLevel{{ID: "l", TargetPattern: "^n", Index: "1", Devices: []string{"a", "b"}}}
+		}, "covers far: a may control only one power supply"},
 		{"two nodes that no device lists", []*cib.Resource{device("p1", "n1")}, nil, "no fence device covers n2 and n3"},
 		{"a device that fails on all nodes", []*cib.Resource{device("power", "n1 n2 n3")}, func(c *cib.CIB, p *Plan) {
 			p.Active = nil
