@@ -56,3 +56,17 @@ func TestLettingOnePowerSupplyConfirmNeedsConfirmation(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheDevicesOfANodesLevelsAreChecked(t *testing.T) {
+	state := &cib.CIB{Configuration: *withPDUs(t, listsBoth, "fencing_topology n1: a N2: b")}
+	for _, n := range state.Configuration.Nodes {
+		state.Status.Nodes = append(state.Status.Nodes, &cib.NodeState{ID: n.ID, Uname: n.Uname, InCCM: "true", CRMD: "online", Join: "member"})
+	}
+	var got []string
+	for _, k := range settings.Checks(state) {
+		got = append(got, k.Device.ID+":"+k.Target)
+	}
+	if strings.Join(got, " ") != "a:n1 b:N2" {
+		t.Errorf("the checks are %v", got)
+	}
+}

@@ -55,7 +55,8 @@ func Checks(c *cib.CIB) []Check {
 		}
 	}
 	var out []Check
-	recorded, levels := recordedChecks(c), map[string][][]string{}
+	recorded := recordedChecks(c)
+	levels, _ := topologies(c)
 	for _, d := range Devices(c) {
 		if d.Agent == PillAgent {
 			continue
@@ -67,7 +68,7 @@ func Checks(c *cib.CIB) []Check {
 			if mapped || !slices.ContainsFunc(d.ActiveOn, func(n string) bool { return n != target }) {
 				k.Actions, k.Every = []string{fencing.Monitor}, monitorInterval(&c.Configuration, d.ID)
 			}
-			if asks && len(levels[target]) == 0 { // a topology says which nodes a device reaches
+			if asks && levels[target] == nil { // a topology says which nodes a device reaches
 				k.Actions = append(k.Actions, fencing.List)
 			}
 			if len(k.Actions) > 0 && d.Unsafe[target] == "" && slices.Contains(members, target) {
