@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"regexp"
 	"slices"
 	"time"
 
@@ -64,26 +65,23 @@ func courtesy(c *cib.CIB) time.Duration {
 	return min(courtesyMin+2*fencer.ResponseTime(c), courtesyMax)
 }
 
+// needsNoMargin matches the agents that switch nothing, and that of poison pills, which decide a race themselves.
+var needsNoMargin = regexp.MustCompile(`^(sbd|fence_kdump|fence_heuristics_.*)$`)
+
 // switchMargin is what courtesy lacks of switchTime for each device of the longest level: monitors switch nothing, so they do not show how
-// long "off" takes. It is 0 with poison pills alone, which decide a race themselves. So do SCSI reservations,
-// unless they are a later level; with them, the waiting node's lease would expire.
-func switchMargin(c *cib.CIB) (margin time.Duration) {
-	var fallbacks []string
+// long "off" takes. SCSI reservations decide a race themselves, and the wait would let the node's lease expire. Beside a power switch that is
+// the lesser harm.
+func switchMargin(c *cib.CIB) time.Duration {
+	if !slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool {
+		return d.Unfencing != fencing.UnfencedByTarget && !needsNoMargin.MatchString(d.Agent)
+	}) {
+		return 0
+	}
 	longest := 1
 	for _, n := range c.Configuration.Members() {
-		for i, level := range settings.Levels(c, n.Uname) {
-			if longest = max(longest, len(level)); i > 0 {
-				fallbacks = append(fallbacks, level...)
-			}
+		for _, level := range settings.Levels(c, n.Uname) {
+			longest = max(longest, len(level))
 		}
 	}
-	for _, d := range settings.Devices(c) {
-		if d.Unfencing == fencing.UnfencedByTarget && !slices.Contains(fallbacks, d.ID) {
-			return 0
-		}
-		if d.Agent != settings.PillAgent {
-			margin = switchTime * time.Duration(longest)
-		}
-	}
-	return max(margin-courtesy(c), 0)
+	return max(switchTime*time.Duration(longest)-courtesy(c), 0)
 }

@@ -274,11 +274,14 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))
 			last[1].Undecided = true
 		},
-		"a reservation is the second level": func(d *duel, last *[2]LeaderIs) {
+		"there are also reservations": func(d *duel, last *[2]LeaderIs) {
 			c := plainState(last[0].CIB, "0")
 			scsi := device(c).Configuration.Resources[0]
 			scsi.ID, scsi.Agent.Type, c.Configuration.Resources = "scsi", "fence_scsi", append(c.Configuration.Resources, scsi)
 			c.Configuration.Topology = []cib.FencingLevel{{TargetPattern: ".", Index: "1", Devices: []string{"power"}}, {TargetPattern: ".", Index: "2", Devices: []string{"scsi"}}}
+			if d.IntN(2) == 0 {
+				c.Configuration.Topology = []cib.FencingLevel{{TargetPattern: ".", Index: "1", Devices: []string{"power", "scsi"}}}
+			}
 			c.Status.Nodes[1].Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.FenceAgentsAttribute, Value: "fence_scsi=" + cib.UnfencedByTarget}}}}
 			last[0].CIB, last[1].CIB = c, c
 		},

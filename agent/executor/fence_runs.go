@@ -41,9 +41,13 @@ func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func
 	e.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, o.Budget)
 	defer cancel()
-	err := e.checkAccess(ctx, o, revokers)
+	before, limit := revokers, o.Budget/4
+	if o.Device.Unfencing == "" { // a query would use up its head start
+		before, limit = nil, accessWait
+	}
+	err := e.checkAccess(ctx, o, limit, before)
 	if err == nil {
-		err = cmp.Or(e.cfg.Fence(ctx, o), e.checkAccess(ctx, o, revokers))
+		err = cmp.Or(e.cfg.Fence(ctx, o), e.checkAccess(ctx, o, limit, revokers))
 	}
 	e.mu.Lock()
 	run.result, run.ended = new(e.fenceResult(o, err)), time.Now()

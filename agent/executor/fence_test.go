@@ -320,7 +320,7 @@ func TestANodeWithoutStorageAccessDoesNotTakeOver(t *testing.T) {
 			}
 			e := start(t, cfg)
 			fence := func(d fencing.Device) error {
-				return e.FenceAlone(t.Context(), fencing.Order{Device: d, Action: fencing.Off, Target: "n2", Budget: time.Minute}, nil, san)
+				return e.FenceAlone(t.Context(), fencing.Order{Device: d, Action: fencing.Off, Target: "n2", Delay: 5 * time.Second, Budget: time.Minute}, func() bool { return true }, san)
 			}
 			if err := fence(san); acted != c.acts || (err == nil) != c.succeeds {
 				t.Errorf("%s: the switch has acted: %v, and the result is %v", name, acted, err)
@@ -340,6 +340,29 @@ func TestANodeWithoutStorageAccessDoesNotTakeOver(t *testing.T) {
 				t.Errorf("%s: with access after a new session: %v", name, err)
 			}
 			stopExecutor(t, e)
+		})
+	}
+}
+
+func TestHangingStorageDoesNotPostponeAPowerOrder(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Second, 8 * time.Second} {
+		bubble(t, func(t *testing.T, dir string, a *agents) {
+			cfg := config(dir, a)
+			var ordered time.Time
+			cfg.Fence = func(ctx context.Context, o fencing.Order) error {
+				if o.Action == fencing.Off {
+					ordered = time.Now()
+					return nil
+				}
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			e, began := start(t, cfg), time.Now()
+			order := fencing.Order{Action: fencing.Off, Target: "n2", Delay: delay, Budget: time.Minute}
+			err := e.FenceAlone(t.Context(), order, func() bool { return true }, fencing.Device{Unfencing: fencing.UnfencedByTarget})
+			if err != nil || ordered.Sub(began) != delay || time.Since(ordered) > accessWait {
+				t.Errorf("with a delay of %v, the order left after %v and ended after %v: %v", delay, ordered.Sub(began), time.Since(began), err)
+			}
 		})
 	}
 }
