@@ -69,8 +69,8 @@ func courtesy(c *cib.CIB) time.Duration {
 var needsNoMargin = regexp.MustCompile(`^(sbd|fence_kdump|fence_heuristics_.*)$`)
 
 // switchMargin is what courtesy lacks of switchTime for each device of the longest level: monitors switch nothing, so they do not show how
-// long "off" takes. SCSI reservations decide a race themselves, and the wait would let the node's lease expire. Beside a power switch that is
-// the lesser harm.
+// long "off" takes. SCSI reservations decide a race themselves. Beside a power switch the wait applies anyway, although the node's lease
+// then expires: its resources stop, and with stonith-watchdog-timeout it is reset.
 func switchMargin(c *cib.CIB) time.Duration {
 	if !slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool {
 		return d.Unfencing != fencing.UnfencedByTarget && !needsNoMargin.MatchString(d.Agent)
