@@ -86,7 +86,7 @@ func TestANodeWithoutItsDisksGivesNoOrderOfATakeover(t *testing.T) {
 		cfg.Disks = sbd.NewStation(sbd.Config{Node: "n1", Boot: "1", Devices: disks, Times: times, Doom: func(string) {}, End: func(string, bool) {}})
 		defer cfg.Disks.Close(false)
 		cfg.Disks.Start()
-		time.Sleep(sbd.Poll)
+		time.Sleep(sbd.Poll) // virtual time: the station has read its disk after one poll
 		e, order := start(t, cfg), fencing.Order{Target: "n2", Action: fencing.Off, Budget: time.Minute}
 		if err := e.FenceAlone(t.Context(), order, nil); err != nil {
 			t.Fatal(err)

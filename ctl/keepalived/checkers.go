@@ -3,12 +3,13 @@ package keepalived
 import (
 	"cmp"
 	"net/netip"
-	"paceline/agent/cib"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"paceline/agent/cib"
 )
 
 var (

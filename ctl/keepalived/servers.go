@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"paceline/agent/cib"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"paceline/agent/cib"
 )
 
 // backendsMax is the limit of ocf:paceline:balancer.

@@ -1,10 +1,11 @@
 package keepalived
 
 import (
-	"paceline/agent/cib"
 	"slices"
 	"strconv"
 	"time"
+
+	"paceline/agent/cib"
 )
 
 // track is the effect of a tracker on placement.

@@ -231,8 +231,11 @@ func With(live *cib.CIB, next *cib.Configuration) *cib.CIB {
 // WithPromotionScores returns the state with a positive promotion score for the primitives on the selected nodes.
 func WithPromotionScores(c *cib.CIB, on func(node string) bool, primitives ...string) *cib.CIB {
 	for _, st := range c.Status.Nodes {
+		if !on(st.Uname) {
+			continue
+		}
 		for _, id := range primitives {
-			if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+id, new("1"))); err == nil && on(st.Uname) {
+			if next, err := cib.Apply(c, cib.TransientChange(st.ID, "master-"+id, new("1"))); err == nil {
 				c = next
 			}
 		}

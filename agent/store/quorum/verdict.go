@@ -2,8 +2,9 @@ package quorum
 
 import (
 	"fmt"
-	"paceline/agent/cib"
 	"sort"
+
+	"paceline/agent/cib"
 )
 
 // Voter is a member of the voter set as this node sees it.
