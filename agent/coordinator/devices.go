@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"regexp"
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -69,19 +68,19 @@ func courtesy(c *cib.CIB) time.Duration {
 var needsNoMargin = regexp.MustCompile(`^(sbd|fence_kdump|fence_heuristics_.*)$`)
 
 // switchMargin is what courtesy lacks of switchTime for each device of the longest level: monitors switch nothing, so they do not show how
-// long "off" takes. SCSI reservations decide a race themselves. Beside a power switch the wait applies anyway, although the node's lease
-// then expires: its resources stop, and with stonith-watchdog-timeout it is reset.
+// long "off" takes. SCSI reservations decide a race themselves, and the devices of remote nodes take no part in it.
 func switchMargin(c *cib.CIB) time.Duration {
-	if !slices.ContainsFunc(settings.Devices(c), func(d fencing.Device) bool {
-		return d.Unfencing != fencing.UnfencedByTarget && !needsNoMargin.MatchString(d.Agent)
-	}) {
-		return 0
-	}
-	longest := 1
+	longest, devices, isSlow := 1, settings.Devices(c), false
 	for _, n := range c.Configuration.Members() {
+		for _, d := range devices {
+			isSlow = isSlow || settings.Lists(d, n.Uname) && d.Unfencing != fencing.UnfencedByTarget && !needsNoMargin.MatchString(d.Agent)
+		}
 		for _, level := range settings.Levels(c, n.Uname) {
 			longest = max(longest, len(level))
 		}
+	}
+	if !isSlow {
+		return 0
 	}
 	return max(switchTime*time.Duration(longest)-courtesy(c), 0)
 }

@@ -57,7 +57,7 @@ func (c *Core) fencesByAccess() bool {
 
 // wantedGrace returns the grace with which a stall of node-timeout leaves two fifths of the lease for a new session.
 func (c *Core) wantedGrace() time.Duration {
-	// The survivor of two cannot hold its lease with such devices (Takeover.HoldsLease), and needs as much time for the takeover as without the wait.
+	// The survivor of two holds its lease only while such devices respond (Takeover.HoldDependsOn), and needs as much time for the takeover as without the wait.
 	if wait := c.cluster.Silence(); wait == 0 || c.cluster.CanFence && len(c.voters) == 2 && c.fencesByAccess() {
 		return wait
 	}

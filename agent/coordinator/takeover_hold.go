@@ -31,11 +31,16 @@ func (t *Takeover) HoldsLease() bool {
 	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) || t.Verdict().Takeover == "" && !t.peerStanding().Troubled() {
 		return false
 	}
+	return t.maintenance() || t.reaches(peer)
+}
+
+// HoldDependsOn returns the devices at which this node must prove its storage access to hold its lease. A node that they have fenced keeps
+// running, while the peer may run its resources. In maintenance mode, no node is fenced automatically, and the storage may be unavailable.
+func (t *Takeover) HoldDependsOn() []fencing.Device {
 	if t.maintenance() {
-		return true
+		return nil
 	}
-	// A node that was fenced by access lives on, and may not have noticed it. The peer may run its resources by now.
-	return Revokers(t.snap, t.self) == nil && t.reaches(peer)
+	return Revokers(t.snap, t.self)
 }
 
 // Revokers returns the devices that can take a node's access to the shared storage away.

@@ -31,8 +31,9 @@ func TestTheLeaseIsHeldOnlyWhereTimeCannotCount(t *testing.T) {
 		{"the device fails", fenced, (*pair).fencingFails, true},
 		{"a device beside the watchdog", withOption(t, fenced, "stonith-watchdog-timeout", "-1"), nil, true},
 		{"maintenance-mode", withOption(t, fenced, "maintenance-mode", "true"), nil, true},
-		{"fencing by access is under way", byAccess, nil, false},
-		{"fencing by access has failed", byAccess, (*pair).fencingFails, false},
+		{"fencing by access is under way", byAccess, nil, true},
+		{"fencing by access has failed", byAccess, (*pair).fencingFails, true},
+		{"fencing by access in maintenance-mode", withOption(t, byAccess, "maintenance-mode", "true"), nil, true},
 		{"watchdogs alone", withOption(t, &cib.CIB{}, "stonith-watchdog-timeout", "-1"), nil, false},
 		{"fencing is disabled", withOption(t, fenced, "stonith-enabled", "false"), nil, false},
 		{"a third is being made a voter", fenced, func(p *pair) {
@@ -50,6 +51,9 @@ func TestTheLeaseIsHeldOnlyWhereTimeCannotCount(t *testing.T) {
 		}
 		if got := p.m.HoldsLease(); got != c.holds {
 			t.Errorf("%s: the lease is held: %v", c.name, got)
+		}
+		if got := p.m.HoldDependsOn(); (len(got) > 0) != (c.cib == byAccess) {
+			t.Errorf("%s: the hold depends on %v", c.name, got)
 		}
 	}
 	p := newPair(t, fenced)

@@ -51,10 +51,10 @@ func (t *Takeover) awaitPeer(now time.Time, name string) bool {
 	return n.State == lifecycle.Unreachable
 }
 
-// responded renews the wait for a restart of the peer, unless the time without a coordinator would stop resources here or on remote nodes.
+// responded renews the wait for a restart of the peer, unless the time without a coordinator could stop resources here or on remote nodes.
 // The peer need not wait in turn: the daemon that announced has exited, and the next one fences no one until it has joined.
 func (t *Takeover) responded(now time.Time, id string) {
-	if id == t.peer.Gossip.ID && (t.leader != "" || t.HoldsLease() && len(settings.RemoteNodes(t.snap)) == 0) {
+	if id == t.peer.Gossip.ID && (t.leader != "" || t.HoldsLease() && t.HoldDependsOn() == nil && len(settings.RemoteNodes(t.snap)) == 0) {
 		t.peer.Responded(now)
 	}
 }

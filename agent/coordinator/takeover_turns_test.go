@@ -143,3 +143,14 @@ func TestOnlyALaterTermVoidsThePillOfASurvivor(t *testing.T) {
 		t.Errorf("the order of term 7 has the serial %#x", got)
 	}
 }
+
+func TestTheDeviceOfARemoteNodeGivesNoHeadStart(t *testing.T) {
+	for hosts, want := range map[string]bool{"far": false, "far b": true} {
+		c := device(&cib.CIB{})
+		c.Configuration.Nodes = []*cib.Node{{ID: "id-a", Uname: "a"}, {ID: "id-b", Uname: "b"}}
+		c.Configuration.Resources[0].Params = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "pcmk_host_list", Value: hosts}}}}
+		if got := switchMargin(c); (got > 0) != want {
+			t.Errorf("a power device for %q adds %v to the head start", hosts, got)
+		}
+	}
+}

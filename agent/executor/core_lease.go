@@ -28,8 +28,8 @@ type leaseEvent interface{ leaseEvent() }
 type (
 	leaseTick   struct{}
 	leaseRenew  struct{}
-	leaseLost   struct{} // the session ended
-	leaseHold   struct{} // no other node can take this node's resources over without fencing it
+	leaseLost   struct{}                    // the session ended
+	leaseHold   struct{ age time.Duration } // that long ago, no other node could take this node's resources over without fencing it
 	leasePolicy struct{ policy Policy }
 	leaseHello  struct {
 		lease  time.Duration
@@ -98,7 +98,7 @@ func (c *leaseCore) step(now time.Time, ev leaseEvent) (out leaseEffects) {
 		c.open, c.renewed, c.acted, c.paused = true, now, "", false
 		c.held, c.backlog, c.frozen = time.Time{}, time.Time{}, false
 	case leaseHold:
-		c.held = now
+		c.held = now.Add(-e.age)
 	case leaseRenew:
 		if c.isOverdue(now) {
 			c.backlog = now.Add(c.lease / 2)

@@ -106,9 +106,9 @@ type Executor struct {
 	overdue    bool   // see suspendMonitors
 	term       uint64 // the highest seen
 	session    *nodeSession
-	voteless   bool        // by the newest session, also after its end
-	opened     time.Time   // of the latest session
-	revoked    atomic.Bool // see checkAccess
+	voteless   bool      // by the newest session, also after its end
+	opened     time.Time // of the latest session
+	access     access
 	resources  map[string]*resource
 	runs       map[string]*jobRun // the newest of each job
 	starved    []*resource        // that wait for a slot

@@ -38,18 +38,19 @@ func (e *Executor) runDevice(ctx context.Context, o fencing.Order, obstacle func
 	if o.Completes && o.Term != 0 { // the orders of a takeover have no term
 		e.lastFence = run
 	}
-	e.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, o.Budget)
 	defer cancel()
 	before, limit := revokers, o.Budget/4
 	if o.Device.Unfencing == "" { // a query would use up its head start
 		before, limit = nil, accessWait
 	}
-	err := e.checkAccess(ctx, o, limit, before)
+	err := e.checkAccess(ctx, limit, before)
 	if err == nil {
-		err = cmp.Or(e.cfg.Fence(ctx, o), e.checkAccess(ctx, o, limit, revokers))
+		e.mu.Unlock()
+		err = e.cfg.Fence(ctx, o)
+		e.mu.Lock()
+		err = cmp.Or(err, e.checkAccess(ctx, limit, revokers))
 	}
-	e.mu.Lock()
 	run.result, run.ended = new(e.fenceResult(o, err)), time.Now()
 	close(run.done)
 	return err

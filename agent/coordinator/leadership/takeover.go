@@ -77,7 +77,7 @@ func (m *Monitor) takeoverLoop() {
 		}
 		// Only a fresh look at the voters holds the lease: if this loop hangs, the lease ends.
 		if _, fresh := ev.(coordinator.LeaderIs); fresh && machine.HoldsLease() {
-			m.c.Exec.HoldLease()
+			m.c.Exec.HoldLease(machine.HoldDependsOn()...)
 		}
 		now := Verdict{Verdict: machine.Verdict(), due: machine.Due(), Awaited: machine.Awaited(), MayFence: machine.MayFence(), standing: machine.Standing()}
 		if f, ok := machine.Fencing(); ok {

@@ -26,8 +26,8 @@ type unfenceable struct {
 func (u unfenceable) text(nodes ...string) string { return u.before + List(nodes) + u.after }
 
 // unfenceables lists the nodes that no working device covers: none lists them, those that do are unsafe or work on no other node, or the
-// last fence test failed. Nodes that self-fence by watchdog are skipped, and so are witnesses and guests. A remote node that no
-// device lists is reported separately.
+// last fence test failed. Nodes that self-fence by watchdog are skipped, and so are witnesses and guests, which no device fences.
+// A remote node that no device lists is reported separately.
 func unfenceables(c *cib.CIB, live Live, st *api.Status) []unfenceable {
 	var out []unfenceable
 	e := deviceState{devices: settings.Devices(c), checks: settings.Checks(c), unchecked: live.Unchecked, software: ReportedSoftware(c)}
