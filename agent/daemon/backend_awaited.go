@@ -16,8 +16,10 @@ func awaitedOf(list []coordinator.Awaited) map[string]status.Awaited {
 	for _, a := range list {
 		state, cause := api.NodePending, a.Reason+"; it is considered failed in "+left(a.Deadline)
 		switch {
-		case time.Until(a.Until) <= 0, time.Since(a.Since) < time.Second && (a.Wait == lifecycle.Session || a.Wait == lifecycle.RemoteSession): // sessions are reopened routinely
+		case time.Until(a.Until) <= 0:
 			continue
+		case time.Since(a.Since) < time.Second && (a.Wait == lifecycle.Session || a.Wait == lifecycle.RemoteSession):
+			state, cause = "", ""
 		case a.Wait == lifecycle.Order:
 			cause = a.Reason + ": it gets no work until that has ended, or for " + left(a.Until)
 		case a.Wait == lifecycle.Reload:

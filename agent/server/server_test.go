@@ -271,6 +271,15 @@ func TestANodeWithoutSessionIsAProblem(t *testing.T) {
 	if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "no-session" }) {
 		t.Errorf("a node that is being fenced has the problems %+v", st.Problems)
 	}
+	c.Do(func(c *apitest.Cluster) {
+		c.State.Fencing, c.State.Awaited = nil, map[string]status.Awaited{"node2": {}}
+	})
+	if st, err = client.Status(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Name == "no-session" }) {
+		t.Errorf("a node whose session is being reopened has the problems %+v", st.Problems)
+	}
 }
 
 func TestLastCopyNeedsConfirmation(t *testing.T) {

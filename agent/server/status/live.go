@@ -81,7 +81,7 @@ type Live struct {
 	Validation *Validation
 }
 
-// Awaited is the state of an unreachable node, with the reason and the time left.
+// Awaited is the state of an unreachable node, with the reason and the time left. It is empty while a session is being reopened, which is routine.
 type Awaited struct {
 	State api.NodeState
 	Cause string

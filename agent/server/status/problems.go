@@ -68,7 +68,7 @@ func problems(c *cib.CIB, live Live, p Plan, st *api.Status, ofExtensions []api.
 	}
 	for _, n := range st.Nodes {
 		late := n.Online && !n.Session && st.Time.Sub(n.Since) > sessionGrace && n.Role != api.RoleWitness && n.State != api.NodeRestarting
-		if late && !st.Stale && live.Coordinator == live.Node && !strings.HasSuffix(n.Cause, cib.MustRestart) {
+		if a, awaited := live.Awaited[n.Name]; late && (!awaited || a.State != "") && !st.Stale && live.Coordinator == live.Node && !strings.HasSuffix(n.Cause, cib.MustRestart) {
 			what := "the coordinator has no connection to " + n.Name + ", although the node is up: it cannot run operations there"
 			hint := "check that the peer port (7947 by default) is open between " + live.Coordinator + " and " + n.Name + ", and check the pacelined logs on both"
 			if slices.ContainsFunc(live.Members, func(m Member) bool { return m.Name == n.Name && m.ID != n.ID && m.State == MemberAlive }) {
