@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -52,10 +51,7 @@ func runBalance(in *invocation) error {
 	if move {
 		r.Made, err = in.relocate(moves)
 	}
-	if in.json() {
-		return cmp.Or(in.writeJSON(r), err)
-	}
-	return err
+	return in.conclude(r, err, func() {}) // the text is already printed
 }
 
 func (in *invocation) printBalance(r balanceReply) {

@@ -44,13 +44,11 @@ func (in *invocation) changed(r *api.ChangeReply, done string) error {
 
 // printUnmet reports what a change wanted and did not get.
 func (in *invocation) printUnmet(list []api.Unmet) {
-	for i, u := range list {
-		if i == listedMax {
-			_, _ = fmt.Fprintf(in.Err, "error: and %d more\n", len(list)-i)
-			break
-		}
-		_, _ = fmt.Fprintln(in.Err, "error: "+u.Text)
+	var texts []string
+	for _, u := range list {
+		texts = append(texts, u.Text)
 	}
+	printEach(in.Err, "error: %s\n", render.AtMost(texts, listedMax, "and %d more"))
 	if len(list) > 0 {
 		_, _ = fmt.Fprintf(in.Err, "hint: the change remains in effect; run `paceline explain %s` for details\n", list[0].Resource)
 	}

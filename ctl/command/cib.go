@@ -243,7 +243,7 @@ var cibCommitCommand = command{
 	path: "cib commit", short: "commit a shadow copy to the cluster", run: runCIBCommit,
 	long: "Changes committed by others since the copy was created are merged. On a conflict, both versions are shown and nothing is\n" +
 		"committed. After the commit, configure commands apply to the live cluster again.",
-	args: []arg{optionalNameArg}, flags: append([]flag{flagUnknownAgent}, writes...), examples: []string{"paceline cib commit winter -m 'winter set-up'"},
+	args: []arg{optionalNameArg}, flags: withWrites(flagUnknownAgent), examples: []string{"paceline cib commit winter -m 'winter set-up'"},
 }
 
 func runCIBCommit(in *invocation) error {

@@ -119,7 +119,7 @@ func runClusterRestore(in *invocation) error {
 	}
 	if len(current.Configuration.Resources) > 0 && !in.c.Bool("yes") && !dryRun {
 		effects := append([]string{"its configuration would be replaced"}, draft.ResourceStateChanges(current.Configuration, b.Configuration)...)
-		return api.Errorf(api.CodeConfirm, "restore "+file, "this cluster already has resources, and %s", strings.Join(effects, "; ")).
+		return confirmf("restore "+file, "this cluster already has resources, and %s", strings.Join(effects, "; ")).
 			WithHint("add --yes to confirm; --dry-run shows the full effect")
 	}
 	if err := in.restoreSecrets(b, dryRun); err != nil {

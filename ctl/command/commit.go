@@ -146,7 +146,7 @@ var configureApplyCommand = command{
 		"With --dry-run, exit status 2 means that changes are pending. With --base, the file is treated as an edited copy of that\n" +
 		"revision, and changes committed by others since then are kept. On a conflict, both versions are shown and nothing is\n" +
 		"committed.",
-	args: []arg{fileArg}, flags: append([]flag{numberFlag("base", "", "`REVISION` that the file is based on"), flagReplaceState}, writes...),
+	args: []arg{fileArg}, flags: withWrites(numberFlag("base", "", "`REVISION` that the file is based on"), flagReplaceState),
 	examples: []string{"paceline configure apply cluster.crm --dry-run", "paceline configure apply cluster.crm -m 'from the repository' --wait"},
 }
 
@@ -316,7 +316,7 @@ func runBlame(in *invocation) error {
 		if _, err := selectObjects(conf.Configuration, []string{id}); err != nil {
 			return err
 		}
-		return api.Errorf(api.CodeNotFound, "blame "+id, "no retained commit has changed it").WithHint("run `paceline configure commit-history` to list retained commits")
+		return notFoundf("blame "+id, "no retained commit has changed it").WithHint("run `paceline configure commit-history` to list retained commits")
 	}
 	return in.conclude(out, nil, func() {
 		in.folding(func(w io.Writer) { writeCommits(w, out.Commits, listedMax) })

@@ -51,7 +51,7 @@ func runLoad(in *invocation) error {
 var configureRollbackCommand = command{
 	path: "configure rollback", short: "roll back to an earlier revision of the configuration", run: runRollback,
 	long: "Commits the old configuration as a new revision. Nodes that have joined since then are kept, and so are the current\nstandby, maintenance, stops, moves and bans.",
-	args: []arg{{name: "REVISION", kind: argRevision}}, flags: append([]flag{flagReplaceState}, writes...),
+	args: []arg{{name: "REVISION", kind: argRevision}}, flags: withWrites(flagReplaceState),
 	examples: []string{"paceline configure rollback 41 --dry-run"},
 }
 
@@ -145,7 +145,7 @@ func runGetProperty(in *invocation) error {
 	if !set {
 		known, ok := cib.Find(cib.ClusterOptions(), name)
 		if !ok {
-			e := api.Errorf(api.CodeNotFound, "get_property "+name, "it is not set, and is not a known cluster option")
+			e := notFoundf("get_property "+name, "it is not set, and is not a known cluster option")
 			e.Hint = suggestion(name, cib.Names(cib.ClusterOptions()), "")
 			return e
 		}
@@ -177,12 +177,10 @@ func runHistory(in *invocation) error {
 func writeCommits(w io.Writer, commits []api.Commit, most int) {
 	for _, c := range commits {
 		fmt.Fprintf(w, "revision %d, %s, by %s: %s\n", c.Revision, render.Moment(c.Time), c.User, render.OrDash(c.Message))
-		for i, change := range c.Changes {
-			if i == most {
-				fmt.Fprintf(w, "    ... and %d more\n", len(c.Changes)-most)
-				break
-			}
-			fmt.Fprintf(w, "    %s\n", change.Text)
+		var texts []string
+		for _, change := range c.Changes {
+			texts = append(texts, change.Text)
 		}
+		printEach(w, "    %s\n", render.AtMost(texts, most, "... and %d more"))
 	}
 }

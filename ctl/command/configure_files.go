@@ -237,7 +237,7 @@ func runImport(in *invocation) error {
 		return err
 	}
 	if !isXML(text) {
-		return api.Errorf(api.CodeInvalid, "import "+nameOf(file), "the input is not XML").
+		return invalidf("import "+nameOf(file), "the input is not XML").
 			WithHint("export the XML with `cibadmin -Q` on the old cluster; for a file in the crm language, use `paceline configure load`")
 	}
 	told := false

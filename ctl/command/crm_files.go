@@ -57,7 +57,7 @@ func isXML(text []byte) bool {
 
 // unreadable is the error for a file with invalid content.
 func unreadable(name string, err error) error {
-	return api.Errorf(api.CodeInvalid, "read "+name, "%v", err).WithHint("nothing was changed")
+	return invalidf("read "+name, "%v", err).WithHint("nothing was changed")
 }
 
 // parseJSON reads what --json prints: a configuration, by itself or in a reply.
@@ -115,9 +115,9 @@ func parseState(name string, text []byte) (*cib.CIB, []string, error) {
 func mistakes(name string, err error) error {
 	list, _ := errors.AsType[crm.Errors](err)
 	if len(list) == 0 {
-		return api.Errorf(api.CodeInvalid, "read "+name, "%v", err)
+		return invalidf("read "+name, "%v", err)
 	}
-	e := api.Errorf(api.CodeInvalid, "read "+name, "found %s", render.Plural(len(list), "error")).WithHint("nothing was changed")
+	e := invalidf("read "+name, "found %s", render.Plural(len(list), "error")).WithHint("nothing was changed")
 	for _, m := range list {
 		e.Problems = append(e.Problems, api.Problem{
 			Name: "syntax", Severity: api.SeverityError, Object: fmt.Sprintf("%s:%d:%d", name, m.Line, m.Column), What: m.Message, Hint: m.Hint,

@@ -31,7 +31,7 @@ func runFenceTest(in *invocation) error {
 			if err != nil {
 				return err
 			}
-			return api.Errorf(api.CodeConfirm, "fence "+in.arg(0)+" for real", "this cuts its power immediately; %s", cmp.Or(preview.Confirm, "its resources fail over to other nodes"))
+			return confirmf("fence "+in.arg(0)+" for real", "this cuts its power immediately; %s", cmp.Or(preview.Confirm, "its resources fail over to other nodes"))
 		}
 		return in.fence(api.FenceRequest{Node: in.arg(0), Yes: yes})
 	})

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"paceline/agent/api"
 	"paceline/ctl/crm"
 	"paceline/ctl/crm/draft"
 )
@@ -46,7 +45,7 @@ func runFilter(in *invocation) error {
 		return failedf("filter through "+in.arg(0), "%v", err).WithHint("nothing was changed")
 	}
 	if out.Len() > configurationMax {
-		return api.Errorf(api.CodeInvalid, "filter through "+in.arg(0), "the output exceeds %d MiB", configurationMax>>20).WithHint("nothing was changed")
+		return invalidf("filter through "+in.arg(0), "the output exceeds %d MiB", configurationMax>>20).WithHint("nothing was changed")
 	}
 	next, notes, err := t.read(out.String())
 	if err != nil {

@@ -148,7 +148,7 @@ func (in *invocation) transition(id string) (*api.TransitionReply, error) {
 				return in.api.Transition(in.ctx, e.Transition)
 			}
 		}
-		return nil, api.Errorf(api.CodeNotFound, "find the last transition", "no transitions are recorded")
+		return nil, notFoundf("find the last transition", "no transitions are recorded")
 	}
 	if _, err := timeline.ParseID(id); err != nil {
 		return nil, usagef("%v", err).withHint("run `paceline history` to list transitions, or use 'last' for the newest")

@@ -6,7 +6,6 @@ import (
 	"os/user"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/ctl/keepalived"
 )
 
@@ -33,7 +32,7 @@ func (in *invocation) importNodeFiles() error {
 			return err
 		}
 		if !keepalived.Detect(text) {
-			return api.Errorf(api.CodeInvalid, "import "+nameOf(file), "the input is not a keepalived configuration")
+			return invalidf("import "+nameOf(file), "the input is not a keepalived configuration")
 		}
 		sources = append(sources, keepalived.Source{Node: node, File: nameOf(file), Text: text})
 	}
@@ -68,10 +67,10 @@ func (in *invocation) importKeepalived(sources []keepalived.Source) error {
 	}
 	switch {
 	case result.Count(keepalived.Refused) > 0:
-		return api.Errorf(api.CodeInvalid, "import the keepalived configuration", "it has errors, so nothing was converted").
+		return invalidf("import the keepalived configuration", "it has errors, so nothing was converted").
 			WithHint("correct the lines above in a copy of the file")
 	case result.Count(keepalived.Lost) > 0:
-		return api.Errorf(api.CodeInvalid, "import the keepalived configuration", "the output lacks some of its behavior").
+		return invalidf("import the keepalived configuration", "the output lacks some of its behavior").
 			WithHint("review the lines marked `lost` before you load the output")
 	}
 	return nil

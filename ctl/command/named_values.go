@@ -91,8 +91,7 @@ func (in *invocation) showResourceValues(v valueAct, section string) error {
 	}
 	r := conf.Configuration.Resource(v.object)
 	if r == nil {
-		_, err := around(conf.Configuration, v.object)
-		return err
+		return noResource(v.object, conf.Configuration.ResourceIDs())
 	}
 	sets := map[string][]cib.NVSet{api.SectionParam: r.Params, api.SectionMeta: r.Meta, api.SectionUtilization: r.Utilization}[section]
 	return in.showValues(v, section, pairsOf(cib.NewIndex(conf.Configuration), sets, false))
@@ -121,7 +120,7 @@ func (in *invocation) showValues(v valueAct, kind string, list []namedValue) err
 	if v.name != "" {
 		list = lists.Filter(list, func(x namedValue) bool { return x.Name == v.name })
 		if len(list) == 0 {
-			return api.Errorf(api.CodeNotFound, "show "+kind+" "+v.name+" of "+v.object, "it is not set").
+			return notFoundf("show "+kind+" "+v.name+" of "+v.object, "it is not set").
 				WithHint("omit the name to show all values")
 		}
 	}

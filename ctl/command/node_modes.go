@@ -20,7 +20,7 @@ var nodeClearstateCommand = command{
 func runClearState(in *invocation) error {
 	return in.confirmed(func(yes bool) error {
 		if !yes && !in.isDryRun() {
-			return api.Errorf(api.CodeConfirm, "clear the state of "+in.arg(0),
+			return confirmf("clear the state of "+in.arg(0),
 				"no fence device is used: if %s is still running, its services run twice and data is lost", in.arg(0)).
 				WithHint("verify that the node is powered off, then add --yes")
 		}

@@ -14,7 +14,7 @@ func nodeCommand(mode, short, long string) command {
 	return command{
 		path: "node " + mode, short: short, run: runNodeMode(mode), long: long,
 		args:     []arg{anyNodesArg},
-		flags:    append([]flag{boolFlag("all", "apply to all nodes")}, writes...),
+		flags:    withWrites(boolFlag("all", "apply to all nodes")),
 		examples: []string{"paceline node " + mode + " node2 --wait"},
 	}
 }

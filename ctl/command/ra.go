@@ -94,7 +94,7 @@ func runAgents(in *invocation) error {
 		}
 	}
 	if len(list) == 0 {
-		return api.Errorf(api.CodeNotFound, "list agents", "%s has no agents for %s", reply.Node, strings.Join(in.args, " ")).
+		return notFoundf("list agents", "%s has no agents for %s", reply.Node, strings.Join(in.args, " ")).
 			WithHint("available classes: %s", strings.Join(classes, ", "))
 	}
 	if in.json() {
@@ -128,7 +128,7 @@ func runProviders(in *invocation) error {
 		}
 	}
 	if len(list) == 0 {
-		return api.Errorf(api.CodeNotFound, "list providers of "+in.arg(0), "no provider on %s has an agent of that type", reply.Node).
+		return notFoundf("list providers of "+in.arg(0), "no provider on %s has an agent of that type", reply.Node).
 			WithHint("run `paceline ra list ocf` to list agents")
 	}
 	if in.json() {

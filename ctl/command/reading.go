@@ -76,20 +76,20 @@ func plainText(name string, b []byte, most int) ([]byte, error) {
 			continue
 		}
 		if p.open == nil {
-			return nil, api.Errorf(api.CodeInvalid, "read "+name, "%s compression is not supported", p.name).WithHint("decompress the file first")
+			return nil, invalidf("read "+name, "%s compression is not supported", p.name).WithHint("decompress the file first")
 		}
 		r, err := p.open(bytes.NewReader(b))
 		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "read "+name, "corrupt %s data: %v", p.name, err)
+			return nil, invalidf("read "+name, "corrupt %s data: %v", p.name, err)
 		}
 		if b, err = readAll(name, r, most); err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "", "%v (compressed with %s)", err, p.name)
+			return nil, invalidf("", "%v (compressed with %s)", err, p.name)
 		}
 		break
 	}
 	text, err := encoding.Decode(b)
 	if wrong, ok := errors.AsType[*encoding.Error](err); ok {
-		e := api.Errorf(api.CodeInvalid, "read "+name, "it is not valid UTF-8").WithHint("nothing was changed")
+		e := invalidf("read "+name, "it is not valid UTF-8").WithHint("nothing was changed")
 		e.Problems = []api.Problem{{
 			Name: "encoding", Severity: api.SeverityError, Object: fmt.Sprintf("%s:%d:%d", name, wrong.Line, wrong.Column),
 			What: wrong.Message, Hint: wrong.Hint,

@@ -88,13 +88,11 @@ const sharedMin = 20
 // sharedFlags returns the rows of such flags, by their names.
 func sharedFlags() []string {
 	count := map[string]int{}
-	eachLevel(func(l level) {
-		for _, c := range l.commands {
-			for _, f := range c.flags {
-				count[f.row()]++
-			}
+	for _, c := range table {
+		for _, f := range c.flags {
+			count[f.row()]++
 		}
-	})
+	}
 	maps.DeleteFunc(count, func(_ string, n int) bool { return n < sharedMin })
 	return slices.Sorted(maps.Keys(count))
 }

@@ -88,7 +88,7 @@ var resourceBanCommand = command{
 	long: "NODE defaults to the node where the resource is running. The constraint remains until 'resource clear', or until\n" +
 		"LIFETIME expires (PT30M, 2h, \"2031-03-04 18:00\"). It is shown in 'status'.",
 	args:     placementArgs,
-	flags:    append([]flag{durationFlag("until", "", "lift the ban after this `TIME`")}, writes...),
+	flags:    withWrites(durationFlag("until", "", "lift the ban after this `TIME`")),
 	examples: []string{"paceline resource ban web node2 --until 2h", "paceline resource ban web node2 PT30M"},
 }
 
@@ -141,7 +141,7 @@ var maintenanceOnCommand = command{
 	path: "maintenance on", short: "put a resource or the whole cluster in maintenance mode", run: runMaintenanceAll("on"),
 	long:     "Without RESOURCE, applies to the whole cluster: nothing is monitored, recovered or moved until 'maintenance off'.",
 	args:     []arg{optionalResourceArg},
-	flags:    append([]flag{boolFlag("network", "also suspend self-fencing, and wait until a network outage resets no node")}, writes...),
+	flags:    withWrites(boolFlag("network", "also suspend self-fencing, and wait until a network outage resets no node")),
 	examples: []string{"paceline maintenance on", "paceline maintenance on --network", "paceline maintenance on web"},
 }
 

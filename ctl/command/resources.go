@@ -62,7 +62,7 @@ func (in *invocation) allThere(verb string) error {
 	}
 	for _, id := range in.args {
 		if extension.FindResource(st.Resources, id) == nil {
-			return api.Errorf(api.CodeNotFound, verb+" resource "+id, "there is no resource %q; nothing was done", id).
+			return notFoundf(verb+" resource "+id, "there is no resource %q; nothing was done", id).
 				WithHint("run `paceline status` to list resources")
 		}
 	}
@@ -175,10 +175,10 @@ var resourceMoveCommand = command{
 		"resource in a group moves the whole group. With LIFETIME (PT30M, 2h, \"2031-03-04 18:00\"), the constraint is kept until\n" +
 		"it expires. Moving a virtual machine back to its source cancels its live migration.",
 	args: placementArgs,
-	flags: append([]flag{
+	flags: withWrites(
 		boolFlag("stay", "keep the constraint until 'resource clear'"),
 		durationFlag("until", "", "keep the constraint for this `TIME`"),
-	}, writes...),
+	),
 	examples: []string{"paceline resource move web node2", "paceline resource move web", "paceline resource move web node2 --until 2h"},
 }
 

@@ -18,7 +18,7 @@ var resourceRestartCommand = command{
 		"With --rolling, the instances of a clone restart one at a time, each after the previous one is back. The primary\n" +
 		"restarts in place and last, or first if its pending settings require that. The restart stops at the first failure.",
 	args:     []arg{resourcesArg},
-	flags:    append([]flag{boolFlag("rolling", "restart the instances of a clone one at a time")}, writes...),
+	flags:    withWrites(boolFlag("rolling", "restart the instances of a clone one at a time")),
 	examples: []string{"paceline resource restart web"},
 }
 

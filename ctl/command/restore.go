@@ -103,7 +103,7 @@ func runRestore(in *invocation) error {
 		if yes {
 			return nil
 		}
-		return api.Errorf(api.CodeConfirm, j.what, "%s will be stopped and replaced on all nodes; all writes after the recovery target will be discarded", j.cloneID)
+		return confirmf(j.what, "%s will be stopped and replaced on all nodes; all writes after the recovery target will be discarded", j.cloneID)
 	})
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (j *restoreJob) locate(o *restore.Options) error {
 	online := slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.Name == j.node && n.State == api.NodeOnline })
 	switch {
 	case j.primitive == "" || !filepath.IsAbs(o.DataDir):
-		return api.Errorf(api.CodeNotFound, j.what, "%s is not a promotable clone of ocf:paceline:postgres", j.arg(0)).
+		return notFoundf(j.what, "%s is not a promotable clone of ocf:paceline:postgres", j.arg(0)).
 			WithHint("run `paceline status` to list resources")
 	case j.as != nil || j.remote() != nil:
 		return refusedf(j.what, "the restore writes to the local disk of the machine where you run it").

@@ -164,6 +164,21 @@ func failedf(what, format string, args ...any) *api.Error {
 	return api.Errorf(api.CodeFailed, what, format, args...)
 }
 
+// invalidf is the error for input that cannot be used.
+func invalidf(what, format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeInvalid, what, format, args...)
+}
+
+// notFoundf is the error for something that does not exist.
+func notFoundf(what, format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeNotFound, what, format, args...)
+}
+
+// confirmf is the error for a command that needs a confirmation.
+func confirmf(what, format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeConfirm, what, format, args...)
+}
+
 // report prints an error for people and returns the exit status it deserves.
 func report(s Streams, err error) int {
 	if err == nil {

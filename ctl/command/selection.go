@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
 	"paceline/ctl/crm"
@@ -114,7 +113,7 @@ func matching(c, base *cib.Configuration, objects []crm.Object, word string) (ma
 }
 
 func notThere(what, kind, name, hint string) error {
-	return api.Errorf(api.CodeNotFound, what, "there is no %s %q", kind, name).WithHint("%s", hint)
+	return notFoundf(what, "there is no %s %q", kind, name).WithHint("%s", hint)
 }
 
 // mentions tells whether a name is one of the words of an object, or a part of one that is parted by colons.
@@ -215,11 +214,8 @@ func selectObjects(c *cib.Configuration, ids []string) (*cib.Configuration, erro
 	out := &cib.Configuration{}
 	found := map[string]bool{}
 	want := func(id string) bool {
-		if slices.Contains(ids, id) {
-			found[id] = true
-			return true
-		}
-		return false
+		found[id] = slices.Contains(ids, id)
+		return found[id]
 	}
 	out.Options = withID(c.Options, want)
 	out.RscDefaults = withID(c.RscDefaults, want)

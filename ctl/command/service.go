@@ -42,8 +42,7 @@ func serviceCommand(verb, short, long string) command {
 		long: strings.TrimSpace(long + "\nRuns systemctl " + verb + " pacelined. If NODE is given, it must be this node."),
 		args: []arg{anyNodesArg}, examples: []string{"paceline cluster " + verb},
 	}
-	switch verb {
-	case "start", "restart":
+	if verb == "start" || verb == "restart" {
 		c.flags = append(c.flags, flag{name: "wait", kind: flagWait, def: "5m", usage: "wait up to `TIME` for this node to rejoin and the cluster to settle"})
 		c.examples = append(c.examples, "paceline cluster "+verb+" --wait=2m")
 	}
@@ -106,11 +105,11 @@ func (in *invocation) guardStop(verb string, reply *serviceReply) error {
 	case err != nil && reply.DryRun:
 		return err
 	case err != nil:
-		return api.Errorf(api.CodeConfirm, what, "the resources on this node cannot be moved away now: %v", err).WithHint("add --yes to continue anyway")
+		return confirmf(what, "the resources on this node cannot be moved away now: %v", err).WithHint("add --yes to continue anyway")
 	case reply.DryRun:
 		reply.Actions, reply.Confirm = r.Actions, r.Confirm
 	case r.Confirm != "":
-		return api.Errorf(api.CodeConfirm, what, "%s", r.Confirm).WithHint("add --yes to confirm")
+		return confirmf(what, "%s", r.Confirm).WithHint("add --yes to confirm")
 	}
 	if len(r.Changes) > 0 {
 		in.printNotes(r.Notes)
@@ -173,10 +172,7 @@ func runWaitForStartup(in *invocation) error {
 	}
 	reply := &serviceReply{Schema: api.Schema, Action: "wait_for_startup"}
 	err := in.awaitNode("wait for this node", d, reply)
-	if in.json() {
-		return cmp.Or(in.writeJSON(reply), err)
-	}
-	return err
+	return in.conclude(reply, err, func() {})
 }
 
 func (in *invocation) awaitNode(what string, d time.Duration, reply *serviceReply) error {

@@ -78,7 +78,7 @@ func (d shadows) read(name string) (*shadow, error) {
 	}
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, api.Errorf(api.CodeNotFound, "open shadow copy "+name, "it does not exist").WithHint("list shadow copies with `paceline cib list`, or create it with `paceline cib new %s`", name)
+		return nil, notFoundf("open shadow copy "+name, "it does not exist").WithHint("list shadow copies with `paceline cib list`, or create it with `paceline cib new %s`", name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open shadow copy %s: %w", name, err)

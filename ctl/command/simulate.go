@@ -117,7 +117,7 @@ func (in *invocation) question() (question, error) {
 	} else if source != "live" {
 		for _, p := range cib.Validate(q.state) {
 			if p.Severity == cib.SeverityError && (strings.HasSuffix(p.Attribute, "clone-max") || strings.HasSuffix(p.Attribute, " replicas")) {
-				return q, api.Errorf(api.CodeInvalid, "simulate "+source, "%s", p)
+				return q, invalidf("simulate "+source, "%s", p)
 			}
 		}
 	}

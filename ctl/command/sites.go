@@ -21,10 +21,7 @@ func runSiteStatus(in *invocation) error {
 	if err != nil || in.json() {
 		return in.orJSON(r, err)
 	}
-	return in.showSites(&r.Sites)
-}
-
-func (in *invocation) showSites(s *api.Sites) error {
+	s := &r.Sites
 	if s.Self == "" {
 		in.printf("the other sites have removed this site; run `paceline site leave` to discard the multi-site state\n")
 		return nil

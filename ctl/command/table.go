@@ -18,6 +18,9 @@ var (
 	unrecorded = []flag{flagWaiting, flagDryRun, flagYes, flagJSON}
 )
 
+// withWrites returns a command's own flags, followed by those of every command that writes.
+func withWrites(own ...flag) []flag { return append(own, writes...) }
+
 // level is a command that only holds others; in the shell, a place to be.
 type level struct {
 	name     string // "" is the root

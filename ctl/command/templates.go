@@ -14,10 +14,7 @@ import (
 	"paceline/resources/host/clock"
 )
 
-var templateFlags = []flag{
-	boolFlag("print", "print the crm text instead of committing it"),
-	flagWaiting, flagDryRun, flagYes, flagMessage, flagJSON,
-}
+var templateFlags = withWrites(boolFlag("print", "print the crm text instead of committing it"))
 
 const checksNodes = "Checks every node first, and commits nothing if a requirement is not met."
 

@@ -63,8 +63,7 @@ func (in *invocation) untraceAll(id string, values []api.ValueRequest, yes bool)
 	}
 	r := conf.Configuration.Resource(id)
 	if r == nil {
-		_, err := around(conf.Configuration, id)
-		return err
+		return noResource(id, conf.Configuration.ResourceIDs())
 	}
 	for _, op := range r.Operations.Ops {
 		if namesPair(op.Params, "trace_ra") || namesPair(op.Params, "trace_dir") {
@@ -91,7 +90,7 @@ func (in *invocation) trace(id, op, interval string, values []api.ValueRequest, 
 			if slices.ContainsFunc(r.Actions, func(a api.Action) bool {
 				return a.Operation == "stop" && cib.BaseID(a.Resource) == id
 			}) {
-				return api.Errorf(api.CodeConfirm, "trace "+id, "this would restart %s", strings.TrimSuffix(id+"; "+r.Confirm, "; ")).
+				return confirmf("trace "+id, "this would restart %s", strings.TrimSuffix(id+"; "+r.Confirm, "; ")).
 					WithHint("run `paceline resource trace %s monitor` to trace only the monitor, without a restart; or add --yes to continue", id)
 			}
 		}

@@ -33,7 +33,7 @@ func runTraces(in *invocation) error {
 		i = slices.IndexFunc(reply.Files, func(f api.TraceFile) bool { return f.Name == file })
 	}
 	if i < 0 {
-		e := api.Errorf(api.CodeNotFound, "traces of "+id, "there is no %s", file)
+		e := notFoundf("traces of "+id, "there is no %s", file)
 		if len(reply.Missing) > 0 {
 			return e.WithHint("some nodes did not answer: %s", strings.Join(reply.Missing, "; "))
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
 	"paceline/ctl/crm/ids"
@@ -29,7 +28,7 @@ func (in *invocation) confirmUngrouping(base, next *cib.Configuration) (notes []
 		if yes {
 			return nil
 		}
-		return api.Errorf(api.CodeConfirm, "ungroup", "%s", strings.Join(notes, "; ")).
+		return confirmf("ungroup", "%s", strings.Join(notes, "; ")).
 			WithHint("to remove the members too, use `paceline service remove`; to ungroup them, add --yes")
 	})
 }

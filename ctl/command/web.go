@@ -19,11 +19,11 @@ var clusterWebCommand = command{
 		"certificate and key are /etc/paceline/web.crt and web.key if they exist. Otherwise the cluster's certificate authority\n" +
 		"(CA) issues one; --authority prints the CA certificate for browsers to trust. Without flags, prints the address of the\n" +
 		"web UI.",
-	flags: append([]flag{
+	flags: withWrites(
 		listFlag("listen", "`ADDRESS:PORT` to listen on"),
 		boolFlag("off", "disable the web UI"),
 		boolFlag("authority", "print the cluster's CA certificate for browsers"),
-	}, writes...),
+	),
 	examples: []string{"paceline cluster web --listen :8443", "paceline cluster web --off"},
 }
 
