@@ -393,7 +393,7 @@ func (a *attributeCall) setDefault(root *etree.Element) error {
 	all := child(conf, a.kind)
 	var into *etree.Element
 	for _, set := range all.SelectElements("meta_attributes") {
-		if a.set != "" && get(set, "id") != a.set || set.SelectElement("rule") != nil {
+		if filteredOut(a.set, get(set, "id")) || set.SelectElement("rule") != nil {
 			continue
 		}
 		into = cmp.Or(into, set)

@@ -73,7 +73,7 @@ func failures(list []api.Attribute, rsc, operation string) string {
 	for _, a := range list {
 		rest, isCount := strings.CutPrefix(a.Name, "fail-count-")
 		name, of, _ := strings.Cut(rest, "#")
-		if !isCount || name != rsc && name != cib.BaseID(rsc) || operation != "" && of != operation {
+		if !isCount || name != rsc && name != cib.BaseID(rsc) || filteredOut(operation, of) {
 			continue
 		}
 		if n, err := cib.ParseScore(a.Value); err == nil {

@@ -242,7 +242,7 @@ func milliseconds(text string) int64 {
 func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 	list := element("nodes")
 	for _, n := range s.Nodes {
-		if m.node != "" && n.Name != m.node {
+		if filteredOut(m.node, n.Name) {
 			continue
 		}
 		kind := "member"
@@ -269,3 +269,6 @@ func (m *monCall) nodes(s *api.Status, c *cib.CIB) *etree.Element {
 	}
 	return list
 }
+
+// filteredOut reports whether an option such as --node asks for another name. An empty filter admits all.
+func filteredOut(filter, name string) bool { return filter != "" && filter != name }

@@ -40,12 +40,12 @@ func formatUnixTime(seconds string) string {
 func (m *monCall) history(c *cib.CIB) *etree.Element {
 	list, configured := element("node_history"), c.Configuration.ResourcesByID()
 	for _, n := range c.Status.Nodes {
-		if m.node != "" && m.node != n.Uname || len(n.Resources) == 0 {
+		if filteredOut(m.node, n.Uname) || len(n.Resources) == 0 {
 			continue
 		}
 		node := addElement(list, "node", "name", n.Uname)
 		for _, h := range n.Resources {
-			if m.resource != "" && cib.BaseID(h.ID) != m.resource || len(h.Ops) == 0 {
+			if filteredOut(m.resource, cib.BaseID(h.ID)) || len(h.Ops) == 0 {
 				continue
 			}
 			r := configured[cib.BaseID(h.ID)]
@@ -93,7 +93,7 @@ func operation(op *cib.OpRecord) *etree.Element {
 func (m *monCall) failures(s *api.Status) *etree.Element {
 	list := element("failures")
 	for _, f := range s.Failures {
-		if m.node != "" && f.Node != m.node || m.resource != "" && cib.BaseID(f.Resource) != m.resource {
+		if filteredOut(m.node, f.Node) || filteredOut(m.resource, cib.BaseID(f.Resource)) {
 			continue
 		}
 		addElement(list, "failure", "op_key", fmt.Sprintf("%s_%s_%d", f.Resource, f.Operation, f.IntervalMS), "node", f.Node,
@@ -139,7 +139,7 @@ func (m *monCall) bans(c *cib.CIB) *etree.Element {
 	list := element("bans")
 	for _, k := range c.Configuration.Constraints {
 		l := k.Location
-		if l == nil || l.Node == "" || m.node != "" && m.node != l.Node || m.resource != "" && m.resource != l.Resource {
+		if l == nil || l.Node == "" || filteredOut(m.node, l.Node) || filteredOut(m.resource, l.Resource) {
 			continue
 		}
 		if score, err := cib.ParseScore(l.Score); err == nil && score < 0 {

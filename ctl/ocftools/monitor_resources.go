@@ -177,7 +177,7 @@ func (m *monCall) attributes(c *cib.CIB) *etree.Element {
 				}
 			}
 		}
-		if len(values) == 0 || m.node != "" && m.node != n.Uname {
+		if len(values) == 0 || filteredOut(m.node, n.Uname) {
 			continue
 		}
 		e := addElement(list, "node", "name", n.Uname)

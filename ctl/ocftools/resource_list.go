@@ -63,7 +63,7 @@ func (r *resourceCall) operations(c *call) error {
 	list := element("operations")
 	var text strings.Builder
 	for n, h := range reply.CIB.Status.Histories() {
-		if r.node != "" && r.node != n.Uname || r.rsc != "" && cib.BaseID(h.ID) != cib.BaseID(r.rsc) {
+		if filteredOut(r.node, n.Uname) || r.rsc != "" && cib.BaseID(h.ID) != cib.BaseID(r.rsc) {
 			continue
 		}
 		for _, op := range h.Ops {

@@ -69,7 +69,7 @@ func (t *ticketCall) print(c *call, o *options) error {
 	if err != nil {
 		return err
 	}
-	other := func(s *cib.TicketState) bool { return t.ticket != "" && s.ID != t.ticket }
+	other := func(s *cib.TicketState) bool { return filteredOut(t.ticket, s.ID) }
 	all := slices.DeleteFunc(reply.CIB.Status.OwnTickets(), other)
 	switch {
 	case t.command == "constraints":
@@ -113,7 +113,7 @@ func (t *ticketCall) print(c *call, o *options) error {
 func (t *ticketCall) constraints(c *call, state *cib.CIB) error {
 	list := element("constraints")
 	for _, k := range state.Configuration.Constraints {
-		if k.Ticket != nil && (t.ticket == "" || k.Ticket.Ticket == t.ticket) {
+		if k.Ticket != nil && !filteredOut(t.ticket, k.Ticket.Ticket) {
 			addElement(list, "rsc_ticket", "id", k.Ticket.ID, "rsc", k.Ticket.Resource, "ticket", k.Ticket.Ticket,
 				"loss-policy", cmp.Or(k.Ticket.LossPolicy, "stop"))
 		}
