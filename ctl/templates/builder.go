@@ -35,6 +35,11 @@ func (b *builder) primitive(id, agent string, parts ...string) {
 	b.needs.agents = append(b.needs.agents, agent)
 }
 
+// needFile requires a file that matches one of the patterns on every node; what and hint describe its absence.
+func (b *builder) needFile(severity, what, hint string, patterns ...string) {
+	b.needs.files = append(b.needs.files, needed{patterns, severity, what, hint})
+}
+
 // params formats pairs of names and values, and leaves out those without a value.
 func params(pairs ...string) string {
 	text := "params"

@@ -36,10 +36,7 @@ var fenceIPMI = &Template{
 
 func writeIPMI(b *builder) error {
 	if b.values["agent"] == "fence_ipmilan" {
-		b.needs.files = append(b.needs.files, needed{
-			patterns: []string{"/usr/bin/ipmitool"}, severity: api.SeverityError,
-			what: "ipmitool, which fence_ipmilan runs, is not installed", hint: "install it on every node",
-		})
+		b.needFile(api.SeverityError, "ipmitool, which fence_ipmilan runs, is not installed", "install it on every node", "/usr/bin/ipmitool")
 	}
 	return b.bmcs(b.values["agent"], "lanplus", "1", "cipher", b.values["cipher"])
 }
@@ -65,9 +62,7 @@ func writeRedfish(b *builder) error {
 	case !path.IsAbs(file):
 		return invalid("ca-file", "%q is not an absolute path", file)
 	default:
-		b.needs.files = append(b.needs.files, needed{
-			patterns: []string{literal(file)}, severity: api.SeverityError, what: file + " does not exist", hint: "copy it to every node",
-		})
+		b.needFile(api.SeverityError, file+" does not exist", "copy it to every node", literal(file))
 	}
 	return b.bmcs("redfish", "ssl_ca_file", file, "ssl_insecure", insecure)
 }

@@ -126,10 +126,8 @@ func (b *builder) mount(id string) error {
 		file = "/dev/disk/by-" + strings.ToLower(kind) + "/" + value
 	}
 	if path.IsAbs(file) { // a warning, because a logical volume or a mirror may appear only when it is activated
-		b.needs.files = append(b.needs.files, needed{
-			patterns: []string{literal(file)}, severity: api.SeverityWarning,
-			what: "the device " + device + " was not found", hint: "the service can run only on nodes that have the device",
-		})
+		b.needFile(api.SeverityWarning, "the device "+device+" was not found", "the service can run only on nodes that have the device",
+			literal(file))
 	}
 	return nil
 }
@@ -221,13 +219,9 @@ func writePostgres(b *builder) error {
 		"op start timeout=60s", "op stop timeout=60s", "op promote timeout=60s", "op demote timeout=60s",
 		"op monitor interval=10s role=Promoted", "op monitor interval=11s role=Unpromoted")
 	b.object("clone "+name+" "+name+"-server", "meta promotable=true notify=true")
-	b.needs.files = append(b.needs.files, needed{
-		patterns: []string{
-			"/usr/lib/postgresql/*/bin/postgres", "/usr/pgsql-*/bin/postgres", "/usr/lib/postgresql*/bin/postgres",
-			"/usr/bin/postgres", "/usr/local/bin/postgres", "/usr/local/pgsql/bin/postgres",
-		},
-		severity: api.SeverityError, what: "the PostgreSQL server is not installed", hint: "install it on every node",
-	})
+	b.needFile(api.SeverityError, "the PostgreSQL server is not installed", "install it on every node",
+		"/usr/lib/postgresql/*/bin/postgres", "/usr/pgsql-*/bin/postgres", "/usr/lib/postgresql*/bin/postgres",
+		"/usr/bin/postgres", "/usr/local/bin/postgres", "/usr/local/pgsql/bin/postgres")
 	b.goal = func(st *api.Status) string { return cmp.Or(notRunning(st, name), notReplicating(st, name)) }
 	return nil
 }
