@@ -36,7 +36,7 @@ func (n *Node) checkDrift(ctx context.Context, state State) error {
 	if err != nil || len(changed) == 0 {
 		return err
 	}
-	return api.Errorf(api.CodeRefused, "", "Pacemaker was changed after paceline had imported it: %s", strings.Join(changed, ", ")).
+	return refusedf("Pacemaker was changed after paceline had imported it: %s", strings.Join(changed, ", ")).
 		WithHint("with Pacemaker in maintenance mode, undo the change there or make it in paceline too; then repeat the command")
 }
 

@@ -52,7 +52,7 @@ func (n *Node) HandOver(ctx context.Context, goal Goal) (*Adoption, error) {
 	}
 	defer func() { _ = lock.Close() }()
 	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		return nil, api.Errorf(api.CodeRefused, "", "another hand-over command is running on this node").WithHint("wait for it, or interrupt it")
+		return nil, refusedf("another hand-over command is running on this node").WithHint("wait for it, or interrupt it")
 	}
 	if goal == GiveBack && n.leftBehind(ctx) {
 		name, err := theirName(ctx)
@@ -116,7 +116,7 @@ func (h *handOver) begin(ctx context.Context) (string, error) {
 		}
 	}
 	if state.Phase == "" {
-		return "", api.Errorf(api.CodeRefused, "", "this node has not been adopted").WithHint("run `paceline cluster adopt` first")
+		return "", refusedf("this node has not been adopted").WithHint("run `paceline cluster adopt` first")
 	}
 	var s *Source
 	if err := until(ctx, time.Second, func() (err error) { s, err = readSource(ctx, diskCIB); return err }); err != nil {
@@ -124,7 +124,7 @@ func (h *handOver) begin(ctx context.Context) (string, error) {
 	}
 	names := slices.Sorted(slices.Values(s.Names()))
 	if !slices.Contains(names, health.Node) {
-		return "", api.Errorf(api.CodeRefused, "", "%s is not in %s", health.Node, corosyncConf).WithHint("run the command on %s", strings.Join(names, ", "))
+		return "", refusedf("%s is not in %s", health.Node, corosyncConf).WithHint("run the command on %s", strings.Join(names, ", "))
 	}
 	h.view.First = names[0] == health.Node
 	for _, name := range names {

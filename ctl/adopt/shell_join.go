@@ -98,12 +98,17 @@ func (n *Node) DryRun(ctx context.Context, goal Goal) (*Adoption, error) {
 	return r, err
 }
 
+// refusedf is the error for a step that the state of the cluster does not allow.
+func refusedf(format string, args ...any) *api.Error {
+	return api.Errorf(api.CodeRefused, "", format, args...)
+}
+
 // Refusal returns the error for blockers, or nil.
 func Refusal(blockers []string) error {
 	if len(blockers) == 0 {
 		return nil
 	}
-	return api.Errorf(api.CodeRefused, "", "the hand-over is blocked:\n  %s", strings.Join(blockers, "\n  ")).WithHint("fix what is listed, and repeat the command")
+	return refusedf("the hand-over is blocked:\n  %s", strings.Join(blockers, "\n  ")).WithHint("fix what is listed, and repeat the command")
 }
 
 // Join makes this node a member of a paceline cluster that mirrors Corosync's and manages nothing. Without a token it creates that cluster.
@@ -126,19 +131,19 @@ func (n *Node) Join(ctx context.Context, token string) (*Adoption, error) {
 			return nil, err
 		}
 	case h.Cluster != s.clusterName() || h.Node != name:
-		return nil, api.Errorf(api.CodeRefused, "", "this machine is already node %s of paceline cluster %s, but Corosync has it as %s of %s", h.Node, h.Cluster, name, s.clusterName())
+		return nil, refusedf("this machine is already node %s of paceline cluster %s, but Corosync has it as %s of %s", h.Node, h.Cluster, name, s.clusterName())
 	}
 	state, conf, err := n.state(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if token != "" && len(conf.Configuration.Nodes) == 1 {
-		return nil, api.Errorf(api.CodeRefused, "", "this node has already created a cluster of its own").
+		return nil, refusedf("this node has already created a cluster of its own").
 			WithHint("only one node runs the command without a token; run `paceline cluster leave` here, and repeat the command")
 	}
 	if state.Phase == "" {
 		if len(conf.Configuration.Resources) > 0 {
-			return nil, api.Errorf(api.CodeRefused, "", "this paceline cluster already has resources, which adoption would replace").
+			return nil, refusedf("this paceline cluster already has resources, which adoption would replace").
 				WithHint("use `paceline configure import` for an existing cluster")
 		}
 		if err := n.commit(ctx, state, Joined, "", s.nodeTimeoutChange()); err != nil {
