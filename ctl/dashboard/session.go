@@ -187,8 +187,8 @@ func (s *Server) cookie() string {
 }
 
 // begin gives the browser the cookie of a new session.
-func (s *Server) begin(w http.ResponseWriter, p *session) {
-	s.setCookie(w, s.sessions.add(p, time.Now()))
+func (s *Server) begin(w http.ResponseWriter, c *api.Client, token string) {
+	s.setCookie(w, s.sessions.add(&session{api: c, feed: newFeed(s.ctx, c), token: token}, time.Now()))
 }
 
 // setCookie sets the session cookie. An empty secret deletes it.
@@ -232,7 +232,7 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	} else {
-		s.begin(w, &session{api: c, feed: newFeed(s.ctx, c)})
+		s.begin(w, c, "")
 	}
 	s.render(w, page{Title: "Welcome", Next: s.Base + "/"}, "welcome", nil)
 }
@@ -259,7 +259,7 @@ func (s *Server) submitLogin(w http.ResponseWriter, r *http.Request) {
 		s.render(w, page{Title: "Log in"}, "login", loginPage{Tokens: true, Error: err})
 		return
 	}
-	s.begin(w, &session{api: c, feed: newFeed(s.ctx, c), token: token})
+	s.begin(w, c, token)
 	http.Redirect(w, r, s.Base+"/", http.StatusSeeOther)
 }
 
