@@ -108,7 +108,7 @@ func (r *Runner) checkDrift(req resources.Request) resources.Result {
 		notes = append(notes, "the VM has no network: "+err.Error())
 	}
 	if len(req.Params) > 0 {
-		if _, err := parseSettings(r.clusterFor(req.Params), req.Resource, req.Params); err != nil {
+		if _, err := r.settingsOf(req); err != nil {
 			notes = append(notes, "the next boot will fail: "+err.Error())
 		} else if names := pendingParams(effectiveParams(dir, req.Params), req.Params); len(names) > 0 {
 			notes = append(notes, "changes are pending until the next boot: "+strings.Join(names,

@@ -123,8 +123,8 @@ func (c card) joinVLAN(tap netlink.Link) error {
 // reconnect puts the taps of a running machine back on their bridges, which a restart of the host's network removes them from.
 func (r *Runner) reconnect(req resources.Request) error {
 	// The cards are read whatever is wrong with other parameters, which is reported separately.
-	params := effectiveParams(r.runDir(req.Resource), req.Params)
-	s, _ := parseSettings(r.clusterFor(params), req.Resource, params)
+	req.Params = effectiveParams(r.runDir(req.Resource), req.Params)
+	s, _ := r.settingsOf(req)
 	r.tapMu.Lock()
 	defer r.tapMu.Unlock()
 	var first error

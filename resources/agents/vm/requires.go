@@ -17,7 +17,7 @@ import (
 
 // requires checks what only a boot needs of this node. A change does not reboot the VM, so a typo would otherwise show at the next failover.
 func (r *Runner) requires(ctx context.Context, req resources.Request) resources.Result {
-	s, err := parseSettings(r.clusterFor(req.Params), req.Resource, req.Params)
+	s, err := r.settingsOf(req)
 	if err == nil {
 		err = s.checkBootFiles()
 	}

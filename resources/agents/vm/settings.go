@@ -158,7 +158,7 @@ func (r *Runner) parse(req resources.Request) resources.Result {
 			return supervisor.Invalidf("parameter %s: a secret here would be visible in the process list: have QEMU read it from a file (-object secret,id=ID,file=PATH)", name)
 		}
 	}
-	s, err := parseSettings(r.clusterFor(req.Params), req.Resource, req.Params)
+	s, err := r.settingsOf(req)
 	if err != nil {
 		return native.Refuse(err)
 	}
@@ -280,4 +280,9 @@ func (r *Runner) clusterFor(params map[string]string) string {
 		return ""
 	}
 	return r.cluster()
+}
+
+// settingsOf parses the parameters of a request.
+func (r *Runner) settingsOf(req resources.Request) (settings, error) {
+	return parseSettings(r.clusterFor(req.Params), req.Resource, req.Params)
 }

@@ -127,7 +127,7 @@ func (r *Runner) processRequest(req resources.Request, operation string) resourc
 
 // validate parses the parameters, and checks that this node has what they refer to.
 func (r *Runner) validate(req resources.Request) (settings, host, resources.Result) {
-	s, err := parseSettings(r.clusterFor(req.Params), req.Resource, req.Params)
+	s, err := r.settingsOf(req)
 	if err != nil {
 		return s, host{}, supervisor.Invalid(err)
 	}
