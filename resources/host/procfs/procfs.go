@@ -30,11 +30,11 @@ type Process struct {
 	Kernel  bool   // a thread of the kernel
 	Name    string // the kernel's short name
 	loading bool   // it has no code yet, as during an exec
-
+	threads int
 }
 
-// Ended says whether the process runs no more: zombies only wait to be reaped.
-func (p Process) Ended() bool { return p.State == 'Z' || p.State == 'X' }
+// Ended reports whether the process has exited. The state is that of its first thread: the others may still run, and keep its files open.
+func (p Process) Ended() bool { return (p.State == 'Z' || p.State == 'X') && p.threads <= 1 }
 
 // Stat reads one process. The error is os.ErrNotExist if there is none.
 func Stat(pid int) (Process, error) {
@@ -64,6 +64,7 @@ func parseStat(b []byte) (Process, error) {
 	p.Parent, _ = strconv.Atoi(f[1])
 	p.Group, _ = strconv.Atoi(f[2])
 	p.Session, _ = strconv.Atoi(f[3])
+	p.threads, _ = strconv.Atoi(f[17])
 	flags, _ := strconv.ParseUint(f[6], 10, 64)
 	p.Kernel = flags&kernelThread != 0
 	p.loading = flags&exiting == 0 && len(f) > 23 && f[23] == "0" // field 26, startcode, is set after the environment

@@ -15,13 +15,22 @@ import (
 func TestParseStat(t *testing.T) {
 	line := "42 (a ) b (c)) S 7 8 9 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 123456 1000 100\n"
 	p, err := parseStat([]byte(line))
-	want := Process{ID: ID{PID: 42, Start: 123456}, Parent: 7, Group: 8, Session: 9, State: 'S', Name: "a ) b (c)"}
+	want := Process{ID: ID{PID: 42, Start: 123456}, Parent: 7, Group: 8, Session: 9, State: 'S', Name: "a ) b (c)", threads: 1}
 	if err != nil || p != want {
 		t.Errorf("got %+v, %v; want %+v", p, err, want)
 	}
 	for _, bad := range []string{"", "x", "1 (", "1 (a", "1 (a) S 1", "y (a) S 1 2 3 0 -1 4 1 2 3 4 5 6 7 8 20 0 1 0 123456"} {
 		if _, err := parseStat([]byte(bad)); err == nil {
 			t.Errorf("%q was taken", bad)
+		}
+	}
+}
+
+func TestAZombieWithOtherThreadsHasNotEnded(t *testing.T) {
+	for threads, want := range map[string]bool{"1": true, "3": false} {
+		p, err := parseStat([]byte("42 (qemu) Z 7 8 9 0 -1 4194564 1 2 3 4 5 6 7 8 20 0 " + threads + " 0 123456 0 0\n"))
+		if err != nil || p.Ended() != want {
+			t.Errorf("with %s threads, the process has ended: %v, %v", threads, p.Ended(), err)
 		}
 	}
 }
