@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Section says which pairs of an object are meant.
@@ -89,7 +91,7 @@ func (c *Configuration) editPair(sets *[]NVSet, newSet, name string, value *stri
 		return errors.New("a value needs a name")
 	case value == nil:
 		dropPair(sets, name)
-		*sets = slices.DeleteFunc(slices.Clone(*sets), isEmpty)
+		*sets = lists.WithoutFunc(*sets, isEmpty)
 	default:
 		*sets = setPair(*sets, []string{name}, *value, newSet, c.idSource())
 	}

@@ -60,7 +60,7 @@ var importRules = []importRule{
 		reason: "an extension knows the API's types and the configuration, and nothing of the daemon or the command line",
 	},
 	{
-		from: "resources/agents/...", except: "resources/agents/*/admin", never: "agent/...", but: "agent/api",
+		from: "resources/agents/...", except: "resources/agents/*/admin", never: "agent/...", but: "agent/api agent/sys/lists",
 		reason: "a running agent sees the cluster only through cluster.Host",
 	},
 	{

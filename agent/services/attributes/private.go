@@ -17,6 +17,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/durable"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/parallel"
 )
 
@@ -129,7 +130,7 @@ func (k *Manager) splitPrivate(r *api.AttributesRequest) (own []api.AttributeCha
 
 // noteDeleted remembers the names of deleted transient attributes, so that a query returns an empty value. It skips offline nodes.
 func (k *Manager) noteDeleted(ctx context.Context, changes []api.AttributeChange) {
-	gone := slices.DeleteFunc(slices.Clone(changes), func(c api.AttributeChange) bool {
+	gone := lists.WithoutFunc(changes, func(c api.AttributeChange) bool {
 		return c.Scope != api.ScopeTransient || c.Value != nil || !k.isOnline(c.Node)
 	})
 	if err := k.setPrivate(ctx, gone); err != nil {

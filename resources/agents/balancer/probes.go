@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/host/clock"
@@ -95,7 +96,7 @@ func (r *Runner) probeRound(ctx context.Context, h dataplane.Holder) ([]result, 
 		results[i].asked, results[i].answered = slices.Contains(seen.Asked, at), slices.Contains(seen.Answered, at)
 	}
 	if s.NAT { // probes do not pass the forward chain
-		for _, m := range slices.DeleteFunc(slices.Clone(h.Members), func(m pool.Member) bool { return m.Leaving || m.Weight == 0 || m.Sorry }) {
+		for _, m := range lists.WithoutFunc(h.Members, func(m pool.Member) bool { return m.Leaving || m.Weight == 0 || m.Sorry }) {
 			x := result{member: m}
 			if slices.Contains(seen.Dropped, m.Address) {
 				x.cause = pool.CauseForward

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"paceline/agent/sys/lists"
 )
 
 // served is one resource's zone as the servers see it, at all of its addresses.
@@ -46,7 +48,7 @@ func (l zoneList) with(z *served) zoneList {
 }
 
 func (l zoneList) without(z *served) zoneList {
-	return slices.DeleteFunc(slices.Clone(l), func(other *served) bool { return other == z })
+	return lists.Without(l, z)
 }
 
 // find returns the closest zone that contains a packet's question. If there is none it returns the first, which refuses the query.

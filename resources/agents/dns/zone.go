@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/dns/names"
 	"paceline/resources/cluster"
 
@@ -145,7 +146,7 @@ func makeZoneNear(c *names.Zone, resource string, s cluster.State, sites []strin
 // addAddresses adds the A and AAAA records of a name.
 func (z *zone) addAddresses(name string, a names.Answer, most int) {
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		of := slices.DeleteFunc(slices.Clone(a.Addresses), func(a names.Address) bool { return a.IP.Is4() != (kind == dns.TypeA) })
+		of := lists.WithoutFunc(a.Addresses, func(a names.Address) bool { return a.IP.Is4() != (kind == dns.TypeA) })
 		if len(of) == 0 {
 			continue
 		}

@@ -1,6 +1,10 @@
 package postgres
 
-import "slices"
+import (
+	"slices"
+
+	"paceline/agent/sys/lists"
+)
 
 // Durability is how many nodes have a write before it is acknowledged.
 type Durability string
@@ -150,5 +154,5 @@ func (s SyncState) peer(name string) Peer {
 
 // without returns those of a that are not in b.
 func without(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(n string) bool { return slices.Contains(b, n) })
+	return lists.Without(a, b...)
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // Promotion scores. An eligible replica has scoreReplica, less its penalties.
@@ -63,7 +65,7 @@ func (e evidence) judge(heard func(string) bool) (score, why string) {
 // completeCopies returns the nodes that have the WAL of all nodes, and so every acknowledged write. There are none if a trail is unknown, or
 // if the copies have diverged.
 func completeCopies(nodes []string, trails map[string]trail) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(candidate string) bool {
+	return lists.WithoutFunc(nodes, func(candidate string) bool {
 		return slices.ContainsFunc(nodes, func(n string) bool {
 			other, known := trails[n]
 			r, _ := relate(other, trails[candidate])
@@ -75,7 +77,7 @@ func completeCopies(nodes []string, trails map[string]trail) []string {
 // quorumHolder returns a node that has every write that was acknowledged under quorum commit: the primary, or the more advanced of any two
 // replicas. It prefers the one with the least WAL, and is "" if too few trails are known. The trails must be final.
 func quorumHolder(r Record, m marks, trails map[string]trail) string {
-	known := slices.DeleteFunc(slices.Clone(r.Copies), func(n string) bool {
+	known := lists.WithoutFunc(r.Copies, func(n string) bool {
 		t, ok := trails[n]
 		return !ok || !t.contains(m.floor)
 	})
@@ -91,6 +93,6 @@ func quorumHolder(r Record, m marks, trails map[string]trail) string {
 // closeQuorum returns the record without quorum commit. Its Copies are the primary and the nodes that have the holder's WAL.
 func closeQuorum(r Record, holder string, trails map[string]trail) Record {
 	r.Quorum = noQuorum
-	r.Copies = slices.DeleteFunc(slices.Clone(r.Copies), func(n string) bool { return n != r.Primary && !trails[n].contains(trails[holder].point) })
+	r.Copies = lists.WithoutFunc(r.Copies, func(n string) bool { return n != r.Primary && !trails[n].contains(trails[holder].point) })
 	return r
 }

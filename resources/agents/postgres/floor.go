@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 )
 
@@ -144,7 +145,7 @@ func (c *controller) raiseFloor(ctx context.Context, now SyncState) error {
 	if known {
 		to = l.trail.upTo(at)
 	}
-	occasion := fmt.Sprint(to.timeline, at >= l.beyond, replicas, slices.DeleteFunc(slices.Clone(replicas), func(n string) bool { return now.peer(n).Lost }))
+	occasion := fmt.Sprint(to.timeline, at >= l.beyond, replicas, lists.WithoutFunc(replicas, func(n string) bool { return now.peer(n).Lost }))
 	if occasion == l.floored {
 		return nil
 	}

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"paceline/agent/sys/lists"
 )
 
 // New data is written beside the old, on the same file systems: into stagingName below the data directory, a linked pg_wal and each tablespace.
@@ -146,7 +148,7 @@ func (st *staging) relink() error {
 func (st *staging) finish() error {
 	s := st.s
 	if st.Phase == clearing {
-		replaced := slices.DeleteFunc(slices.Clone(configNames), func(name string) bool { return !exists(filepath.Join(st.data, name)) })
+		replaced := lists.WithoutFunc(configNames, func(name string) bool { return !exists(filepath.Join(st.data, name)) })
 		if err := s.clear(st.Old, replaced); err != nil {
 			return err
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // Guests name their network interfaces by PCI slot, so a device must never change its slot. QEMU assigns slots in the order of the command
@@ -98,7 +100,7 @@ func (l layout) fit(devices layout) layout {
 	if len(l) == 0 {
 		return devices
 	}
-	l = slices.DeleteFunc(slices.Clone(l), func(s slot) bool { return s.address != 0 && !devices.has(s.device) })
+	l = lists.WithoutFunc(l, func(s slot) bool { return s.address != 0 && !devices.has(s.device) })
 	next := slotsReserved
 	for _, s := range l {
 		if s.address == 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/netinfo"
 	"paceline/resources/host/statefile"
 )
@@ -56,9 +57,7 @@ func inputTestsTranslation(family netip.Addr) (bool, error) {
 				return scan.found, err
 			}
 			for _, name := range scan.targets {
-				if !slices.Contains(names, name) {
-					names = append(names, name)
-				}
+				names = lists.AppendNew(names, name)
 			}
 		}
 	}

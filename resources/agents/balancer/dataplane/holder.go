@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/balancer/pool"
 
 	"github.com/google/nftables"
@@ -262,7 +263,7 @@ func (s *script) broadcastICMP(c *nftables.Chain, h Holder) {
 	send := dup(h.Link)
 	for _, kind := range errorsOf(h.Service.Address) {
 		r := append(carries(kind.protocol), transport(0, 1, r0), is([]byte{kind.message}))
-		for some := range slices.Chunk(slices.DeleteFunc(slices.Clone(h.Members), h.IsHere), copiesPerRule) {
+		for some := range slices.Chunk(lists.WithoutFunc(h.Members, h.IsHere), copiesPerRule) {
 			var copies part
 			for _, m := range some {
 				copies = slices.Concat(copies, part{constant(m.Address.AsSlice(), r0)}, send)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 )
 
@@ -87,7 +88,7 @@ func Evicted(members []Member) []Member {
 	if !slices.ContainsFunc(members, Member.Takes) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !m.Leaving && !m.Out && m.Unmet == "" })
+	return lists.WithoutFunc(members, func(m Member) bool { return !m.Leaving && !m.Out && m.Unmet == "" })
 }
 
 // String formats the backend's node attribute. ParseMember reads it.
@@ -201,5 +202,5 @@ func Numbers(members []Member) map[netip.AddrPort]uint32 {
 
 // Removed returns the backends of before that are not in now.
 func Removed(before, now []Member) []Member {
-	return slices.DeleteFunc(slices.Clone(before), func(b Member) bool { return slices.ContainsFunc(now, b.same) })
+	return lists.WithoutFunc(before, func(b Member) bool { return slices.ContainsFunc(now, b.same) })
 }

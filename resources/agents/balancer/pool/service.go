@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 
@@ -87,7 +88,7 @@ func (s Service) HasUDP() bool {
 
 // SingleTCP returns the TCP ports that are not ranges. Only on those must a healthy backend listen.
 func (s Service) SingleTCP() []Port {
-	return slices.DeleteFunc(slices.Clone(s.Ports), func(p Port) bool { return p.Protocol != TCP || p.Last != 0 })
+	return lists.WithoutFunc(s.Ports, func(p Port) bool { return p.Protocol != TCP || p.Last != 0 })
 }
 
 // Overlap returns a port that both services have on the same address.

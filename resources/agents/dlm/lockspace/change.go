@@ -3,6 +3,8 @@ package lockspace
 import (
 	"cmp"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // change is a generation for which a lockspace is being stopped.
@@ -39,7 +41,7 @@ func (c *Coordinator) reconcile(name string, unknown []string) []Wait {
 		return nil
 	}
 
-	next := slices.DeleteFunc(slices.Clone(holders), func(p party) bool { return p.Leaving })
+	next := lists.WithoutFunc(holders, func(p party) bool { return p.Leaving })
 	involved, settled := holders, steady(holders) && len(next) == len(holders)
 	if joiner, ok := c.admit(name, holders, joiners, settled); ok {
 		next, involved = append(next, joiner), append(involved, joiner)
@@ -60,7 +62,7 @@ func (c *Coordinator) reconcile(name string, unknown []string) []Wait {
 	}
 	for _, p := range involved {
 		if slices.Contains(members, p.self) {
-			gone := slices.DeleteFunc(slices.Clone(p.Members), func(m Member) bool { return !c.gone(m) })
+			gone := lists.WithoutFunc(p.Members, func(m Member) bool { return !c.gone(m) })
 			c.order(p.session, Order{Verb: Start, Space: name, Generation: ch.generation, Members: members, Gone: gone})
 		} else {
 			c.order(p.session, Order{Verb: Release, Space: name})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 )
 
@@ -106,7 +107,7 @@ func spill(all []Address, near []string, weights map[string]int) []Address {
 // distinct removes duplicates of an address that several sites have, as with anycast.
 func distinct(all []Address) []Address {
 	seen := map[netip.Addr]bool{}
-	return slices.DeleteFunc(slices.Clone(all), func(a Address) bool {
+	return lists.WithoutFunc(all, func(a Address) bool {
 		twice := answered(a) && seen[a.IP]
 		seen[a.IP] = seen[a.IP] || answered(a)
 		return twice

@@ -3,11 +3,13 @@ package names
 import (
 	"fmt"
 	"slices"
+
+	"paceline/agent/sys/lists"
 )
 
 // Unconfigured lists the local names whose resource is not in known. A multi-site name's resource may be at another site.
 func Unconfigured(list []Name, known []string) []Name {
-	return slices.DeleteFunc(slices.Clone(list), func(n Name) bool { return n.Service() != "" || slices.Contains(known, n.Resource) })
+	return lists.WithoutFunc(list, func(n Name) bool { return n.Service() != "" || slices.Contains(known, n.Resource) })
 }
 
 // DescribeUnconfigured is the message for a name whose resource is not configured.
