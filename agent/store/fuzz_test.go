@@ -117,6 +117,7 @@ func FuzzDatabase(f *testing.F) {
 // anyRules lets every message through.
 type anyRules struct{}
 
+func (anyRules) voters() []string                    { return nil }
 func (anyRules) mayStand() error                     { return nil }
 func (anyRules) mayVote(position) error              { return nil }
 func (anyRules) sameLineage(uint64) error            { return nil }

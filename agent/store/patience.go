@@ -39,6 +39,15 @@ func (t *transport) awaitsLeader(candidate raft.ServerID) bool {
 	return leader != candidate && time.Since(heard) < p.limit && p.lives(string(leader), time.Since(heard))
 }
 
+// abstains reports whether this node has just lost its leadership, and lets the others elect a successor first. If its own link is lossy,
+// it would win again with its longer log, and fail again, until the leases of the healthy nodes expire.
+func (t *transport) abstains() bool {
+	hasSuccessors := len(t.rules.voters()) > 2
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return hasSuccessors && t.led.After(t.leaderHeard) && time.Since(t.led) < 5*t.rules.timings().Heartbeat
+}
+
 // grace extends an RPC's deadline, because aborting it costs both ends a handshake. It is short enough to retry a lost RPC in time.
 func (p patience) grace() time.Duration { return p.limit / 2 }
 

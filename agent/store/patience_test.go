@@ -61,6 +61,29 @@ func TestPatienceOfTheMajorityDecides(t *testing.T) {
 	})
 }
 
+// The others wait for their leader here, so only its own abstention delays the election. With two voters, there is no better successor.
+func TestALeaderThatLostItsMajorityLetsOthersGoFirst(t *testing.T) {
+	for _, ids := range [][]string{{"a", "b", "c"}, {"a", "b"}} {
+		bubble(t, func(t *testing.T, l *lab) {
+			a := l.form(ids...)
+			for _, id := range ids[1:] {
+				l.nodes[id].SetPatience(time.Minute, func(string, time.Duration) bool { return true })
+			}
+			time.Sleep(time.Second)
+			l.isolate("a")
+			for a.leadership().Leader {
+				time.Sleep(LAN.Beat)
+			}
+			l.join("a")
+			began := time.Now()
+			l.awaitLeader("a")
+			if took := time.Since(began); (took > 3*LAN.Heartbeat) != (len(ids) > 2) || took > 7*LAN.Heartbeat {
+				t.Errorf("of %d voters, it leads again after %v", len(ids), took)
+			}
+		})
+	}
+}
+
 func TestFollowersAreHeard(t *testing.T) {
 	bubble(t, func(t *testing.T, l *lab) {
 		a := l.form("a", "b", "c")

@@ -30,6 +30,7 @@ type transport struct {
 	contact uint64        // appends exchanged, in both directions
 	barred  raft.ServerID // its messages are refused: a takeover from it is about to begin
 
+	led           time.Time     // when this node last sent something as the leader
 	leader        raft.ServerID // the last that was heard, and when
 	leaderHeard   time.Time
 	silence       *time.Timer // see expectLeader
@@ -81,6 +82,7 @@ type rules interface {
 	// leads tells whether this node leads in that term, and committed is the commit index.
 	leads(term uint64) bool
 	committed() uint64
+	voters() []string
 	// vouched returns a voter in whose name a candidate may ask that this node knows without a vote; "" for any other.
 	vouched(candidate raft.ServerID) raft.ServerID
 	// addresses returns where a peer is now, the best link first; given is what the voter set says. There is at least one.
@@ -213,7 +215,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, re
 	if err := t.rules.mayStand(); err != nil {
 		return err
 	}
-	if t.awaitsLeader("") {
+	if t.awaitsLeader("") || t.abstains() {
 		*resp = raft.RequestPreVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term}
 		return nil
 	}
