@@ -23,7 +23,8 @@ import (
 // reconcileFacts records the identity of each node, and moves its grace one step towards the configuration.
 func (c *Core) reconcileFacts() {
 	state := c.snap.CIB
-	common := c.wantedGrace()
+	// With this grace, a stall of node-timeout leaves two fifths of the lease for a new session.
+	common := max(c.cluster.NodeTimeout-c.cfg.Timing.NodeLease*3/5, 0)
 	for _, st := range state.Status.Nodes {
 		s := c.sessions[st.Uname]
 		if !c.isUpAs(st.Uname, st.Incarnation) || s.ID != st.ID || !settings.InMembership(st) || StoppedGracefully(st) {
@@ -32,7 +33,7 @@ func (c *Core) reconcileFacts() {
 		c.commitOnce("machine:"+st.ID, facts.Machine.Update(st, outcome.Bounded(s.Machine))...)
 		have := settings.GraceOf(st)
 		want := facts.GracePeriod{Granted: settings.GraceWithin(state, common, s.PresumedDead).Truncate(time.Millisecond)}
-		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !c.fencesByAccess() {
+		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !slices.ContainsFunc(settings.Devices(state), fencer.ByAccess) {
 			want.Granted += takeoverGrace + facts.Pill.Of(state.NodeState(c.cfg.SelfID)).Wait
 		}
 		if want.Bound = want.Granted; have.Granted != want.Granted || s.told != c.policies.number {
@@ -50,16 +51,3 @@ func (c *Core) reconcileFacts() {
 
 // takeoverGrace lets the resources of a remote node outlast the takeover by the survivor of two: its delay, and a BMC's.
 const takeoverGrace = 20 * time.Second
-
-func (c *Core) fencesByAccess() bool {
-	return slices.ContainsFunc(settings.Devices(c.snap.CIB), fencer.ByAccess)
-}
-
-// wantedGrace returns the grace with which a stall of node-timeout leaves two fifths of the lease for a new session.
-func (c *Core) wantedGrace() time.Duration {
-	// The survivor of two holds its lease only while such devices respond (Takeover.HoldDependsOn), and needs as much time for the takeover as without the wait.
-	if wait := c.cluster.Silence(); wait == 0 || c.cluster.CanFence && len(c.voters) == 2 && c.fencesByAccess() {
-		return wait
-	}
-	return max(c.cluster.NodeTimeout-c.cfg.Timing.NodeLease*3/5, 0)
-}

@@ -363,9 +363,15 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 		return
 	}
 	t.say("warn", "the other voter is lost; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
+	// Over a lossy link, gossip reports the failure to one side much later than to the other. Both know when they last met.
+	shared := t.met.Add(t.detect + t.peer.Silence())
+	noticedLate := takesTurns(t.snap) && due.After(shared)
+	if noticedLate {
+		due = shared
+	}
 	// A request before the timeout keeps its place, unless it is over before the peer's order.
 	early := due.Sub(now)
-	if f.Attempt == 1 && t.peer.Revived() {
+	if f.Attempt == 1 && (noticedLate || t.peer.Revived()) {
 		t.behind = max(t.behind, -early)
 	}
 	if takesTurns(t.snap) {

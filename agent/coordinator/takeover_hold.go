@@ -24,14 +24,15 @@ import (
 // Where fencing is disabled, a peer whose quorum was forced does count on the lease. Where no device reaches the peer, there is no
 // takeover to wait for. The lease ends as usual in both cases.
 //
-// A peer that is reachable has to say that it cannot go on. One that does not may have taken over already, by a device that leaves this
-// node running.
+// A peer that is reachable has to say that it cannot go on, or has just exchanged Raft messages with this node, as between the short terms
+// that a lossy link allows. Any other may have taken over already, by a device that leaves this node running.
 func (t *Takeover) HoldsLease() bool {
 	peer := t.nodeByID(t.partner)
-	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) || t.Verdict().Takeover == "" && !t.peerStanding().Troubled() {
+	if peer == "" || t.leader != "" || !settings.FencingEnabled(t.snap) {
 		return false
 	}
-	return t.maintenance() || t.reaches(peer)
+	justMet := t.met.After(t.resumed) && t.looked.Sub(t.met) < t.peer.Restart
+	return (justMet || t.Verdict().Takeover != "" || t.peerStanding().Troubled()) && (t.maintenance() || t.reaches(peer))
 }
 
 // HoldDependsOn returns the devices at which this node must prove its storage access to hold its lease. A node that they have fenced keeps

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/network/membership"
@@ -60,6 +61,28 @@ func TestTheLeaseIsHeldOnlyWhereTimeCannotCount(t *testing.T) {
 	p.peer(membership.Failed)
 	if p.leader(""); p.m.HoldsLease() {
 		t.Error("a node that started alone holds its lease")
+	}
+}
+
+func TestTheLeaseIsHeldBetweenShortTerms(t *testing.T) {
+	p := newPair(t, device(&cib.CIB{}))
+	p.step(Viewed{View: p.view})
+	look := func(after time.Duration, leader string, contact uint64) bool {
+		p.now = p.now.Add(after)
+		p.step(LeaderIs{ID: leader, Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Contact: contact})
+		return p.m.HoldsLease()
+	}
+	if look(0, "id-b", 1) || look(time.Second, "id-b", 2) || !look(time.Second, "", 2) {
+		t.Error("want the lease held only after the coordinator was lost")
+	}
+	for range 5 {
+		look(time.Second, "", 2)
+	}
+	if p.m.HoldsLease() {
+		t.Error("the lease is still held beside a reachable peer that may have taken over")
+	}
+	if look(0, "id-b", 3); look(time.Minute, "", 4) {
+		t.Error("the lease is held on a message from before a pause")
 	}
 }
 

@@ -33,7 +33,8 @@ type duel struct {
 type duelist struct {
 	*Takeover
 	off, won bool
-	supplies int // that are on, beyond the last one
+	supplies int           // that are on, beyond the last one
+	lag      time.Duration // by which gossip reports the failure later than usual
 }
 
 const (
@@ -187,7 +188,13 @@ func playDuel(seed uint64, query, monitor time.Duration, twists ...func(d *duel,
 			if peer.Status, peer.Since, peer.Refused = membership.Failed, d.clock(), d.IntN(6) == 0 && query != oneWay; peer.Refused {
 				d.note(m.Name + " is rejected")
 			}
-			d.tell(side, Viewed{View: membership.View{Members: seen}})
+			report := func() { d.tell(side, Viewed{View: membership.View{Members: seen}}) }
+			if lag := d.sides[side].lag; lag > 0 {
+				peer.Since = peer.Since.Add(lag)
+				d.after(lag, report)
+			} else {
+				report()
+			}
 		})
 	}
 	switch query {
@@ -269,6 +276,12 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 		"b has won an election, and committed nothing": func(d *duel, last *[2]LeaderIs) {
 			last[0].ID, last[0].Term = d.of("", "id-b"), 2
 			last[1].ID, last[1].Term, last[1].Won = "", 2, 2
+		},
+		"the link is lossy before it fails": func(d *duel, _ *[2]LeaderIs) {
+			for _, s := range d.sides {
+				s.lag = d.within(8*time.Second) - 2*time.Second
+				d.note(fmt.Sprint(s.self, " lags by ", s.lag))
+			}
 		},
 		"b has not learned of a commit": func(d *duel, last *[2]LeaderIs) {
 			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))

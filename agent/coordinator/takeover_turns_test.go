@@ -63,7 +63,7 @@ func TestAnOperatorsRequestDoesNotMeetThePeersOrder(t *testing.T) {
 		c := device(&cib.CIB{})
 		c.Configuration.Options = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.NodeTimeoutOption, Value: timeout}}}}
 		p := newPair(t, c)
-		p.view.Members[1].Since = p.now
+		p.view.Members[1].Since, p.m.met = p.now, p.now
 		p.together("id-a")
 		if p.step(FenceAsked{Target: "b", Action: fencing.Reboot, Origin: "user root"}); len(p.fences) != 1 || p.fences[0].Order.Delay != delay {
 			t.Errorf("node-timeout %s: the orders are %+v", timeout, p.fences)

@@ -18,25 +18,25 @@ const (
 	accessPause = 100 * time.Millisecond
 )
 
-// access is what this node has learned about its storage access since its last session opened.
+// access is what this node has learned about its storage access.
 type access struct {
-	revoked  error     // set once a revoker has reported "off"
-	proven   time.Time // when the last query began that all revokers answered with "on"; zero once revoked
+	revoked  time.Time // when the last query began that a revoker answered with "off"
+	proven   time.Time // likewise, that all answered with "on"; zero once revoked
 	nextPoll time.Time
 	cancel   context.CancelFunc // of the latest query
 }
 
-func (a *access) cancelQuery() {
-	if a.cancel != nil {
-		a.cancel()
-	}
-}
+// isRevoked reports whether this node has found itself fenced since a coordinator last renewed its lease. A coordinator that accepts
+// the node unfences it again. e.mu is held.
+func (e *Executor) isRevoked() bool { return e.access.revoked.After(e.lease.renewed) }
 
-// beginAccessQuery cancels an earlier query, because a device does one thing at a time. It is called with e.mu held, and the function that it
+// beginAccessQuery cancels an earlier query, because a switch may take one login at a time. It is called with e.mu held, and the function that it
 // returns without. A revoker that does not respond within the limit proves nothing, and does not prevent a takeover by another device.
 func (e *Executor) beginAccessQuery(ctx context.Context, limit time.Duration, revokers []fencing.Device) (run func()) {
 	a, began := &e.access, e.now()
-	a.cancelQuery()
+	if a.cancel != nil {
+		a.cancel()
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	a.cancel, a.nextPoll = cancel, began.Add(limit)
 	return func() {
@@ -53,8 +53,8 @@ func (e *Executor) beginAccessQuery(ctx context.Context, limit time.Duration, re
 			a.nextPoll = e.now().Add(accessPause)
 		}
 		if off {
-			a.proven, a.revoked = time.Time{}, errors.New("this node has lost its own access to the shared storage, so the other node may have taken over: reboot this one")
-		} else if on && a.revoked == nil {
+			a.proven, a.revoked = time.Time{}, began
+		} else if on && !e.isRevoked() {
 			a.proven = began
 		}
 	}
@@ -69,5 +69,8 @@ func (e *Executor) checkAccess(ctx context.Context, limit time.Duration, revoker
 		run()
 		e.mu.Lock()
 	}
-	return e.access.revoked
+	if e.isRevoked() {
+		return errors.New("this node has lost its own access to the shared storage, so the other node may have taken over: reboot this one")
+	}
+	return nil
 }

@@ -17,7 +17,7 @@ func (e *Executor) HoldLease(revokers ...fencing.Device) {
 	var hold leaseHold
 	if len(revokers) > 0 {
 		hold.age = e.now().Sub(e.access.proven)
-		if !e.closing && e.access.revoked == nil && e.now().After(e.access.nextPoll) {
+		if !e.closing && !e.isRevoked() && e.now().After(e.access.nextPoll) {
 			e.wg.Go(e.beginAccessQuery(e.ctx, e.lease.lease, revokers))
 		}
 	}

@@ -331,6 +331,7 @@ func TestANodeWithoutStorageAccessDoesNotTakeOver(t *testing.T) {
 			}
 			dial(t, e, hello(5)).close()
 			acted = false
+			time.Sleep(lease / 2) // virtual time, in which the session is lost
 			e.HoldLease(san)
 			if err := fence(bmc); acted != c.acts || (err == nil) != c.succeeds {
 				t.Errorf("%s: as the first order after a new session, the BMC has acted: %v, and the result is %v", name, acted, err)

@@ -125,8 +125,6 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 		e.voidAll("refused: this node has joined another cluster")
 	}
 	e.session, e.term, e.opened = s, h.Term, time.Now()
-	e.access.cancelQuery()
-	e.access = access{}
 	e.cfg.Disks.Joined(h.Serial)
 	before.CutOff = e.cutOffWas
 	e.cutOffWas = ""

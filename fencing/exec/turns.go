@@ -32,11 +32,10 @@ func limit(dev fencing.Device) int {
 
 // take waits until an action may begin, or ctx ends; done must be called when the action has ended.
 func (t *turns) take(ctx context.Context, dev fencing.Device, action string) (done func(), err error) {
-	most := limit(dev)
-	if most < 0 {
+	most, power := limit(dev), action == fencing.Off || action == fencing.On || action == fencing.Reboot
+	if most < 0 || !power && dev.Unfencing == fencing.UnfencedByTarget { // reading a disk's keys needs no login
 		return func() {}, nil
 	}
-	power := action == fencing.Off || action == fencing.On || action == fencing.Reboot
 	for {
 		t.mu.Lock()
 		if t.acting[dev.ID] < most {

@@ -60,6 +60,20 @@ func TestOneActionAtATime(t *testing.T) {
 	})
 }
 
+func TestReservationsAreReadDuringAnAction(t *testing.T) {
+	for kind, waits := range map[fencing.Unfencing]bool{fencing.UnfencedByTarget: false, fencing.UnfencedByAny: true} {
+		turns, d := newTurns(), fencing.Device{ID: "storage", Unfencing: kind}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := turns.take(ctx, d, fencing.Off); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := turns.take(ctx, d, fencing.Status); (err != nil) != waits {
+			t.Errorf("with unfencing %q, a query during off ends with %v", kind, err)
+		}
+	}
+}
+
 func TestActionLimit(t *testing.T) {
 	for text, want := range map[string]int{"": 1, "3": 3, "-1": -1, "0": 1, "x": 1, "-7": 1} {
 		if got := limit(dev("fence_x", "pcmk_action_limit", text)); got != want {
