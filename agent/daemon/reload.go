@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"paceline/agent/coordinator"
 	"paceline/agent/executor"
 	"paceline/agent/network/peer"
 	"paceline/agent/services/config"
 	"paceline/agent/services/selffencing"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 
@@ -180,7 +180,7 @@ func (n *node) checkCompatibleFiles(f config.File, ring peer.Ring) error {
 	if m, _ := n.View().Member(f.Node); m.ID != n.id.ID && m.Alive() {
 		return fmt.Errorf("%q in %s is %q, the name of another node", "node", path, f.Node)
 	}
-	if !slices.ContainsFunc(ring.Keys(), func(k peer.Key) bool { return slices.Contains(n.keys.Current().Keys(), k) }) {
+	if !lists.Overlap(ring.Keys(), n.keys.Current().Keys()) {
 		return fmt.Errorf("%s does not hold this cluster's key; copy the file from another node", n.d.opt.keyPath())
 	}
 	return nil

@@ -3,8 +3,8 @@ package stonith
 import (
 	"context"
 	"errors"
-	"slices"
 
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -40,6 +40,6 @@ func (f *Fencer) yielding(ctx context.Context, o fencing.Order) (_ context.Conte
 		cancel(nil)
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.ons = slices.DeleteFunc(f.ons, func(on *switchingOn) bool { return on == own })
+		f.ons = lists.Without(f.ons, own)
 	}
 }

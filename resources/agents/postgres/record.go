@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // Record is the cluster's committed state of one database. The zero value means that it was never initialized.
@@ -139,8 +141,7 @@ func (r Record) with(change func(*Record)) Record {
 	change(&r)
 	r.Members = append(r.Members, r.Copies...)
 	for _, list := range []*[]string{&r.Copies, &r.Members} {
-		slices.Sort(*list)
-		*list = slices.Compact(*list)
+		*list = lists.SortUnique(*list)
 	}
 	if !slices.Equal(copies, r.Copies) {
 		r.Quorum = noQuorum

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/statefile"
 )
@@ -83,9 +84,7 @@ func openDisks(ctx context.Context, q *qmp.Client) (writable, backing []string, 
 			backing = append(backing, n.Backing)
 		}
 	}
-	slices.Sort(writable)
-	slices.Sort(backing)
-	return slices.Compact(writable), slices.Compact(backing), nil
+	return lists.SortUnique(writable), lists.SortUnique(backing), nil
 }
 
 // storage is what a path leads to on this node.

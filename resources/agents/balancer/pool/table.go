@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"paceline/agent/sys/lists"
 )
 
 // Buckets is the size of the table. Maglev needs a prime, so that every node's permutation reaches every bucket. With 1,021, the shares of
@@ -25,8 +27,7 @@ func Table(nodes []string, members []Member) []int {
 		at[m.Node] = i
 		nodes = append(nodes, m.Node)
 	}
-	slices.Sort(nodes)
-	nodes = slices.Compact(nodes)
+	nodes = lists.SortUnique(nodes)
 	table := maglev(nodes)
 	var free []int
 	for bucket, node := range table {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/agents/dlm/plock"
 	"paceline/resources/cluster"
 )
@@ -230,8 +231,7 @@ func (c *Coordinator) unknown() (nodes []string) {
 			nodes = append(nodes, m.Node)
 		}
 	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
+	return lists.SortUnique(nodes)
 }
 
 // named lists the members that any node has in any lockspace, in no order.
@@ -253,16 +253,14 @@ func (c *Coordinator) tokens() (tokens []string) {
 	for _, s := range c.sessions {
 		tokens = append(tokens, s.self.Token)
 	}
-	slices.Sort(tokens)
-	return slices.Compact(tokens)
+	return lists.SortUnique(tokens)
 }
 
 func (c *Coordinator) spaceNames() (names []string) {
 	for _, s := range c.sessions {
 		names = slices.AppendSeq(names, maps.Keys(s.report.Spaces))
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortUnique(names)
 }
 
 // sorted returns the sessions by node ID.

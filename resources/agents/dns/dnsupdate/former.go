@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 
@@ -187,7 +188,7 @@ func sameHost(ctx context.Context, a, b string) bool {
 		return false
 	}
 	bt, err := net.DefaultResolver.LookupHost(ctx, hostB)
-	return err == nil && slices.ContainsFunc(at, func(x string) bool { return slices.Contains(bt, x) })
+	return err == nil && lists.Overlap(at, bt)
 }
 
 // placeParams are the parameters that make up a place.

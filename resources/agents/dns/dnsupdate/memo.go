@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 	"paceline/resources/host/parallel"
 )
@@ -59,7 +60,7 @@ func (r *register) publish(ctx context.Context, s cluster.State, m memo, refresh
 	if others || !maps.Equal(m.place, r.published.place) {
 		r.upToDate = nil
 	}
-	missing := slices.DeleteFunc(reachable, func(n string) bool { return slices.Contains(r.upToDate, n) })
+	missing := lists.Without(reachable, r.upToDate...)
 	if len(missing) == 0 || !refresh && !others {
 		return
 	}
