@@ -1,12 +1,10 @@
 package coordinator
 
 import (
-	"slices"
 	"time"
 
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
-	"paceline/agent/coordinator/fencer"
 	"paceline/agent/scheduler/outcome"
 )
 
@@ -33,8 +31,11 @@ func (c *Core) reconcileFacts() {
 		c.commitOnce("machine:"+st.ID, facts.Machine.Update(st, outcome.Bounded(s.Machine))...)
 		have := settings.GraceOf(st)
 		want := facts.GracePeriod{Granted: settings.GraceWithin(state, common, s.PresumedDead).Truncate(time.Millisecond)}
-		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 && !slices.ContainsFunc(settings.Devices(state), fencer.ByAccess) {
+		if s.remote && s.PresumedDead == 0 && c.cluster.CanFence && len(c.voters) == 2 {
 			want.Granted += takeoverGrace + facts.Pill.Of(state.NodeState(c.cfg.SelfID)).Wait
+			if Revokers(state, st.Uname) != nil { // it keeps running when it is fenced, so it gets only the time of the wait before a takeover
+				want.Granted = c.cluster.Silence().Truncate(time.Millisecond)
+			}
 		}
 		if want.Bound = want.Granted; have.Granted != want.Granted || s.told != c.policies.number {
 			want.Bound = max(want.Bound, have.Bound)

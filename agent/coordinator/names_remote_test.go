@@ -10,7 +10,7 @@ import (
 
 func TestGossipDoesNotActOnARemoteNodeOfTheSameName(t *testing.T) {
 	for _, status := range []membership.Status{membership.Alive, membership.Failed, membership.Left} {
-		w := newWorldWithRemote(t)
+		w := newWorldWithRemote(t, "a", "b", "c")
 		w.view.Members = append(w.view.Members, member("far", "boot1", "inc1"))
 		w.status("far", status)
 		if w.sleep(time.Minute); !w.core.isUpAs("far", "inc7") || !settings.InMembership(w.snap.CIB.NodeState("far")) || w.snap.CIB.NodeByID("id-far") != nil {

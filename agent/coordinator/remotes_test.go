@@ -8,9 +8,9 @@ import (
 	"paceline/agent/cib/settings"
 )
 
-// newWorldWithRemote has three members, of which a connects to the remote node far.
-func newWorldWithRemote(t *testing.T) *world {
-	w := newWorld(t, "a", "b", "c")
+// newWorldWithRemote has members, of which a connects to the remote node far.
+func newWorldWithRemote(t *testing.T, members ...string) *world {
+	w := newWorld(t, members...)
 	c := *w.snap.CIB
 	c.Configuration.Resources = []*cib.Resource{{ID: "far", Kind: cib.KindPrimitive, Agent: settings.RemoteAgent}}
 	start := cib.OpRecord{ID: "far_last_0", Operation: "start", IntervalMS: "0", CallID: "1", RC: "0", OpStatus: "0"}
@@ -24,7 +24,7 @@ func newWorldWithRemote(t *testing.T) *world {
 }
 
 func TestARemoteNodeWithoutASessionIsReportedWithItsDeadline(t *testing.T) {
-	w := newWorldWithRemote(t)
+	w := newWorldWithRemote(t, "a", "b", "c")
 	w.setOption("node-timeout", "40s")
 	w.step(SessionDown{Node: "far", Why: "a test"})
 	if got := w.core.Progress().Awaited; len(got) != 1 || got[0].Node != "far" || got[0].Deadline.Sub(got[0].Since) != 40*time.Second {
@@ -32,5 +32,22 @@ func TestARemoteNodeWithoutASessionIsReportedWithItsDeadline(t *testing.T) {
 	}
 	if w.up("far", "boot7", "inc7"); w.core.Progress().Awaited != nil {
 		t.Errorf("with a new session: %+v", w.core.Progress().Awaited)
+	}
+}
+
+func TestARemoteNodeOutlastsATakeoverUnlessItsStorageIsFenced(t *testing.T) {
+	for hosts, want := range map[string]time.Duration{"a b": takeoverGrace, "a b far": 0} {
+		w := newWorldWithRemote(t, "a", "b")
+		c := *w.snap.CIB
+		scsi := device(&cib.CIB{}).Configuration.Resources[0]
+		scsi.Params = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "pcmk_host_list", Value: hosts}}}}
+		scsi.Meta = []cib.NVSet{{Pairs: []cib.NVPair{{Name: "provides", Value: "unfencing"}}}}
+		c.Configuration.Resources = append(c.Configuration.Resources, scsi)
+		w.snap.CIB, w.core.voters = &c, map[string]bool{"id-a": true, "id-b": true}
+		w.step(SessionUp{Node: "far", ID: "far", Boot: "boot7", Incarnation: "inc7"})
+		w.step(Changed{Snapshot: w.snap, Why: "a test"})
+		if got := settings.GraceOf(w.snap.CIB.NodeState("far")).Granted; got != want {
+			t.Errorf("with reservations for %s, its grace period is %v, want %v", hosts, got, want)
+		}
 	}
 }

@@ -69,7 +69,7 @@ func TestTheLeaseIsHeldBetweenShortTerms(t *testing.T) {
 	p.step(Viewed{View: p.view})
 	look := func(after time.Duration, leader string, contact uint64) bool {
 		p.now = p.now.Add(after)
-		p.step(LeaderIs{ID: leader, Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Contact: contact})
+		p.step(LeaderIs{ID: leader, Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Contact: contact, Term: contact})
 		return p.m.HoldsLease()
 	}
 	if look(0, "id-b", 1) || look(time.Second, "id-b", 2) || !look(time.Second, "", 2) {

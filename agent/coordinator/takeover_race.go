@@ -16,6 +16,7 @@ type race struct {
 	ledTerm  uint64        // the term in which it led
 	won      bool          // this node has won the newest term: the peer may follow it before it leads
 	met      time.Time     // the last contact with the peer
+	orphaned time.Time     // when the newest term was last seen to have lost its leader
 	looked   time.Time     // the last LeaderIs, which a pair gets several times in a detection time
 	resumed  time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
 	stopping bool          // see Stopping
@@ -24,7 +25,13 @@ type race struct {
 }
 
 func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
-	if e.Contact != t.contact {
+	// A leader of two that its follower has missed has stepped down. What arrives in its term is a retransmission, unless the contact lasts.
+	if e.Term != t.term {
+		t.orphaned = time.Time{}
+	} else if t.leader == "" && e.Term == t.ledTerm {
+		t.orphaned = now
+	}
+	if e.Contact != t.contact && now.Sub(t.orphaned) > t.detect {
 		t.met = now
 	}
 	if t.leader == "" && e.ID != "" { // the two have met since any stall

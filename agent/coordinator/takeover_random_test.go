@@ -283,6 +283,13 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 				d.note(fmt.Sprint(s.self, " lags by ", s.lag))
 			}
 		},
+		"a retransmitted message reaches b": func(d *duel, last *[2]LeaderIs) {
+			late := time.Second + d.within(4*time.Second)
+			d.after(late, func() { last[1].ID, last[1].Contact = "id-a", 2 })
+			d.after(late+500*time.Millisecond, func() { last[1].ID = "" })
+			d.sides[0].lag, d.sides[1].lag = late+time.Second, late+time.Second
+			d.note(fmt.Sprint("it arrives after ", late))
+		},
 		"b has not learned of a commit": func(d *duel, last *[2]LeaderIs) {
 			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))
 			last[1].Undecided = true

@@ -255,7 +255,7 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	// It notices the loss at once, and the coordinator only after the whole time of detection.
 	early := newPair(t, device(&cib.CIB{}))
 	early.step(Viewed{View: early.view})
-	early.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: early.cib, Contact: 1})
+	early.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: early.cib, Contact: 1, Term: 1})
 	early.now = early.now.Add(400 * time.Millisecond)
 	early.leader("")
 	early.peer(membership.Failed)
