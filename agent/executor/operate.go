@@ -249,12 +249,12 @@ func (e *Executor) callAgent(ctx context.Context, runner resources.Runner, req r
 	select {
 	case out = <-answer:
 		<-gone
-		out.TimedOut = out.TimedOut || errors.Is(ctx.Err(), context.DeadlineExceeded) && out.Code == resources.GenericError
+		out.TimedOut = out.TimedOut || ctx.Err() == context.DeadlineExceeded && out.Code == resources.GenericError
 		return e.mask(out), nil
 	case <-time.After(runnerGrace):
 	}
 	out = resources.Errorf(resources.GenericError, "%s did not finish within %v, and was still running %v after it was canceled", req.Operation, req.Timeout, runnerGrace)
-	out.TimedOut = errors.Is(ctx.Err(), context.DeadlineExceeded)
+	out.TimedOut = ctx.Err() == context.DeadlineExceeded
 	return out, gone
 }
 

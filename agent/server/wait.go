@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -60,7 +59,7 @@ func (s *handler) waitUntil(ctx context.Context, d time.Duration, done func(stat
 		}
 		breathe(ctx, l.Transition, time.Since(began))
 		if !clock.Wait(ctx, changed) {
-			if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			if ctx.Err() != context.DeadlineExceeded {
 				return nil, ctx.Err()
 			}
 			r.Why = waitsFor(l)

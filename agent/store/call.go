@@ -136,9 +136,6 @@ func call[Q, R any](t *transport, id raft.ServerID, ways []raft.ServerAddress, s
 }
 
 func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	t.mu.Lock()
-	t.led = time.Now()
-	t.mu.Unlock()
 	sent := *req // raft reuses req too
 	if sent.PrevLogEntry == 0 && len(sent.Entries) == 0 {
 		return t.heartbeat(id, addr, sent, resp)

@@ -74,6 +74,7 @@ func (t *transport) heartbeat(id raft.ServerID, addr raft.ServerAddress, req raf
 func (t *transport) requestHeartbeat(id raft.ServerID, addr raft.ServerAddress, req raft.AppendEntriesRequest) *heartbeatRequest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.led = time.Now()
 	q := &heartbeatRequest{answer: make(chan heartbeatResult, 1)}
 	if t.ghost == id {
 		return q

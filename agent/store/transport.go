@@ -30,7 +30,7 @@ type transport struct {
 	contact uint64        // appends exchanged, in both directions
 	barred  raft.ServerID // its messages are refused: a takeover from it is about to begin
 
-	led           time.Time     // when this node last sent something as the leader
+	led           time.Time     // when this node last sent a heartbeat
 	leader        raft.ServerID // the last that was heard, and when
 	leaderHeard   time.Time
 	silence       *time.Timer // see expectLeader

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -213,7 +212,7 @@ func (in *invocation) systemctl(verb string) error {
 	ctx, cancel := context.WithTimeout(in.ctx, serviceWait)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, path, verb, serviceUnit).CombinedOutput()
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if ctx.Err() == context.DeadlineExceeded {
 		return api.Errorf(api.CodeTimeout, what, "timed out after %v", serviceWait).WithHint("systemctl status %s", serviceUnit)
 	}
 	if err != nil {

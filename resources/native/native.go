@@ -7,7 +7,6 @@ package native
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -146,7 +145,7 @@ func (a *Agent) bounded(ctx context.Context, req resources.Request, op Operation
 		case <-before.done:
 		case <-ctx.Done():
 			r := resources.Errorf(resources.GenericError, "%s was not run: an earlier %s is still %s", req.Operation, before.operation, before.what())
-			r.TimedOut = errors.Is(ctx.Err(), context.DeadlineExceeded)
+			r.TimedOut = ctx.Err() == context.DeadlineExceeded
 			return r
 		}
 	}
@@ -176,7 +175,7 @@ func (a *Agent) bounded(ctx context.Context, req resources.Request, op Operation
 		return late(ctx, r)
 	case <-time.After(grace):
 	}
-	if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if ctx.Err() != context.DeadlineExceeded {
 		return resources.Errorf(resources.GenericError, "%s was canceled while %s", req.Operation, me.what())
 	}
 	r := resources.Errorf(resources.GenericError, "%s timed out after %v while %s", req.Operation, req.Timeout, me.what())
@@ -186,7 +185,7 @@ func (a *Agent) bounded(ctx context.Context, req resources.Request, op Operation
 
 // late marks a failure that the end of the budget caused.
 func late(ctx context.Context, r resources.Result) resources.Result {
-	r.TimedOut = r.TimedOut || r.Code == resources.GenericError && errors.Is(ctx.Err(), context.DeadlineExceeded)
+	r.TimedOut = r.TimedOut || r.Code == resources.GenericError && ctx.Err() == context.DeadlineExceeded
 	return r
 }
 

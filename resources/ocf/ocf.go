@@ -102,7 +102,7 @@ func (r *Runner) path(a resources.Agent) (string, error) {
 func (r *Runner) Run(ctx context.Context, req resources.Request) resources.Result {
 	if err := r.notes.settle(ctx, req.Resource); err != nil {
 		res := supervisor.Failf("%s was not run: %v", req.Operation, err)
-		res.TimedOut = errors.Is(ctx.Err(), context.DeadlineExceeded)
+		res.TimedOut = ctx.Err() == context.DeadlineExceeded
 		return res
 	}
 	o := &output{}
@@ -236,7 +236,7 @@ func (r *Runner) timeOut(ctx context.Context, req resources.Request, tree procfs
 	streams[0].stop(o, false)
 	streams[1].stop(o, true)
 	reason, last, tail := o.finish()
-	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	timedOut := ctx.Err() == context.DeadlineExceeded
 	how := "was canceled"
 	if timedOut {
 		how = "timed out"

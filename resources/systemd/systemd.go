@@ -62,7 +62,7 @@ func (r *Runner) Run(ctx context.Context, req resources.Request) resources.Resul
 	if req.Interval == 0 {
 		r.changed.Notify()
 	}
-	if res.Code == resources.GenericError && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if res.Code == resources.GenericError && ctx.Err() == context.DeadlineExceeded {
 		res.TimedOut = true
 	}
 	return res.Trim()

@@ -63,7 +63,7 @@ func (w *dispatcher) deliver(ctx context.Context, to Receiver, events []Event, l
 	default:
 		return true, w.run(ctx, &to, events[0])
 	}
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if err != nil && ctx.Err() == context.DeadlineExceeded {
 		err = fmt.Errorf("no response within %v", time.Since(begin).Round(time.Second))
 	}
 	return final, err

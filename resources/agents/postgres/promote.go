@@ -135,7 +135,7 @@ func (r *Runner) tryPromote(ctx context.Context, req resources.Request, s settin
 	if err := r.c.Host.CompareAndSwap(ctx, s.resource, committed, next.String()); err != nil {
 		return supervisor.Result(err)
 	}
-	r.fetchLatestWAL(ctx, s, d, state, without(rest, []string{record.Primary}))
+	r.fetchLatestWAL(ctx, s, d, state, others(rest, record.Primary))
 	if err := errors.Join(s.skipTimelines(own.timeline, timeline), r.notes.Save(s.resource, instanceState{Serves: true, Promoted: true})); err != nil {
 		return supervisor.Result(err)
 	}
