@@ -212,7 +212,7 @@ func (n *node) start(ring peer.Ring, contacts []string, late bool) error {
 	n.attributes = attributes.New(n.ctx, attributes.Config{
 		Name: f.Node, ID: n.id.ID, Boot: n.id.Boot, File: filepath.Join(d.opt.RunDir, "private-attributes.json"), Node: n, Logger: n.log,
 	}, n.asked)
-	n.startRemotes()
+	n.startRemotes(started)
 	if err := n.startExecutor(); err != nil {
 		return err
 	}

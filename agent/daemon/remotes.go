@@ -21,6 +21,7 @@ import (
 	"paceline/agent/services/config"
 	connection "paceline/resources/agents/remote"
 	"paceline/resources/agents/remote/guest"
+	"paceline/resources/host/clock"
 )
 
 // remotes holds this node's connections to remote nodes, and the tokens that it issued for them.
@@ -38,7 +39,7 @@ type remoteSecret struct {
 // askRemoteToken redeems a remote node's token on the member that issued it.
 var askRemoteToken = nodeapi.Call[remoteSecret, bool]{Method: "POST", Path: "/node/v1/remote-token", Max: 4 << 10}
 
-func (n *node) startRemotes() {
+func (n *node) startRemotes(started <-chan struct{}) {
 	n.remotes.tokens = peer.OpenIssued(filepath.Join(n.d.opt.DataDir, "remote-tokens.json"))
 	n.remotes.redeeming = make(chan struct{}, redeemsAtOnce)
 	askRemoteToken.Handle(n.asked, func(_ context.Context, _ peer.Identity, q remoteSecret) (bool, error) {
@@ -50,6 +51,7 @@ func (n *node) startRemotes() {
 	n.remotes.Connections = remote.NewConnections(remote.Config{
 		Name: n.file.Node, Cluster: n.file.Cluster, Timing: remote.Timing{Silence: n.profile.gossip.Detect(2), Patience: n.profile.timing.Restart},
 		NodeTimeout: func() time.Duration { return n.exec.Policy().NodeTimeout }, // the executor is started later
+		Quorate:     func() bool { return clock.Wait(n.ctx, started) && n.leadership.Verdict().Quorate },
 		Peer:        n.peer, Dial: n.dialRemoteAddress, Around: n.relayRoutes, Redeem: n.redeemRemote, Known: n.knowsRemote,
 		Leaving: n.remoteLeaves, Logger: n.log,
 		Answer: func(node string) http.Handler {

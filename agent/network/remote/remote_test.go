@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -126,6 +127,7 @@ type member struct {
 	peer    *peer.Peer
 	tokens  map[string]bool // good ones, as name and hash
 	leaving chan string
+	alone   atomic.Bool // it has no coordinator
 }
 
 func (n *network) member(t *testing.T, name string, keys ...peer.Key) *member {
@@ -139,7 +141,7 @@ func (n *network) member(t *testing.T, name string, keys ...peer.Key) *member {
 	m := &member{peer: p, tokens: map[string]bool{}, leaving: make(chan string, 1)}
 	m.Connections = NewConnections(Config{
 		Name: name, Cluster: "shop", Timing: Timing{Silence: time.Second, Patience: 3 * time.Second}, Peer: p, Dial: n.dial, Logger: slog.New(slog.DiscardHandler),
-		Known: func(string) bool { return false },
+		Known: func(string) bool { return false }, Quorate: func() bool { return !m.alone.Load() },
 		Redeem: func(_ context.Context, node, secret string) error {
 			hash := peer.HashRemoteSecret(node, secret)
 			if !m.tokens[hash] {

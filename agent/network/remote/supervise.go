@@ -182,7 +182,7 @@ func (s *Connections) supervise(life context.Context, c *connection, w *wire) {
 				silent, patience, what = false, timeout-w.idleTime(), "it is unreachable"
 			}
 		}
-		if silent {
+		if silent = silent && s.c.Quorate(); silent {
 			s.lose(c, fmt.Errorf("remote node %s has not responded for %v", c.node, w.idleTime().Round(100*time.Millisecond)))
 		}
 		w.conn.Close() // may block if the peer does not read
@@ -192,15 +192,16 @@ func (s *Connections) supervise(life context.Context, c *connection, w *wire) {
 		}
 		s.log.Info("waiting for a remote node: "+what, "node", c.node, "err", err, "most", patience)
 		c.change(func() { c.w = nil })
-		if w = s.reconnect(life, c, patience); w == nil {
+		if w = s.reconnect(life, c, patience, true); w == nil {
 			return
 		}
 		c.change(func() { c.w = w })
 	}
 }
 
-// reconnect retries until patience is over. It returns nil if the node does not return or life ends.
-func (s *Connections) reconnect(life context.Context, c *connection, patience time.Duration) *wire {
+// reconnect retries until patience is over. It returns nil if the node does not return or life ends. The attempt counts only if this member
+// was quorate before it (wasQuorate), and still is.
+func (s *Connections) reconnect(life context.Context, c *connection, patience time.Duration, wasQuorate bool) *wire {
 	ctx, cancel := context.WithTimeout(life, patience)
 	defer cancel()
 	var last error
@@ -216,9 +217,13 @@ func (s *Connections) reconnect(life context.Context, c *connection, patience ti
 			last = err
 		}
 		if !clock.Sleep(ctx, retryPause) {
-			if life.Err() == nil {
-				s.lose(c, fmt.Errorf("the daemon on remote node %s did not return within %v: %w", c.node, patience.Round(100*time.Millisecond), last))
+			if life.Err() != nil {
+				return nil
 			}
+			if quorate := s.c.Quorate(); !quorate || !wasQuorate {
+				return s.reconnect(life, c, s.c.Timing.Patience, quorate)
+			}
+			s.lose(c, fmt.Errorf("the daemon on remote node %s did not return within %v: %w", c.node, patience.Round(100*time.Millisecond), last))
 			return nil
 		}
 	}
