@@ -251,13 +251,9 @@ func (p *parser) one() predicate {
 		if name == "" {
 			p.fail("expected an attribute name")
 		}
-		switch {
-		case p.take("!="):
+		if negated := p.take("!="); negated || p.take("=") {
 			want := p.literal()
-			return func(e *etree.Element) bool { v, ok := Attribute(e, name); return ok && v != want }
-		case p.take("="):
-			want := p.literal()
-			return func(e *etree.Element) bool { v, ok := Attribute(e, name); return ok && v == want }
+			return func(e *etree.Element) bool { v, ok := Attribute(e, name); return ok && (v == want) != negated }
 		}
 		return func(e *etree.Element) bool { _, ok := Attribute(e, name); return ok }
 	}

@@ -82,12 +82,7 @@ func NextStep(s SyncState) Step {
 	if s.Quorum && s.all(want, func(p Peer) bool { return p.Flushed }) || !s.Quorum && !slices.Equal(want, committed) {
 		return Step{Commit: append([]string{s.Self}, want...)}
 	}
-	var list []string
-	for _, n := range s.Listed {
-		if slices.Contains(committed, n) || s.peer(n).Near {
-			list = append(list, n)
-		}
-	}
+	list := lists.Filter(s.Listed, func(n string) bool { return slices.Contains(committed, n) || s.peer(n).Near })
 	if len(list) < len(s.Listed) || s.shouldContinueAlone(committed, list) {
 		if !s.Settled {
 			return Step{Commit: append([]string{s.Self}, committed...), Quorum: s.Quorum}
@@ -122,12 +117,7 @@ func (s SyncState) shouldContinueAlone(committed, list []string) bool {
 
 // desiredCopies returns the other nodes that should be committed, sorted.
 func (s SyncState) desiredCopies(committed []string) []string {
-	var want []string
-	for _, n := range committed {
-		if !s.peer(n).Lost {
-			want = append(want, n)
-		}
-	}
+	want := lists.Filter(committed, func(n string) bool { return !s.peer(n).Lost })
 	if s.Current {
 		for _, n := range s.Listed {
 			if p := s.peer(n); p.Complete && !p.Lost && !slices.Contains(want, n) {
