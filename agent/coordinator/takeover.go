@@ -93,7 +93,6 @@ type LeaderIs struct {
 	CIB     *cib.CIB
 	Contact uint64
 	Term    uint64 // the newest that the node knows of
-	Won     uint64 // the newest term in which it was elected, even if it never began to lead
 	// Committed says that the node knows the voter set to be committed. A leader that removes one of three acts by the set of
 	// two before the other of the two knows of it.
 	Committed bool
@@ -259,6 +258,7 @@ func (t *Takeover) decide(now time.Time) {
 	t.contend(now)
 	if t.leader != "" {
 		t.late, t.behind, t.toldWait = false, 0, nil
+		t.noteOrigin(now)
 		if t.allHeard() && t.joined() && t.settled {
 			t.together = true
 		}
@@ -355,7 +355,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	f.contact, f.Action = t.contact, cmp.Or(f.asked, f.Action)
 	_, f.expels = t.reachablePeer()
 	f.boot = t.bootOf(f.Target)
-	// The turns count from the timeout, which both sides know.
+	// The turns count from the timeout, unless gossip has reported the failure long after their origin.
 	due := t.peer.TimeoutEnds()
 	if f.expels && (t.contest.won || due.IsZero()) { // there is no race: the peer knows that this node fences
 		t.say("warn", "the other voter is reachable but cannot participate; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
@@ -363,11 +363,9 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 		return
 	}
 	t.say("warn", "the other voter is lost; fencing it before this node continues alone", "node", f.Target, "action", f.Action)
-	// Over a lossy link, gossip reports the failure to one side much later than to the other. Both know when they last met.
-	shared := t.met.Add(t.detect + t.peer.Silence())
-	noticedLate := takesTurns(t.snap) && due.After(shared)
+	noticedLate := takesTurns(t.snap) && due.After(t.latestTimeout())
 	if noticedLate {
-		due = shared
+		due = t.latestTimeout()
 	}
 	// A request before the timeout keeps its place, unless it is over before the peer's order.
 	early := due.Sub(now)
@@ -381,6 +379,9 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 	}
 	wait := t.delay(now.Add(early), f.Target)
 	left := max(early+wait, 0)
+	if noticedLate { // the side that goes second still does, whichever turn is next
+		left = max(left, wait)
+	}
 	if t.peer.IsOff() || early > max(switchTime-t.fixedLead(f.Target), 0) {
 		left = 0
 	}

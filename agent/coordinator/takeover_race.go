@@ -10,13 +10,15 @@ import (
 // Gossip cannot distinguish a dead peer from a partition, in which both sides fence. One of them therefore delays its order. A peer without
 // power cannot fence, not even after its next boot, in which it starts alone. So a trusted device's "off" ends that delay.
 
+// steadyAfter is how long a term must last to become the origin of the race.
+const steadyAfter = 20 * time.Second
+
 // race is what decides which side goes first.
 type race struct {
+	origin
 	led      string        // the newest leader that was known
 	ledTerm  uint64        // the term in which it led
-	won      bool          // this node has won the newest term: the peer may follow it before it leads
 	met      time.Time     // the last contact with the peer
-	orphaned time.Time     // when the newest term was last seen to have lost its leader
 	looked   time.Time     // the last LeaderIs, which a pair gets several times in a detection time
 	resumed  time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
 	stopping bool          // see Stopping
@@ -24,25 +26,44 @@ type race struct {
 	behind   time.Duration // how much longer than the other side this one may have waited
 }
 
+// origin is the end of the last steady term, from which both sides count their turns. On a lossy link, the short terms that follow, their
+// last messages and the reports of gossip differ between the sides, so none of these may shift a turn.
+type origin struct {
+	parted    time.Time // the last contact in that term
+	goesFirst bool      // this node led it
+	steadyAt  time.Time // when the current term becomes steady
+	run       targetRun // of the peer
+}
+
 func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
-	// A leader of two that its follower has missed has stepped down. What arrives in its term is a retransmission, unless the contact lasts.
-	if e.Term != t.term {
-		t.orphaned = time.Time{}
-	} else if t.leader == "" && e.Term == t.ledTerm {
-		t.orphaned = now
-	}
-	if e.Contact != t.contact && now.Sub(t.orphaned) > t.detect {
+	if e.Contact != t.contact {
 		t.met = now
+	}
+	if e.ID == "" || e.Term != t.term {
+		t.steadyAt = now.Add(steadyAfter)
 	}
 	if t.leader == "" && e.ID != "" { // the two have met since any stall
 		t.resumed = time.Time{}
 	} else if t.partner != "" && now.Sub(t.looked) > 2*t.detect {
 		t.resumed = now
 	}
-	if t.looked, t.won = now, e.Won > 0 && e.Won == e.Term; e.ID != "" {
+	if t.looked = now; e.ID != "" {
 		t.led, t.ledTerm = e.ID, e.Term
 	}
 }
+
+// noteOrigin is called while there is a leader. The term in which either daemon joins is steady at once, because it knows no earlier one.
+func (t *Takeover) noteOrigin(now time.Time) {
+	if run := t.partnerRun(); !t.together || run != t.run {
+		t.run, t.steadyAt = run, now
+	}
+	if !now.Before(t.steadyAt) {
+		t.parted, t.goesFirst = t.met, t.leader == t.selfID
+	}
+}
+
+// latestTimeout returns when node-timeout has ended on both sides of a partition that began at the origin.
+func (t *Takeover) latestTimeout() time.Time { return t.parted.Add(t.detect + t.peer.Silence()) }
 
 // ledLast says that this node coordinated until the other was lost. One that led in a term before the newest it knows of
 // may have been followed by the other, without ever having heard of that.
@@ -59,22 +80,17 @@ func (t *Takeover) delay(now time.Time, target string) time.Duration {
 	t.late, t.behind = false, 0 // what is tried again is not held back again
 	own, other := randomDelay(t.snap, target), randomDelay(t.snap, t.self)
 	idle := t.isIdleBeside(t.self, target)
-	if t.peer.IsOff() || !idle && ((t.ledLast() || t.won) && !late || own > 0 && other > 0) {
+	if t.peer.IsOff() || !idle && (t.goesFirst && !late || own > 0 && other > 0) {
 		return 0
 	}
 	apart := -t.fixedLead(target)
-	wait := courtesy(t.snap) + max(t.met.Add(t.detect+t.peer.Silence()).Sub(now), 0)
+	wait := courtesy(t.snap) + max(t.latestTimeout().Sub(now), 0)
 	margin := switchMargin(t.snap) // not part of wait: a shorter configured lead still chooses the winner
-	// The last known leader goes after a follower, even if its term has ended: after an election without a winner, its peer waits as one.
-	// A winner that has not led goes after both, because it cannot know whether its peer has heard of it.
-	var ahead time.Duration
-	if t.won && !t.ledLast() {
-		ahead = 2
-	} else if t.led == t.selfID {
-		ahead = 1
+	// A leader that waits goes after its follower: after the other's own wait, and then its device.
+	if t.goesFirst {
+		margin *= 2
+		wait += courtesy(t.snap) + own
 	}
-	margin += ahead * margin
-	wait += ahead * (courtesy(t.snap) + own) // the other's own, and then its device
 	var held time.Duration
 	switch {
 	case idle:

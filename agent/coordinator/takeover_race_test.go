@@ -6,7 +6,6 @@ import (
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
-	"paceline/agent/network/membership"
 )
 
 // The peer's delay may have run out while this node stood still.
@@ -49,17 +48,17 @@ func TestTheHeadStartFollowsTheLatestOperation(t *testing.T) {
 	}
 }
 
-// After an election without a winner, neither node has led in the newest term.
-func TestAFormerCoordinatorGoesAfterItsFollower(t *testing.T) {
-	delay := func(leader string) time.Duration {
+// The peer may not know of a later term, or how long it has lasted.
+func TestTheLeaderOfTheLastSteadyTermGoesFirst(t *testing.T) {
+	for lasts, want := range map[time.Duration]bool{0: true, steadyAfter / 2: true, steadyAfter + time.Second: false} {
 		p := newPair(t, device(&cib.CIB{}))
 		p.step(Viewed{View: p.view})
-		p.step(LeaderIs{ID: leader, Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 5})
-		p.step(LeaderIs{Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 6})
-		p.peer(membership.Failed)
-		return p.fences[0].Order.Delay
-	}
-	if former, follower := delay("id-a"), delay("id-b"); former-follower < switchTime {
-		t.Errorf("the former coordinator waits for %v, and its follower for %v", former, follower)
+		p.step(LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 5})
+		for end := p.now.Add(lasts); !p.now.After(end); p.now = p.now.Add(time.Second) {
+			p.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 6})
+		}
+		if p.m.goesFirst != want {
+			t.Errorf("after the peer has led for %v, this node goes first: %v", lasts, p.m.goesFirst)
+		}
 	}
 }

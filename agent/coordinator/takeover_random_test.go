@@ -275,7 +275,7 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 	for name, twist := range map[string]func(*duel, *[2]LeaderIs){
 		"b has won an election, and committed nothing": func(d *duel, last *[2]LeaderIs) {
 			last[0].ID, last[0].Term = d.of("", "id-b"), 2
-			last[1].ID, last[1].Term, last[1].Won = "", 2, 2
+			last[1].ID, last[1].Term = "", 2
 		},
 		"the link is lossy before it fails": func(d *duel, _ *[2]LeaderIs) {
 			for _, s := range d.sides {
@@ -289,6 +289,21 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 			d.after(late+500*time.Millisecond, func() { last[1].ID = "" })
 			d.sides[0].lag, d.sides[1].lag = late+time.Second, late+time.Second
 			d.note(fmt.Sprint("it arrives after ", late))
+		},
+		"short terms follow, of which each side learns a part": func(d *duel, last *[2]LeaderIs) {
+			at := time.Second
+			for term := range uint64(1 + d.IntN(6)) {
+				leader := d.of("id-a", "id-b")
+				for side := range last {
+					known := d.of("", leader, leader)
+					d.after(at, func() { last[side].ID, last[side].Term, last[side].Contact = known, 2+term, 2+term })
+					d.after(at+d.within(3*time.Second), func() { last[side].ID = "" })
+				}
+				at += 3*time.Second + d.within(2*time.Second)
+			}
+			for _, s := range d.sides {
+				s.lag = at + d.within(3*time.Second)
+			}
 		},
 		"b has not learned of a commit": func(d *duel, last *[2]LeaderIs) {
 			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))

@@ -255,8 +255,7 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	// It notices the loss at once, and the coordinator only after the whole time of detection.
 	early := newPair(t, device(&cib.CIB{}))
 	early.step(Viewed{View: early.view})
-	early.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: early.cib, Contact: 1, Term: 1})
-	early.now = early.now.Add(400 * time.Millisecond)
+	early.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: early.cib, Contact: 1})
 	early.leader("")
 	early.peer(membership.Failed)
 	if d := early.fences[0].Order.Delay; d != time.Second+switchTime {
@@ -329,20 +328,6 @@ func TestAFencingIsDueOnlyWhileThePeerIsLost(t *testing.T) {
 	p.leader("")
 	if due := p.m.Due(); due != 0 {
 		t.Fatalf("somebody led since, and fencing %d is due", due)
-	}
-}
-
-// Each of two may have been the last leader that it knows of. The one that knows of a newer term than its own waits.
-func TestWhoLedBeforeTheNewestTermWaits(t *testing.T) {
-	for term, waits := range map[uint64]bool{5: false, 6: true} {
-		p := newPair(t, device(&cib.CIB{}))
-		p.step(Viewed{View: p.view})
-		p.step(LeaderIs{ID: "id-a", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: 5})
-		p.step(LeaderIs{Voters: []string{"id-a", "id-b"}, Committed: true, CIB: p.cib, Term: term})
-		p.peer(membership.Failed)
-		if len(p.fences) != 1 || (p.fences[0].Order.Delay > 0) != waits {
-			t.Fatalf("newest term %d: %+v", term, p.fences)
-		}
 	}
 }
 

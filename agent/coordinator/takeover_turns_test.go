@@ -14,8 +14,8 @@ import (
 func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Duration) {
 	p, f := newPair(t, device(&cib.CIB{})), &pairFence{}
 	m := p.m
-	m.snap, m.self, m.selfID, m.led, m.ledTerm, f.Target = c, self, "id-"+self, "id-a", m.term, target
-	m.met, m.resumed, m.peer.Restart = time.Time{}, time.Time{}, 4*time.Second
+	m.snap, m.self, m.selfID, m.goesFirst, f.Target = c, self, "id-"+self, self == "a", target
+	m.peer.Restart = 4 * time.Second
 	held := m.delay(p.now, target)
 	turn := m.turns(f, held, 0)
 	for at := held + m.fixedDelays(self, target)[0]; at < 3*time.Minute; at += 250 * time.Millisecond {

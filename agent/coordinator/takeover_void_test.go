@@ -32,6 +32,10 @@ func TestAVoidFencingEndsWithItsLastOrder(t *testing.T) {
 			}
 
 			p.leader("id-a")
+			for range steadyAfter/time.Second + 1 {
+				p.pass(time.Second)
+				p.leader("id-a")
+			}
 			p.leader("")
 			p.peer(membership.Failed)
 			p.leader("")

@@ -17,12 +17,8 @@ func (s *Store) follow(r *run) {
 	for {
 		var retry <-chan time.Time
 		_, id := node.LeaderWithID()
-		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id), Won: last.Won}
+		now := Leadership{Term: node.CurrentTerm(), LeaderID: string(id)}
 		if node.State() == raft.Leader {
-			if now.Won != now.Term { // the barrier may block, while the others already follow
-				now.Won = now.Term
-				s.tellLeader(r, Leadership{Term: now.Term, Won: now.Won})
-			}
 			if led != now.Term && s.barrier(r) && node.State() == raft.Leader && node.CurrentTerm() == now.Term {
 				led = now.Term
 				s.updateOwnAddress(r)
@@ -39,7 +35,11 @@ func (s *Store) follow(r *run) {
 			}
 		}
 		if now != last {
-			s.tellLeader(r, now)
+			r.mu.Lock()
+			if !r.stopping {
+				s.leaders.Publish(now)
+			}
+			r.mu.Unlock()
 			last = now
 		}
 		select {
@@ -48,15 +48,6 @@ func (s *Store) follow(r *run) {
 		case <-r.quit:
 			return
 		}
-	}
-}
-
-// tellLeader publishes leadership, unless the run is at its end.
-func (s *Store) tellLeader(r *run, l Leadership) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.stopping {
-		s.leaders.Publish(l)
 	}
 }
 

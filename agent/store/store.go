@@ -65,7 +65,6 @@ type Leadership struct {
 	Leader   bool
 	Term     uint64
 	LeaderID string // "" when none is known
-	Won      uint64 // the newest term in which this node was elected, even if it never began to lead
 }
 
 // Command is what Apply commits.

@@ -111,7 +111,7 @@ func TestRemoveAndReturn(t *testing.T) {
 		mustNot(t, a.Remove(ctx, "c"))
 		a.commit("batch-limit", "1")
 		time.Sleep(5 * time.Second)
-		if a.leadership() != (Leadership{Leader: true, Term: a.leadership().Term, LeaderID: "a", Won: a.leadership().Term}) {
+		if a.leadership() != (Leadership{Leader: true, Term: a.leadership().Term, LeaderID: "a"}) {
 			t.Fatal("the removed voter disturbs")
 		}
 		mustNot(t, c.Health()) // it runs on, and waits

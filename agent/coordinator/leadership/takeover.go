@@ -41,7 +41,7 @@ func (m *Monitor) ledBy(l store.Leadership) coordinator.Event {
 	voters, growing, committed := m.group()
 	// In this order: the state is no older than Undecided and the fence order, and the term no older than the contact.
 	return coordinator.LeaderIs{
-		ID: l.LeaderID, Won: l.Won, Voters: voters, Committed: committed, Growing: growing, Fault: faultOf(m.c.Store.Health()),
+		ID: l.LeaderID, Voters: voters, Committed: committed, Growing: growing, Fault: faultOf(m.c.Store.Health()),
 		Undecided: m.c.Store.Undecided(), Ordered: m.lastFenceOrder(), CIB: m.c.Store.Snapshot().CIB, Contact: m.c.Store.Contact(), Term: m.c.Store.Term(),
 	}
 }
