@@ -36,7 +36,7 @@ func (w *world) unpackRemote(n *node, s *cib.NodeState, last bool) bool {
 		n.shutdown = true
 	}
 	host := c.current()
-	if host != nil && host.maintenance || c.container != nil && slices.ContainsFunc(c.container.running, func(h *node) bool { return h.maintenance }) {
+	if c.runsInMaintenance() || c.container != nil && c.container.runsInMaintenance() {
 		n.maintenance, c.managed = true, c.managed && host != nil // the maintenance extends to the node, which is not connected again meanwhile
 	}
 	switch {
@@ -93,6 +93,11 @@ func (w *world) unpackReconnect(r *rsc) {
 	if ms > 0 {
 		r.reconnect, r.failTimeout = ms, ms
 	}
+}
+
+// runsInMaintenance reports whether r is active on a node in maintenance. An interrupted migration leaves it on two.
+func (r *rsc) runsInMaintenance() bool {
+	return slices.ContainsFunc(r.running, func(h *node) bool { return h.maintenance })
 }
 
 // mustFenceFirst tells whether a lost connection is not made again, however much time has passed, because its node has
