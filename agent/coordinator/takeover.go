@@ -378,6 +378,9 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 		early = max(early, 0)
 	}
 	wait := t.delay(now.Add(early), f.Target)
+	if t.unsure { // the peer goes first, whichever origin it has, unless it is unsure too
+		wait += 4 * max(headStart(t.snap), t.fixedLead(f.Target).Abs())
+	}
 	left := max(early+wait, 0)
 	if noticedLate { // the side that goes second still does, whichever turn is next
 		left = max(left, wait)

@@ -31,6 +31,7 @@ type race struct {
 type origin struct {
 	parted    time.Time // the last contact in that term
 	goesFirst bool      // this node led it
+	unsure    bool      // it had only just become steady, so the peer may still count from the one before
 	steadyAt  time.Time // when the current term becomes steady
 	run       targetRun // of the peer
 }
@@ -55,10 +56,10 @@ func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
 // noteOrigin is called while there is a leader. The term in which either daemon joins is steady at once, because it knows no earlier one.
 func (t *Takeover) noteOrigin(now time.Time) {
 	if run := t.partnerRun(); !t.together || run != t.run {
-		t.run, t.steadyAt = run, now
+		t.run, t.steadyAt = run, time.Time{}
 	}
-	if !now.Before(t.steadyAt) {
-		t.parted, t.goesFirst = t.met, t.leader == t.selfID
+	if since := now.Sub(t.steadyAt); since >= 0 {
+		t.parted, t.goesFirst, t.unsure = t.met, t.leader == t.selfID, since < 2*t.detect
 	}
 }
 

@@ -305,6 +305,20 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 				s.lag = at + d.within(3*time.Second)
 			}
 		},
+		"the link fails as a term becomes steady": func(d *duel, last *[2]LeaderIs) {
+			leader, begins := d.of("id-a", "id-b"), time.Second+d.within(10*time.Second)
+			ends := begins + steadyAfter - 2*time.Second + d.within(6*time.Second)
+			for side, s := range d.sides {
+				knows := ends + d.within(700*time.Millisecond)
+				d.after(begins, func() { last[side].ID, last[side].Term = leader, 2 })
+				for at := begins; at < ends; at += duelTick {
+					d.after(at, func() { last[side].Contact++ })
+				}
+				d.after(knows, func() { last[side].ID = "" })
+				s.lag = ends
+			}
+			d.note(fmt.Sprint(leader, " leads for ", ends-begins))
+		},
 		"b has not learned of a commit": func(d *duel, last *[2]LeaderIs) {
 			last[0].CIB, last[1].CIB = plainState(last[0].CIB, d.of("0", "10")), plainState(last[1].CIB, d.of("0", "10"))
 			last[1].Undecided = true

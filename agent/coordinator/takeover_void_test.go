@@ -32,7 +32,7 @@ func TestAVoidFencingEndsWithItsLastOrder(t *testing.T) {
 			}
 
 			p.leader("id-a")
-			for range steadyAfter/time.Second + 1 {
+			for range steadyAfter/time.Second + 5 {
 				p.pass(time.Second)
 				p.leader("id-a")
 			}
