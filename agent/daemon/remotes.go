@@ -51,8 +51,15 @@ func (n *node) startRemotes(started <-chan struct{}) {
 	n.remotes.Connections = remote.NewConnections(remote.Config{
 		Name: n.file.Node, Cluster: n.file.Cluster, Timing: remote.Timing{Silence: n.profile.gossip.Detect(2), Patience: n.profile.timing.Restart},
 		NodeTimeout: func() time.Duration { return n.exec.Policy().NodeTimeout }, // the executor is started later
-		Quorate:     func() bool { return clock.Wait(n.ctx, started) && n.leadership.Verdict().Quorate },
-		Peer:        n.peer, Dial: n.dialRemoteAddress, Around: n.relayRoutes, Redeem: n.redeemRemote, Known: n.knowsRemote,
+		Quorate: func() bool {
+			if !clock.Wait(n.ctx, started) {
+				return false
+			}
+			name, _ := n.leadership.Coordinator()
+			m, _ := n.View().Member(name) // a non-voter's session outlasts a partition by up to a lease
+			return m.Alive()
+		},
+		Peer: n.peer, Dial: n.dialRemoteAddress, Around: n.relayRoutes, Redeem: n.redeemRemote, Known: n.knowsRemote,
 		Leaving: n.remoteLeaves, Logger: n.log,
 		Answer: func(node string) http.Handler {
 			return n.secrets.ServeRemote(node, n.overview.ServeRemote(n.d.server.RemoteNodeHandler(node)))
