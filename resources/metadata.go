@@ -313,8 +313,7 @@ func (m *MetaData) XML() []byte {
 		if p.Default != "" {
 			fmt.Fprintf(&b, " default=\"%s\"", esc(p.Default))
 		}
-		b.WriteString("/>\n")
-		b.WriteString("</parameter>\n")
+		b.WriteString("/>\n</parameter>\n")
 	}
 	b.WriteString("</parameters>\n<actions>\n")
 	for _, a := range m.Actions {

@@ -169,10 +169,7 @@ func (c *Core) lookAhead(now time.Time) {
 		c.replan("a timer expired")
 		return
 	}
-	if !due && (c.looked == c.snap.Revision || c.onlyFencing()) || len(c.commits) > 0 {
-		return
-	}
-	if c.before(now, c.quietAt(lookAheadAfter)) {
+	if !due && (c.looked == c.snap.Revision || c.onlyFencing()) || len(c.commits) > 0 || c.before(now, c.quietAt(lookAheadAfter)) {
 		return
 	}
 	c.looked = c.snap.Revision

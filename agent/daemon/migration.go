@@ -33,10 +33,7 @@ func (n *node) dialWatched(ctx context.Context, name, protocol string, wanted fu
 	n.wg.Go(func() {
 		defer c.Close()
 		for {
-			if now, _ := n.View().Member(name); !now.Alive() || now.Incarnation != m.Incarnation || !wanted() {
-				return
-			}
-			if !clock.Wait(follow, changed) {
+			if now, _ := n.View().Member(name); !now.Alive() || now.Incarnation != m.Incarnation || !wanted() || !clock.Wait(follow, changed) {
 				return
 			}
 		}

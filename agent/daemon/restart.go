@@ -41,10 +41,8 @@ func (n *node) sayRestart(ctx context.Context) error {
 	kick := n.d.notify.Subscribe(ctx)
 	for {
 		_, err := askRestart.Ask(ctx, n, restartRequest{Boot: n.id.Boot, Incarnation: n.id.Incarnation})
-		if refused, ok := errors.AsType[*nodeapi.Refusal](err); err == nil || ok && refused.Status != http.StatusServiceUnavailable {
-			return err
-		}
-		if !clock.Await(ctx, kick, announcePause) {
+		if refused, ok := errors.AsType[*nodeapi.Refusal](err); err == nil || ok && refused.Status != http.StatusServiceUnavailable ||
+			!clock.Await(ctx, kick, announcePause) {
 			return err
 		}
 	}

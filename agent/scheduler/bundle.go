@@ -108,7 +108,7 @@ func (w *world) bundleClone(r *rsc, count, promoted, perHost int) *rsc {
 	}
 	conf := &cib.Resource{ID: r.id + suffix, Kind: cib.KindClone, Children: r.conf.Children}
 	// The container's numbers come last: they win over what the bundle's own attributes say of clones.
-	conf.Meta = append(slices.Clone(r.conf.Meta), setOf(conf.ID+"-meta", pairs...)...)
+	conf.Meta = slices.Concat(r.conf.Meta, setOf(conf.ID+"-meta", pairs...))
 	return w.build(conf, r, "")
 }
 

@@ -215,10 +215,7 @@ func (w *world) startsAfter(r *rsc, n *node, fence *action) {
 		return
 	}
 	for _, a := range r.acts {
-		if !raises(a.task) || a.dead {
-			continue
-		}
-		if r.requires < requireFencing && r.known.has(n) {
+		if !raises(a.task) || a.dead || r.requires < requireFencing && r.known.has(n) {
 			continue
 		}
 		flags := needsFirst

@@ -129,10 +129,7 @@ func (w *world) notifyInstance(l *rsc, p *phase) {
 // tellAfter tells an instance where it will be active.
 func (w *world) tellAfter(l *rsc, p *phase, pre bool) {
 	n := l.assigned
-	if n == nil || l.next < roleStarted {
-		return
-	}
-	if (!l.isRunningOn(n) || w.will(l, taskStop, n)) && !w.will(l, taskStart, n) {
+	if n == nil || l.next < roleStarted || (!l.isRunningOn(n) || w.will(l, taskStop, n)) && !w.will(l, taskStart, n) {
 		return
 	}
 	if pre {

@@ -129,10 +129,7 @@ func (w *world) ticketSpares(t *ticket, l *rsc, n *node, least role) bool {
 	if !t.shared {
 		return false
 	}
-	if !t.enforced && (w.opts.maintenance || n.maintenance || l.maintenance || !w.flag(l, "is-managed", true)) {
-		return true
-	}
-	if onlyProbeFailed(l, n) {
+	if !t.enforced && (w.opts.maintenance || n.maintenance || l.maintenance || !w.flag(l, "is-managed", true)) || onlyProbeFailed(l, n) {
 		return true
 	}
 	gains := taskStart

@@ -201,9 +201,8 @@ func (w *world) promotable(r, k *rsc, n *node, perNode map[*node]int) bool {
 	switch {
 	case kept:
 		return true
-	case !able, k.promoScore < 0, !n.usable(), r.noPromotion != "", w.unready[[2]string{k.id + promotionPin, n.name}] != "":
-		return false
-	case !w.quorum && w.opts.noQuorum == quorumDemote:
+	case !able, k.promoScore < 0, !n.usable(), r.noPromotion != "", w.unready[[2]string{k.id + promotionPin, n.name}] != "",
+		!w.quorum && w.opts.noQuorum == quorumDemote:
 		return false
 	}
 	return perNode[n] < r.clone.promotedNodeMax

@@ -287,9 +287,7 @@ func (w *world) cancelGone(r *rsc) {
 				continue
 			}
 			switch {
-			case op == nil && (r.removed || !w.opts.cancelRemoved || !n.checked()):
-				continue
-			case enabled && parseRole(op.Role) == roleStopped:
+			case op == nil && (r.removed || !w.opts.cancelRemoved || !n.checked()), enabled && parseRole(op.Role) == roleStopped:
 				continue
 			case enabled && (r.next < roleStarted || roleFits(op, r, r.next) || w.repeated(r, op)):
 				continue

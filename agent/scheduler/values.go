@@ -47,10 +47,7 @@ func (w *world) pairInto(out map[string]string, p *cib.NVPair) {
 		}
 		value, none = to.Value, to.NoValue
 	}
-	if _, have := out[name]; have || none || name == "" {
-		return
-	}
-	if value == "#default" {
+	if _, have := out[name]; have || none || name == "" || value == "#default" {
 		return
 	}
 	out[name] = value

@@ -58,8 +58,7 @@ func runInit(in *invocation) error {
 	if err != nil || in.json() {
 		return in.orJSON(r, err)
 	}
-	in.printf("created cluster %s; this node is %s at %s\n\n", r.Cluster, r.Node, r.Address)
-	in.printf("On the next node:\n\n  paceline cluster join %s\n\n", r.Token)
+	in.printf("created cluster %s; this node is %s at %s\n\nOn the next node:\n\n  paceline cluster join %s\n\n", r.Cluster, r.Node, r.Address, r.Token)
 	for range in.c.Int("nodes") - 2 {
 		more, err := in.api.Token(in.ctx, api.TokenRequest{})
 		if err != nil {
@@ -69,8 +68,8 @@ func runInit(in *invocation) error {
 	}
 	in.printf("Keep the token secret. It admits one node and expires at %s.\nFor each additional node, run: paceline cluster token\n", render.Moment(r.Expires))
 	if r.ProposedNodeTimeout > 0 {
-		in.printf("\nThis is a virtual machine, which a snapshot or a live migration can pause. A node that is unreachable for %v is fenced.\n", cib.NodeTimeoutNew)
-		in.printf("To wait longer, as below (public clouds may need 30s):\n\n  paceline configure property node-timeout=%v\n", time.Duration(r.ProposedNodeTimeout))
+		in.printf("\nThis is a virtual machine, which a snapshot or a live migration can pause. A node that is unreachable for %v is fenced.\n"+
+			"To wait longer, as below (public clouds may need 30s):\n\n  paceline configure property node-timeout=%v\n", cib.NodeTimeoutNew, time.Duration(r.ProposedNodeTimeout))
 	}
 	in.proposeFencing(r.Fencing)
 	return nil

@@ -186,10 +186,9 @@ func (in *invocation) showTransition(t *api.TransitionReply) error {
 			"digest": t.Input.Digest, "again": t.Again, "actions": plan.Graph.Actions, "reasons": plan.Reasons, "result": result, "results": results,
 		})
 	}
-	in.printf("Transition %s\n", t.Input.ID)
-	in.printf("  planned  %s for revision %d, cause: %s\n", t.Input.Now.Local().Format("2006-01-02 15:04:05.000"), t.Input.Revision, t.Input.Cause)
-	in.printf("  stored   on %s\n  check    %s\n", t.Keeper, t.Again.Text)
-	in.printf("  result   %s\n", cmp.Or(result, "unknown: the coordinator changed, or the transition is still in progress"))
+	in.printf("Transition %s\n  planned  %s for revision %d, cause: %s\n", t.Input.ID, t.Input.Now.Local().Format("2006-01-02 15:04:05.000"), t.Input.Revision, t.Input.Cause)
+	in.printf("  stored   on %s\n  check    %s\n  result   %s\n", t.Keeper, t.Again.Text,
+		cmp.Or(result, "unknown: the coordinator changed, or the transition is still in progress"))
 	printEach(in.Out, "           %s\n", results)
 	in.printf("\n")
 	return writePlanText(in.Out, answer{plan: plan})

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 	"uuid"
 )
@@ -217,7 +218,7 @@ func (f *fields) time() time.Duration {
 }
 
 func (h Header) block(n int) []byte {
-	f := &fields{b: append([]byte(nil), h.Set[:]...)}
+	f := &fields{b: slices.Clone(h.Set[:])}
 	f.b = append(f.b, byte(h.Index), byte(h.Count))
 	f.putTime(h.Watchdog)
 	f.putTime(h.Wait)

@@ -12,8 +12,8 @@ import (
 // Manual writes an agent's manual page, section 7, from its meta-data. An agent's program prints it when called with "manual".
 func Manual(w io.Writer, provider string, m *resources.MetaData) {
 	name := "ocf_" + provider + "_" + m.Name
-	fmt.Fprintf(w, ".TH %s 7 \"\" \"%s %s\" \"OCF resource agents\"\n", strings.ToUpper(roff(name)), roff(m.Name), roff(m.AgentVersion))
-	fmt.Fprintf(w, ".SH NAME\n%s \\- %s\n", roff(name), roff(m.ShortDesc))
+	fmt.Fprintf(w, ".TH %s 7 \"\" \"%s %s\" \"OCF resource agents\"\n.SH NAME\n%s \\- %s\n",
+		strings.ToUpper(roff(name)), roff(m.Name), roff(m.AgentVersion), roff(name), roff(m.ShortDesc))
 	fmt.Fprintf(w, ".SH SYNOPSIS\n.nf\nprimitive NAME ocf:%s:%s", roff(provider), roff(m.Name))
 	for _, p := range m.Parameters {
 		if p.Required {

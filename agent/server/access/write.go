@@ -250,15 +250,9 @@ func children(e *etree.Element) []child {
 }
 
 func sameAttributes(a, b []etree.Attr) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for _, x := range a {
-		if !slices.ContainsFunc(b, func(y etree.Attr) bool { return x.Space == y.Space && x.Key == y.Key && x.Value == y.Value }) {
-			return false
-		}
-	}
-	return true
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(x etree.Attr) bool {
+		return !slices.ContainsFunc(b, func(y etree.Attr) bool { return x.Space == y.Space && x.Key == y.Key && x.Value == y.Value })
+	})
 }
 
 // describe names an element as people know it: with the object that it is a part of.

@@ -3,6 +3,8 @@ package postgres
 import (
 	"fmt"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // Local describes a node's data directory.
@@ -145,5 +147,5 @@ func either(nodes []string) string {
 
 // others returns nodes without self.
 func others(nodes []string, self string) []string {
-	return without(nodes, []string{self})
+	return lists.Without(nodes, self)
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -155,7 +156,7 @@ func (t *Transport) WriteTo(b []byte, to string) (time.Time, error) {
 	if !ok {
 		return now, nil
 	}
-	p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: address(t.addr)}
+	p := &memberlist.Packet{Buf: slices.Clone(b), From: address(t.addr)}
 	deliver := func() {
 		p.Timestamp = time.Now()
 		select {

@@ -35,40 +35,31 @@ func lines(st *api.Status) (out []extension.Line) {
 	return out
 }
 
-// jobLabels name a job twice: Prometheus renames a metric's "job" label to "exported_job", and existing queries use that.
-var jobLabels = []string{"resource", "exported_job"}
+// perJob returns a metric with at most one value for each job. Its labels name the job twice: Prometheus renames a metric's "job" label to
+// "exported_job", and existing queries use that.
+func perJob(name, help string, collect func(j api.Job, emit func(float64))) extension.Metric {
+	return extension.Metric{Name: name, Help: help, Labels: []string{"resource", "exported_job"}, Collect: func(st *api.Status, emit extension.Emit) {
+		for _, j := range st.Jobs {
+			collect(j, func(value float64) { emit(value, j.ID, j.ID) })
+		}
+	}}
+}
 
 var metrics = []extension.Metric{
-	{Name: "job_running", Labels: jobLabels,
-		Help: "Whether a job is running.",
-		Collect: func(st *api.Status, emit extension.Emit) {
-			for _, j := range st.Jobs {
-				emit(extension.Bool(j.Running != nil), j.ID, j.ID)
-			}
-		}},
-	{Name: "job_overdue", Labels: jobLabels,
-		Help: "Whether a job's last successful run is older than its max-age.",
-		Collect: func(st *api.Status, emit extension.Emit) {
-			for _, j := range st.Jobs {
-				emit(extension.Bool(j.Overdue), j.ID, j.ID)
-			}
-		}},
-	{Name: "job_last_success_timestamp_seconds", Labels: jobLabels,
-		Help: "Time of a job's last successful run.",
-		Collect: func(st *api.Status, emit extension.Emit) {
-			for _, j := range st.Jobs {
-				if j.Success != nil {
-					emit(float64(j.Success.Ended().Unix()), j.ID, j.ID)
-				}
-			}
-		}},
-	{Name: "job_last_failed", Labels: jobLabels,
-		Help: "Whether a job's last finished run was unsuccessful.",
-		Collect: func(st *api.Status, emit extension.Emit) {
-			for _, j := range st.Jobs {
-				if j.Last != nil {
-					emit(extension.Bool(j.Last.Outcome != api.RunDone), j.ID, j.ID)
-				}
-			}
-		}},
+	perJob("job_running", "Whether a job is running.", func(j api.Job, emit func(float64)) {
+		emit(extension.Bool(j.Running != nil))
+	}),
+	perJob("job_overdue", "Whether a job's last successful run is older than its max-age.", func(j api.Job, emit func(float64)) {
+		emit(extension.Bool(j.Overdue))
+	}),
+	perJob("job_last_success_timestamp_seconds", "Time of a job's last successful run.", func(j api.Job, emit func(float64)) {
+		if j.Success != nil {
+			emit(float64(j.Success.Ended().Unix()))
+		}
+	}),
+	perJob("job_last_failed", "Whether a job's last finished run was unsuccessful.", func(j api.Job, emit func(float64)) {
+		if j.Last != nil {
+			emit(extension.Bool(j.Last.Outcome != api.RunDone))
+		}
+	}),
 }
