@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/facts"
 	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
 	"paceline/agent/sys/lists"
@@ -21,7 +22,7 @@ func Reprobe(st *cib.NodeState, h *cib.ResourceHistory, drop ...string) cib.Chan
 		return cib.Change{ForgetOps: &cib.ForgetOps{NodeID: st.ID, Resource: h.ID, Operation: resources.Monitor, IntervalMS: "0"}}
 	}
 	var notes []cib.Attr
-	if st.Expected == "down" && instance.On(st, h.ID).Unanswered { // a released daemon may still report, but takes no probe
+	if (st.Expected == "down" || isLeavingRemote(st)) && instance.On(st, h.ID).Unanswered { // a released daemon may still report, but takes no probe
 		notes = append(notes, instance.UnansweredNote)
 	}
 	return put(st, h, cib.OpRecord{ // a canceled notification, which a coordinator of an earlier release ignores
@@ -29,6 +30,9 @@ func Reprobe(st *cib.NodeState, h *cib.ResourceHistory, drop ...string) cib.Chan
 		ExitReason: "not an operation: a probe is due", Extra: notes,
 	}, drop...)
 }
+
+// isLeavingRemote reports whether a remote node is shutting down. It needs no release, so it may be gone before the next probe.
+func isLeavingRemote(st *cib.NodeState) bool { return st.Expected == "" && facts.ShuttingDown(st) }
 
 func put(st *cib.NodeState, h *cib.ResourceHistory, record cib.OpRecord, drop ...string) cib.Change {
 	return cib.Change{RecordOp: &cib.RecordOp{NodeID: st.ID, Resource: h.ID, Agent: h.Agent, Record: record, Drop: drop}}
@@ -51,7 +55,7 @@ func Resumed(c *cib.CIB, st *cib.NodeState, only map[string]bool) (changes []cib
 		if replaced {
 			changes = append(changes, dropFailure(st, h)...)
 		}
-		if (replaced || !f.Stale || f.Unanswered) && h.Agent != settings.RemoteAgent {
+		if (replaced || !f.Stale || f.Unanswered && !isLeavingRemote(st)) && h.Agent != settings.RemoteAgent {
 			changes = append(changes, mark(st, h, instance.ResumedNote))
 		}
 	}
