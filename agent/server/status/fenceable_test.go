@@ -128,6 +128,17 @@ func TestProtectedMeansThatEveryNodeCanBeFenced(t *testing.T) {
 	}
 }
 
+// A node that has rejoined may run resources before it has a vote again, as over a relay.
+func TestASingleVoterProtectsNobody(t *testing.T) {
+	st := &api.Status{
+		Quorum: api.Quorum{Quorate: true, Votes: 1, Needed: 1, Total: 1, Reason: "1 voter of 1"},
+		Nodes:  []api.Node{{Name: "n1", State: api.NodeOnline}, {Name: "n2", State: api.NodeOnline}},
+	}
+	if got := protection(&cib.CIB{}, Live{}, st); !slices.Contains(got.Because, "losing one more voter stops the cluster (1 voter of 1)") {
+		t.Errorf("got %+v", got)
+	}
+}
+
 // Status and the coordinator have one judgement of who is dead by its watchdog: a device for watchdogs that lists other nodes excludes one.
 func TestAWatchdogThatDoesNotCountProtectsNobody(t *testing.T) {
 	for list, want := range map[string]string{"": "", "n1 n2 n3": "", "n1 n2": "n3 cannot be fenced by its watchdog"} {

@@ -180,7 +180,7 @@ func protection(c *cib.CIB, live Live, st *api.Status) api.Protected {
 	if len(unclean) > 0 && len(st.Fencing.Blocked) == 0 && st.Quorum.Quorate && st.Fencing.Enabled {
 		add("the resources of %s cannot fail over until fencing succeeds: they may still be running", List(unclean))
 	}
-	if q := st.Quorum; q.Quorate && q.Total > 2 && q.Votes < q.Total && q.Votes <= q.Needed && len(unclean) == 0 {
+	if q := st.Quorum; q.Quorate && (q.Total > 2 && q.Votes < q.Total && q.Votes <= q.Needed || q.Total == 1 && able > 1) && len(unclean) == 0 {
 		add("losing one more voter stops the cluster (%s)", q.Reason)
 	}
 	if able < 2 {
