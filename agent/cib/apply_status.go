@@ -85,7 +85,7 @@ func (c draft) recordOp(ch *RecordOp) error {
 
 func (c draft) forgetOps(ch *ForgetOps) error {
 	matches := func(r *OpRecord) bool {
-		return r.Operation == ch.Operation && (ch.IntervalMS == "" || sameInterval(ch.IntervalMS, r.IntervalMS))
+		return r.Operation == ch.Operation && (ch.IntervalMS == "" || ch.IntervalMS == cmp.Or(r.IntervalMS, "0"))
 	}
 	affected := func(h *ResourceHistory) bool {
 		if ch.Resource != "" && h.ID != ch.Resource {
@@ -116,9 +116,6 @@ func (c draft) forgetOps(ch *ForgetOps) error {
 		return nil
 	})
 }
-
-// sameInterval compares intervals in milliseconds; none is 0.
-func sameInterval(a, b string) bool { return cmp.Or(a, "0") == cmp.Or(b, "0") }
 
 func (c draft) setTransient(ch *SetTransient) error {
 	if ch.Name == "" {

@@ -286,7 +286,8 @@ func outcomeOf(q *request, before *cib.CIB, change cib.Change, live status.Live)
 		return nil, nil, err
 	}
 	warnings, faults := status.NewProblems(before, next)
-	faults = append(faults, status.NewHazards(before, next, live)...)
+	// Existing hazards block no change, so that they can be fixed.
+	faults = append(faults, lists.Without(status.Hazards(next, live), status.Hazards(before, live)...)...)
 	if live.Parameters != nil {
 		for _, p := range live.Parameters.NewProblems(&before.Configuration, &next.Configuration) {
 			if q.occasion().Has(api.Restoring) {

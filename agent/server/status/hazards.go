@@ -8,7 +8,6 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
-	"paceline/agent/sys/lists"
 )
 
 // Hazards lists the definitions that would destroy a node, or data by running a resource twice.
@@ -40,9 +39,4 @@ func ambiguousNodes(c *cib.CIB) (out []api.Problem) {
 		taken[name] = true
 	}
 	return out
-}
-
-// NewHazards lists the hazards that a change introduces. Existing ones block no change, so that they can be fixed.
-func NewHazards(old, next *cib.CIB, live Live) []api.Problem {
-	return lists.Without(Hazards(next, live), Hazards(old, live)...)
 }

@@ -266,7 +266,7 @@ func (k *Keyring) Problems() []api.Problem {
 			Hint: "run `paceline cluster rotate-key` to finish it",
 		})
 	}
-	if foiled != "" && !k.hasLivePeer() {
+	if foiled != "" && len(lists.Without(k.Node.View().Alive(), k.File.Node)) == 0 {
 		out = append(out, api.Problem{
 			Name: "key-replaced", Severity: api.SeverityError, Object: k.File.Node,
 			What: fmt.Sprintf("%s has a different cluster key than %s: the key was replaced while %s was offline", foiled, k.File.Node, k.File.Node),
@@ -274,10 +274,6 @@ func (k *Keyring) Problems() []api.Problem {
 		})
 	}
 	return out
-}
-
-func (k *Keyring) hasLivePeer() bool {
-	return len(lists.Without(k.Node.View().Alive(), k.File.Node)) > 0
 }
 
 // members lists the other live members, and the configured nodes and witnesses that are offline.
