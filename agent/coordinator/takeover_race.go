@@ -54,8 +54,9 @@ func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
 }
 
 // noteOrigin is called while there is a leader. The term in which either daemon joins is steady at once, because it knows no earlier one.
+// So is one in which the peer has announced a restart: it may have handed its leadership over, and does not race.
 func (t *Takeover) noteOrigin(now time.Time) {
-	if run := t.partnerRun(); !t.together || run != t.run {
+	if run := t.partnerRun(); !t.together || run != t.run || !t.peer.RestartEnds().IsZero() {
 		t.run, t.steadyAt = run, time.Time{}
 	}
 	if since := now.Sub(t.steadyAt); since >= 0 {

@@ -200,7 +200,7 @@ func (d *differ) compare(path string, a, b *etree.Element) {
 	for _, name := range attrNames(a, b) {
 		old, hadOld := xpath.Attribute(a, name)
 		new, hadNew := xpath.Attribute(b, name)
-		if old == new && hadOld == hadNew || whole && inLabel(name) {
+		if old == new && hadOld == hadNew || whole && (name == "id" || name == "name" || name == "interval") { // these are in the label, or implied
 			continue
 		}
 		where := strings.TrimSpace(path + " " + name)
@@ -225,9 +225,6 @@ func kindOf(inOld, inNew bool) string {
 	}
 	return Changed
 }
-
-// inLabel tells whether an attribute is told by the path or by nobody missing it, when its element comes or goes.
-func inLabel(name string) bool { return name == "id" || name == "name" || name == "interval" }
 
 func (d *differ) children(path string, a, b *etree.Element) {
 	was, wasAt := keyed(a)
