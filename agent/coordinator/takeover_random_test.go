@@ -273,7 +273,7 @@ func plainState(known *cib.CIB, priority string) *cib.CIB {
 
 func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 	for name, twist := range map[string]func(*duel, *[2]LeaderIs){
-		"b has won an election, and committed nothing": func(d *duel, last *[2]LeaderIs) {
+		"only a may know the winner of the last election": func(d *duel, last *[2]LeaderIs) {
 			last[0].ID, last[0].Term = d.of("", "id-b"), 2
 			last[1].ID, last[1].Term = "", 2
 		},

@@ -256,9 +256,10 @@ func TestTheSideThatDidNotCoordinateWaits(t *testing.T) {
 	early := newPair(t, device(&cib.CIB{}))
 	early.step(Viewed{View: early.view})
 	early.step(LeaderIs{ID: "id-b", Voters: []string{"id-a", "id-b"}, Committed: true, CIB: early.cib, Contact: 1})
+	early.now = early.now.Add(400 * time.Millisecond)
 	early.leader("")
 	early.peer(membership.Failed)
-	if d := early.fences[0].Order.Delay; d != time.Second+switchTime {
+	if d := early.fences[0].Order.Delay; d != 600*time.Millisecond+switchTime {
 		t.Error("the side that noticed early waits", d)
 	}
 	for base, want := range map[string]time.Duration{

@@ -69,10 +69,13 @@ func TestALeaderThatLostItsMajorityLetsOthersGoFirst(t *testing.T) {
 			for _, id := range ids[1:] {
 				l.nodes[id].SetPatience(time.Minute, func(string, time.Duration) bool { return true })
 			}
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // virtual time: the followers have heard their leader
+			changes := a.leaders.Subscribe(t.Context())
 			l.isolate("a")
-			for a.leadership().Leader {
-				time.Sleep(LAN.Beat)
+			for now := range changes {
+				if !now.Leader {
+					break
+				}
 			}
 			l.join("a")
 			began := time.Now()
