@@ -378,7 +378,7 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 		early = max(early, 0)
 	}
 	wait := t.delay(now.Add(early), f.Target)
-	if t.unsure { // the peer goes first, whichever origin it has, unless it is unsure too
+	if t.justSteady { // the peer goes first, whichever origin it has, unless it waits like this too
 		wait += 4 * max(headStart(t.snap), t.fixedLead(f.Target).Abs())
 	}
 	left := max(early+wait, 0)

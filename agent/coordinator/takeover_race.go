@@ -29,11 +29,11 @@ type race struct {
 // origin is the end of the last steady term, from which both sides count their turns. On a lossy link, the short terms that follow, their
 // last messages and the reports of gossip differ between the sides, so none of these may shift a turn.
 type origin struct {
-	parted    time.Time // the last contact in that term
-	goesFirst bool      // this node led it
-	unsure    bool      // it had only just become steady, so the peer may still count from the one before
-	steadyAt  time.Time // when the current term becomes steady
-	run       targetRun // of the peer
+	parted     time.Time // the last contact in that term
+	goesFirst  bool      // this node led it
+	justSteady bool      // it had only just become steady, so the peer may still count from the one before
+	steadyAt   time.Time // when the current term becomes steady
+	run        targetRun // of the peer
 }
 
 func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
@@ -60,7 +60,7 @@ func (t *Takeover) noteOrigin(now time.Time) {
 		t.run, t.steadyAt = run, time.Time{}
 	}
 	if since := now.Sub(t.steadyAt); since >= 0 {
-		t.parted, t.goesFirst, t.unsure = t.met, t.leader == t.selfID, since < 2*t.detect
+		t.parted, t.goesFirst, t.justSteady = t.met, t.leader == t.selfID, since < 2*t.detect
 	}
 }
 

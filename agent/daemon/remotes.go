@@ -51,7 +51,7 @@ func (n *node) startRemotes(started <-chan struct{}) {
 	n.remotes.Connections = remote.NewConnections(remote.Config{
 		Name: n.file.Node, Cluster: n.file.Cluster, Timing: remote.Timing{Silence: n.profile.gossip.Detect(2), Patience: n.profile.timing.Restart},
 		NodeTimeout: func() time.Duration { return n.exec.Policy().NodeTimeout }, // the executor is started later
-		Quorate: func() bool {
+		HasCoordinator: func() bool {
 			if !clock.Wait(n.ctx, started) {
 				return false
 			}

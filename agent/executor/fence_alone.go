@@ -16,7 +16,7 @@ import (
 //
 // A node whose storage was revoked keeps running, and must not fence back. So it queries its own access at the revokers after each order,
 // and before one that goes to such a device: of two nodes that fence each other, at least one then notices. An order to a power device,
-// whose time decides the race, relies on the polls of HoldLease instead.
+// whose time decides the race, relies on the polls of HoldLease instead, of which there are none in maintenance mode.
 // A node that has lost its SBD devices gives no order, because its watchdog may reset it before it can take over.
 func (e *Executor) FenceAlone(ctx context.Context, o fencing.Order, due func() bool, revokers ...fencing.Device) error {
 	if o.Target == e.cfg.Node {

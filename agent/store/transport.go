@@ -30,7 +30,7 @@ type transport struct {
 	contact uint64        // appends exchanged, in both directions
 	barred  raft.ServerID // its messages are refused: a takeover from it is about to begin
 
-	led           time.Time     // when this node last sent a heartbeat
+	led           time.Time     // when raft last asked for a heartbeat, which only a leader does
 	leader        raft.ServerID // the last that was heard, and when
 	leaderHeard   time.Time
 	silence       *time.Timer // see expectLeader
@@ -82,6 +82,7 @@ type rules interface {
 	// leads tells whether this node leads in that term, and committed is the commit index.
 	leads(term uint64) bool
 	committed() uint64
+	// voters returns the IDs of the members that vote.
 	voters() []string
 	// vouched returns a voter in whose name a candidate may ask that this node knows without a vote; "" for any other.
 	vouched(candidate raft.ServerID) raft.ServerID

@@ -12,7 +12,7 @@ import (
 
 // turns keeps actions on one device apart, as many controllers take one login at a time: at most pcmk_action_limit (default
 // 1, -1 for any number) act on power at a time. Who only asks (monitor, status, list) waits while power is acted on,
-// and never makes a fencing wait.
+// except at SCSI reservations, and never makes a fencing wait.
 type turns struct {
 	mu      sync.Mutex
 	acting  map[string]int           // by device

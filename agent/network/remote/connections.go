@@ -32,10 +32,10 @@ type Config struct {
 	Timing        Timing
 	// NodeTimeout returns the cluster option: a silent node is dialled again until it has been silent for that long. It may be nil.
 	NodeTimeout func() time.Duration
-	// Quorate reports whether this member has a coordinator. Without one, its own network may be down, so it loses no node.
-	Quorate func() bool
-	Peer    *peer.Peer
-	Dial    peer.DialFunc
+	// HasCoordinator reports whether this member hears a coordinator. Without one, its own network may be down, so it loses no node.
+	HasCoordinator func() bool
+	Peer           *peer.Peer
+	Dial           peer.DialFunc
 	// Around returns the routes to a remote node through other members; each fails promptly if it cannot connect. It may be nil.
 	Around func(node, address string) []Route
 	// Redeem validates and consumes the token that a machine presents as the named node.

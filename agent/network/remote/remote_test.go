@@ -141,7 +141,7 @@ func (n *network) member(t *testing.T, name string, keys ...peer.Key) *member {
 	m := &member{peer: p, tokens: map[string]bool{}, leaving: make(chan string, 1)}
 	m.Connections = NewConnections(Config{
 		Name: name, Cluster: "shop", Timing: Timing{Silence: time.Second, Patience: 3 * time.Second}, Peer: p, Dial: n.dial, Logger: slog.New(slog.DiscardHandler),
-		Known: func(string) bool { return false }, Quorate: func() bool { return !m.alone.Load() },
+		Known: func(string) bool { return false }, HasCoordinator: func() bool { return !m.alone.Load() },
 		Redeem: func(_ context.Context, node, secret string) error {
 			hash := peer.HashRemoteSecret(node, secret)
 			if !m.tokens[hash] {

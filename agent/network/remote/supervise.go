@@ -182,7 +182,7 @@ func (s *Connections) supervise(life context.Context, c *connection, w *wire) {
 				silent, patience, what = false, timeout-w.idleTime(), "it is unreachable"
 			}
 		}
-		if silent = silent && s.c.Quorate(); silent {
+		if silent = silent && s.c.HasCoordinator(); silent {
 			s.lose(c, fmt.Errorf("remote node %s has not responded for %v", c.node, w.idleTime().Round(100*time.Millisecond)))
 		}
 		w.conn.Close() // may block if the peer does not read
@@ -200,8 +200,8 @@ func (s *Connections) supervise(life context.Context, c *connection, w *wire) {
 }
 
 // reconnect retries until patience is over. It returns nil if the node does not return or life ends. The attempt counts only if this member
-// was quorate before it (wasQuorate), and still is.
-func (s *Connections) reconnect(life context.Context, c *connection, patience time.Duration, wasQuorate bool) *wire {
+// had a coordinator before it (hadCoordinator), and still has one.
+func (s *Connections) reconnect(life context.Context, c *connection, patience time.Duration, hadCoordinator bool) *wire {
 	ctx, cancel := context.WithTimeout(life, patience)
 	defer cancel()
 	var last error
@@ -220,8 +220,8 @@ func (s *Connections) reconnect(life context.Context, c *connection, patience ti
 			if life.Err() != nil {
 				return nil
 			}
-			if quorate := s.c.Quorate(); !quorate || !wasQuorate {
-				return s.reconnect(life, c, s.c.Timing.Patience, quorate)
+			if has := s.c.HasCoordinator(); !has || !hadCoordinator {
+				return s.reconnect(life, c, s.c.Timing.Patience, has)
 			}
 			s.lose(c, fmt.Errorf("the daemon on remote node %s did not return within %v: %w", c.node, patience.Round(100*time.Millisecond), last))
 			return nil
