@@ -312,7 +312,8 @@ func (w *world) merge(scores []int, src, target *rsc, c *colocation, factor floa
 		return scores
 	}
 	for _, k := range src.dependentList() {
-		if !k.influences() || !k.influence && target.active(false) || k.dep == target {
+		// What only prefers to be with a stopped resource does not follow it, so it is no reason for target to move.
+		if !k.influences() || !k.influence && target.active(false) || k.dep == target || src.target == roleStopped && !k.mandatory() {
 			continue
 		}
 		next := math.Copysign(1, factor) * float64(k.score) / infinity // its own bond counts, not how firm the others are

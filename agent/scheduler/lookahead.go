@@ -47,6 +47,7 @@ func (w *world) learnFromOutlooks() {
 		for i, r := range w.all {
 			switch then := next.all[i]; {
 			case !w.voluntary(r) || then.assigned == nil || then.assigned.name != r.current().name && (o != begun || !r.losesAppeal(then)):
+			case o == allManaged && cmp.Or(then.container, then).isReplacedOn(next.nodes[r.assigned.idx]): // the reason lasts, and the instance that would serve it cannot move
 			case r.assigned != r.current() && (o != finished || !then.isRunningOn(then.assigned)):
 				if !r.promotable() || !r.parent.isGroup() || r.parent.active(true) { // else its move has begun, and the next plan would begin it again
 					w.pinned[r.id] = cmp.Or(w.pinned[r.id], "the reason for a move would not last")

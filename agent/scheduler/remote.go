@@ -435,7 +435,7 @@ func (w *world) stateOf(n *node) connectionState {
 			return connectionFailed
 		}
 		return connectionResting
-	case c.partialTo != nil && c.partialTo == c.assigned && len(w.cachedTies().needs[c.uber()]) == 0:
+	case c.partialTo != nil && c.partialTo == c.assigned && len(w.prerequisitesOf(c.uber())) == 0:
 		return connectionRecovered // the move ends first. If a prerequisite could prevent that, the source is used: it is still connected
 	}
 	return connectionAlive

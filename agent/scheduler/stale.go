@@ -103,7 +103,7 @@ func (r *rsc) answeredSinceFailures(n *node) bool {
 
 // isNeededToReach reports whether the connection to a remote node depends on r, which therefore cannot wait for a probe there.
 func (w *world) isNeededToReach(n *node, r *rsc) bool {
-	return n != nil && r != nil && n.conn != nil && slices.Contains(reachable(n.conn.uber(), w.cachedTies().needs)[1:], r.uber())
+	return n != nil && r != nil && n.conn != nil && slices.Contains(w.prerequisitesOf(n.conn.uber()), r.uber())
 }
 
 // awaitsUnreachable reports whether e is where a loop leads from a disconnected remote node back to what its connection needs, which has to go

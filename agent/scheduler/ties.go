@@ -65,9 +65,9 @@ func (w *world) ties() *ties {
 	return t
 }
 
-// prerequisitesOf returns what a top-level resource depends on, directly or not.
+// prerequisitesOf returns what has to be active for a top-level resource, directly or not.
 func (w *world) prerequisitesOf(r *rsc) []*rsc {
-	return reachable(r, w.cachedTies().prerequisites)[1:]
+	return reachable(r, w.cachedTies().needs)[1:]
 }
 
 // cachedTies may be older than the actions, so only what follows from constraints is valid.

@@ -148,6 +148,34 @@ func (m *machine) isReleased() bool {
 	return m.w.progress().Idle && !slices.ContainsFunc(m.executor.Inventory(), func(x executor.Item) bool { return !slices.Contains(unmanaged, cib.BaseID(x.Resource)) })
 }
 
+// leaveSlack is how long a daemon waits for its release beyond the timeouts of its operations.
+const leaveSlack = 3 * time.Minute
+
+// isHeldByFailedProbe reports whether a leaving remote node waits for a managed resource whose last probe has failed.
+// The coordinator orders nothing for it.
+func (m *machine) isHeldByFailedProbe() bool {
+	if m.member || m.blocked || !m.w.progress().Idle {
+		return false
+	}
+	c := m.w.state()
+	unmanaged := settings.Unmanaged(c, m.name)
+	return slices.ContainsFunc(m.executor.Inventory(), func(x executor.Item) bool {
+		return history.On(c.NodeState(m.name), x.Resource).Unanswered && !slices.Contains(unmanaged, cib.BaseID(x.Resource))
+	})
+}
+
+// stopAll stops the managed resources without orders, as a daemon does that has waited for its release in vain.
+func (m *machine) stopAll(then func()) {
+	w, e := m.w, m.executor
+	w.logf("%s stops waiting for its release", m.name)
+	w.noteCause()
+	m.fenceable = true // a stop may fail
+	go func() {
+		_ = e.StopAll(w.ctx, "it was not released") // what remains is in the inventory
+		w.post(m.name+" stopped", then)
+	}()
+}
+
 // leave stops a daemon gracefully. What is unmanaged keeps running, unless the step is a reboot. A member's daemon stays in gossip for the
 // step's time after its release, as when `cluster leave` is refused.
 func (m *machine) leave(s Step) error {
@@ -161,10 +189,22 @@ func (m *machine) leave(s Step) error {
 	}
 	present, lingers := slices.Clone(m.instances), m.member && s.duration(1) > 0
 	var poll func()
+	var givesUpAt time.Time
+	gaveUp := false
 	poll = func() {
 		switch {
 		case m.executor == nil || m.daemons != daemon:
-		case !m.isReleased() || m.blocked:
+		case !gaveUp && m.isHeldByFailedProbe():
+			if givesUpAt.IsZero() {
+				givesUpAt = time.Now().Add(m.executor.ShutdownState().Patience + leaveSlack)
+			}
+			if w.expectReaction(quietTime); time.Now().Before(givesUpAt) {
+				w.after(200*time.Millisecond, poll)
+			} else {
+				gaveUp = true
+				m.stopAll(poll)
+			}
+		case gaveUp && m.executor.ShutdownState().Unacked && !m.blocked, !gaveUp && (!m.isReleased() || m.blocked):
 			w.after(200*time.Millisecond, poll)
 		default:
 			w.logf("%s was released", m.name)
