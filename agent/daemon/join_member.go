@@ -69,10 +69,10 @@ func (n *node) joinConflict(req peer.JoinRequest) (why, hint string) {
 	if n.isRemoved(req.ID) {
 		return "the node with ID " + req.ID + " was removed from the cluster", newID
 	}
-	if n.State().NumberTaken(req.ID) {
+	c := n.currentState()
+	if c.NumberTaken(req.ID) {
 		return "the node number that ID " + req.ID + " results in belongs to another node", newID
 	}
-	c := n.currentState()
 	if req.Role == membership.RoleWitness && c.NodeByName(req.Name) != nil {
 		return req.Name + " is the name of a node: give the witness another name (--node), or remove that node first", ""
 	}
