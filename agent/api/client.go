@@ -395,14 +395,13 @@ func (c *Client) unreachable(err error) *Error {
 		return Errorf(CodeTimeout, what, "interrupted; a change that was already sent may still be applied")
 	}
 	e := &Error{Code: CodeUnreachable, What: what, Why: err.Error()}
-	var no syscall.Errno
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
 		e.Why = no.Error()
 	}
 	switch {
 	case c.bearer != "":
 		e.Hint = "the token contains the addresses that the cluster had when it was created; to use another node, pass --host HOST or set PACELINE_HOST; after a key rotation or a revocation, create a new token"
-		if u := (*url.Error)(nil); errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			// Without the method and the URL. A node refuses the handshake while it knows no token.
 			e.Why = strings.ReplaceAll(u.Err.Error(), "remote error: tls: internal error", "the node accepts no access token at present")
 		}

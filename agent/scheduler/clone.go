@@ -189,7 +189,7 @@ func (w *world) instanceOrder(r *rsc) []*rsc {
 		}
 	}
 	worth := w.mergePrimaries(r.scores, r, r, 1)
-	sort.SliceStable(list, func(i, j int) bool { return instanceBefore(r, list[i], list[j], onNode, worth) })
+	slices.SortStableFunc(list, func(a, b *rsc) int { return compareInstances(r, a, b, onNode, worth) })
 	return list
 }
 
@@ -233,32 +233,20 @@ func (w *world) notePromotionProspects(k *rsc) {
 	slices.Sort(k.prospects)
 }
 
-// instanceBefore orders two instances of r. onNode counts the instances that are on a node, and worth is what it is worth to the clone and to what
+// compareInstances orders two instances of r. onNode counts the instances that are on a node, and worth is what it is worth to the clone and to what
 // that is placed with.
-func instanceBefore(r, a, b *rsc, onNode map[*node]int, worth []int) bool {
+func compareInstances(r, a, b *rsc, onNode map[*node]int, worth []int) int {
 	na, nb := currentOf(a), currentOf(b)
 	if x, y := standing(a), standing(b); x != y {
-		return x < y
+		return cmp.Compare(x, y)
 	} else if x == leaving || x == surplus {
-		if (na != nil) != (nb != nil) {
-			return na != nil
-		}
-		return cmp.Or(slices.Compare(a.prospects, b.prospects), a.number-b.number) < 0
+		return cmp.Or(lists.TrueFirst(na != nil, nb != nil), slices.Compare(a.prospects, b.prospects), a.number-b.number)
 	}
 	if r.isBundle() {
-		return a.number < b.number
+		return a.number - b.number
 	}
-	allowed := func(n *node) bool { return r.scores[n.idx] != absent }
-	if x, y := allowed(na), allowed(nb); x != y {
-		return x
-	}
-	if a.priority != b.priority {
-		return a.priority > b.priority
-	}
-	if x, y := anyFailed(a), anyFailed(b); x != y {
-		return !x
-	}
-	return cmp.Or(onNode[na]-onNode[nb], add(firstLeaf(b).at(nb), worth[nb.idx])-add(firstLeaf(a).at(na), worth[na.idx]), a.number-b.number) < 0
+	return cmp.Or(lists.TrueFirst(r.scores[na.idx] != absent, r.scores[nb.idx] != absent), b.priority-a.priority, lists.TrueFirst(anyFailed(b), anyFailed(a)),
+		onNode[na]-onNode[nb], add(firstLeaf(b).at(nb), worth[nb.idx])-add(firstLeaf(a).at(na), worth[na.idx]), a.number-b.number)
 }
 
 func firstLeaf(k *rsc) *rsc {

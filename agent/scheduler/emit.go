@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 	"strconv"
 
 	"paceline/agent/cib"
@@ -43,7 +42,7 @@ func (w *world) wanted() []*action {
 		}
 		return 2
 	}
-	sort.SliceStable(list, func(i, j int) bool { return kindRank(list[i]) < kindRank(list[j]) })
+	slices.SortStableFunc(list, func(a, b *action) int { return kindRank(a) - kindRank(b) })
 	for _, a := range list {
 		a.listed = true
 	}

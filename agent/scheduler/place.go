@@ -3,7 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-	"sort"
+	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
@@ -204,25 +204,15 @@ func (w *world) available(r *rsc, n *node) bool {
 // sortNodes orders nodes by score, then by what the placement strategy prefers, then by fewer instances, then the
 // current node, then by name. The strategy "minimal" fills the nodes by their names, so that few are used.
 func (w *world) sortNodes(list []*node, current *node, value func(*node) int) {
-	sort.SliceStable(list, func(i, j int) bool {
-		a, b := list[i], list[j]
-		if x, y := value(a), value(b); x != y {
-			return x > y
+	slices.SortStableFunc(list, func(a, b *node) int {
+		c := cmp.Compare(value(b), value(a))
+		if c == 0 && w.opts.placement == "balanced" {
+			c = compareCapacity(b, a)
 		}
 		if w.opts.placement != "minimal" {
-			if w.opts.placement == "balanced" {
-				if c := compareCapacity(a, b); c != 0 {
-					return c > 0
-				}
-			}
-			if a.count != b.count {
-				return a.count < b.count
-			}
-			if current != nil && (a == current) != (b == current) {
-				return a == current
-			}
+			c = cmp.Or(c, a.count-b.count, lists.TrueFirst(a == current, b == current))
 		}
-		return a.name < b.name
+		return cmp.Or(c, strings.Compare(a.name, b.name))
 	})
 }
 

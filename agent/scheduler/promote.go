@@ -3,7 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-	"sort"
 
 	"paceline/agent/cib"
 	"paceline/agent/sys/lists"
@@ -97,14 +96,12 @@ func (w *world) promoteInstances(r *rsc, scores []int) {
 		scores, order = r.scores, slices.Clone(r.turns)
 	}
 	deficit := w.rateTogether(r, scores, own)
-	sort.SliceStable(order, func(i, j int) bool {
-		a, b := order[i], order[j]
+	slices.SortStableFunc(order, func(a, b *rsc) int {
 		// Instances on one node share its score, so their own scores decide among them.
 		if c := cmp.Or(failed[b]-failed[a], a.promoScore-b.promoScore, deficit[a]-deficit[b], own[a]-own[b], cmp.Compare(instanceRole(a), instanceRole(b))); c != 0 {
-			return c > 0
+			return -c
 		}
-		x, y := w.besidePromoted(r, a.assigned), w.besidePromoted(r, b.assigned)
-		return x && !y
+		return lists.TrueFirst(w.besidePromoted(r, a.assigned), w.besidePromoted(r, b.assigned))
 	})
 	r.turns = order
 	perNode := map[*node]int{}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 
 	"paceline/agent/sys/lists"
 )
@@ -146,7 +145,7 @@ func (w *world) sortForPlacement(list []*rsc) {
 		}
 		return banned
 	})
-	tables, holds := map[*rsc][]int{}, map[*rsc]int{}
+	ranks := map[*rsc][]int{} // how firmly it holds its node, then its score on each node
 	for _, r := range list {
 		scores, hold := w.combinedScores(r), 0 // without stickiness, its rank does not change when it stops for a move
 		r.leaves(func(l *rsc) {
@@ -160,20 +159,13 @@ func (w *world) sortForPlacement(list []*rsc) {
 				}
 			}
 		})
-		tables[r], holds[r] = scores, hold
-	}
-	sort.SliceStable(list, func(i, j int) bool {
-		a, b := list[i], list[j]
-		if c := cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(holds[a], holds[b])); c != 0 {
-			return c > 0
-		}
-		x, y := tables[a], tables[b]
+		ranks[r] = []int{hold}
 		for _, n := range nodes {
-			if p, q := max(banned, x[n.idx]), max(banned, y[n.idx]); p != q {
-				return p > q
-			}
+			ranks[r] = append(ranks[r], max(banned, scores[n.idx]))
 		}
-		return false
+	}
+	slices.SortStableFunc(list, func(a, b *rsc) int {
+		return cmp.Or(cmp.Compare(b.priority, a.priority), slices.Compare(ranks[b], ranks[a]))
 	})
 }
 

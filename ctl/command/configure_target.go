@@ -142,7 +142,7 @@ func (in *invocation) reconfigure(message string, make func(base *cib.Configurat
 func (in *invocation) commit(s *draft.Session, message string, notes []string) error {
 	revision, base := s.Base()
 	if err := in.knownAgents(s); err != nil {
-		e := (*api.Error)(nil)
+		var e *api.Error
 		if !in.isDryRun() || !errors.As(err, &e) {
 			return err
 		}

@@ -180,9 +180,7 @@ func failcountsOf(c *cib.CIB, resources []string, node string) []failcount {
 				continue
 			}
 			f := failcount{Resource: id, Node: ns.Uname, Count: p.Value, Last: last["last-failure-"+rest]}
-			if at := strings.LastIndex(op, "_"); at >= 0 {
-				f.Operation, f.IntervalMS = op[:at], op[at+1:]
-			}
+			f.Operation, f.IntervalMS, _ = strings.CutLast(op, "_")
 			out = append(out, f)
 		}
 	}

@@ -136,8 +136,8 @@ func (s State) Find(id string) (r Resource, ok bool) {
 
 // Base strips the instance number from an ID: "web:1" becomes "web".
 func Base(id string) string {
-	if i := strings.LastIndexByte(id, ':'); i > 0 && i < len(id)-1 && strings.Trim(id[i+1:], "0123456789") == "" {
-		return id[:i]
+	if base, number, _ := strings.CutLast(id, ":"); base != "" && number != "" && strings.Trim(number, "0123456789") == "" {
+		return base
 	}
 	return id
 }

@@ -122,8 +122,6 @@ func splitLine(line []byte) (slog.Level, string) {
 
 // hostOf takes the port off an address.
 func hostOf(address string) string {
-	if i := strings.LastIndexByte(address, ':'); i > 0 {
-		return strings.Trim(address[:i], "[]")
-	}
-	return address
+	host, _, _ := strings.CutLast(address, ":")
+	return strings.Trim(host, "[]")
 }

@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -27,13 +28,10 @@ func TransitionKey(n transition.Numbers, targetRC int) string {
 // clones go without their number: which of them is on a node changes from plan to plan, and what was started under one
 // number must be found and stopped under any other.
 func HistoryName(a *transition.Action) string {
-	if a.KnownAs != "" {
-		return a.KnownAs
+	if a.Meta["globally_unique"] == "false" {
+		return cmp.Or(a.KnownAs, cib.BaseID(a.Resource))
 	}
-	if i := strings.LastIndexByte(a.Resource, ':'); i > 0 && a.Meta["globally_unique"] == "false" {
-		return a.Resource[:i]
-	}
-	return a.Resource
+	return cmp.Or(a.KnownAs, a.Resource)
 }
 
 // inHistory is the name under which a node's history has an instance, for actions that do not say whose instance it is.

@@ -63,3 +63,14 @@ func Set[T comparable](list []T) map[T]bool {
 	}
 	return set
 }
+
+// TrueFirst compares two truth values for a sort in which true comes before false.
+func TrueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/resources"
+	"paceline/resources/host/logfile"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
@@ -109,12 +110,11 @@ func check(ctx context.Context, path, fstype string) resources.Result {
 	}
 	// fsck(8): 1 and 2 are what was repaired; from 4 on something was not.
 	if code := ended.ExitCode(); code >= 4 {
-		last := strings.TrimSpace(tail)
 		kind := resources.GenericError
 		if code < 8 {
 			kind = resources.InvalidArgument // nothing but a person changes that, who shall not be disturbed by another try
 		}
-		res := resources.Errorf(kind, "%s has errors that fsck cannot repair automatically (exit status %d): %s", path, code, last[strings.LastIndexByte(last, '\n')+1:])
+		res := resources.Errorf(kind, "%s has errors that fsck cannot repair automatically (exit status %d): %s", path, code, logfile.LastLine(tail))
 		res.Reason += fmt.Sprintf("; run fsck.%s %s manually", fstype, path)
 		res.Output = tail
 		return res

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/resources"
+	"paceline/resources/host/logfile"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 )
@@ -53,7 +54,7 @@ func (s settings) mountNFS(ctx context.Context, tool string) resources.Result {
 	case ctx.Err() != nil:
 		return supervisor.Failf("mount %s on %s: the server did not respond in time", s.device, s.directory)
 	}
-	res := supervisor.Failf("mount %s on %s: %v: %s", s.device, s.directory, err, text[strings.LastIndexByte(text, '\n')+1:])
+	res := supervisor.Failf("mount %s on %s: %v: %s", s.device, s.directory, err, logfile.LastLine(text))
 	res.Output = text
 	return res
 }

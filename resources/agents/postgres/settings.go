@@ -177,9 +177,7 @@ func parseRequest(req resources.Request) (settings, error) {
 	if s.sslMode, s.sslRoot = v.Select("sslmode"), v.String("sslrootcert"); strings.HasPrefix(s.sslMode, "verify-") && s.sslRoot == "" {
 		v.Failf("sslrootcert", "sslmode=%s requires the path of the CA certificate", s.sslMode)
 	}
-	if i := strings.LastIndexByte(s.resource, ':'); i > 0 {
-		s.resource = s.resource[:i]
-	}
+	s.resource, _, _ = strings.CutLast(s.resource, ":")
 	for _, name := range []string{"datadir", "bindir", "config", "log_file", "sslrootcert"} {
 		if p := v.String(name); p != "" && !filepath.IsAbs(p) {
 			v.Failf(name, "%q is not an absolute path", p)

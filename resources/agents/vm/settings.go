@@ -250,13 +250,13 @@ func mebibytes(text string) (int, error) {
 
 func parseReady(text string) (readiness, error) {
 	address, tcp := strings.CutPrefix(text, "tcp:")
-	colon := strings.LastIndex(address, ":")
+	host, port, _ := strings.CutLast(address, ":")
 	switch {
 	case text == "":
 		return readiness{}, nil
 	case text == "agent":
 		return readiness{agent: true}, nil
-	case tcp && colon > 0 && colon < len(address)-1:
+	case tcp && host != "" && port != "":
 		return readiness{tcp: address}, nil
 	}
 	return readiness{}, errors.New("use agent or tcp:ADDRESS:PORT")
@@ -264,8 +264,7 @@ func parseReady(text string) (readiness, error) {
 
 // isDialable reports whether an address consists of an IP address or a host name, and a port number or a service name.
 func isDialable(address string) bool {
-	colon := strings.LastIndex(address, ":")
-	host, port := address[:colon], address[colon+1:] // parseReady has found the colon
+	host, port, _ := strings.CutLast(address, ":")
 	if _, err := netip.ParseAddrPort(host + ":1"); err != nil && !hostForm.MatchString(host) {
 		return false
 	}

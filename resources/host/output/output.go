@@ -75,8 +75,8 @@ func Secrets(req resources.Request) []string {
 			}
 		}
 		for line := range strings.Lines(strings.Join(values[first:], "\n")) {
-			if i := strings.LastIndexByte(line, ':'); i >= 0 {
-				values = append(values, strings.Trim(line[i+1:], " \t\r\n\"',}"))
+			if _, value, ok := strings.CutLast(line, ":"); ok {
+				values = append(values, strings.Trim(value, " \t\r\n\"',}"))
 			}
 		}
 	}

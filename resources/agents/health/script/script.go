@@ -19,6 +19,7 @@ import (
 	"paceline/resources"
 	"paceline/resources/agents/process"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/logfile"
 	masking "paceline/resources/host/output"
 	"paceline/resources/host/procfs"
 
@@ -130,7 +131,7 @@ func (r *Running) Wait(ctx context.Context) (string, error) {
 	}
 	text := r.output.close()
 	if r.err != nil && text != "" {
-		last := masking.Hide(ctx, text[strings.LastIndexByte(text, '\n')+1:]) // before it is cut
+		last := masking.Hide(ctx, logfile.LastLine(text)) // before it is cut
 		return text, fmt.Errorf("%w: %s", r.err, resources.CleanText(last, reasonMax, false))
 	}
 	return text, r.err
