@@ -97,7 +97,7 @@ func (n *node) mayRelay(name, address string) error {
 	if m, member := n.View().Member(name); member && m.PeerAddress() == address || n.remotes.Holds(name, address) {
 		return nil
 	}
-	if r, ok := settings.RemoteNodeByName(n.State(), name); ok && (r.Address == address || r.Previous == address) {
+	if r, ok := settings.RemoteNodeByName(n.currentState(), name); ok && (r.Address == address || r.Previous == address) {
 		return nil
 	}
 	return fmt.Errorf("%s does not know a remote node %s at %s", n.file.Node, name, address)

@@ -259,8 +259,15 @@ func TestEmptyRemoteNodeIsSwitchedOff(t *testing.T) {
 
 // A remote node that some members do not reach, those that hold its connection and coordinate among them, is reached through another one: nothing of
 // it is touched. When none reaches it, it is fenced before its services start elsewhere.
+// Of four members, that is the one without a vote.
 func TestRemoteNodeBehindBrokenLinks(t *testing.T) {
-	tell(t, 3, 1, func(w *whole) {
+	for _, members := range []int{3, 4} {
+		t.Run(fmt.Sprint(members, " members"), func(t *testing.T) { testBrokenLinks(t, members) })
+	}
+}
+
+func testBrokenLinks(t *testing.T, members int) {
+	tell(t, members, 1, func(w *whole) {
 		far := w.remote("far")
 		far.on()
 		w.connect(far, "web")
@@ -272,6 +279,11 @@ func TestRemoteNodeBehindBrokenLinks(t *testing.T) {
 		broken := map[string]bool{holder.ip: true, w.nodes[0].ip: true}
 		if w.nodes[0] == holder {
 			broken[w.nodes[1].ip] = true
+		}
+		for _, n := range w.nodes {
+			if members > 3 && n.daemon().current().Voter() {
+				broken[n.ip] = true
+			}
 		}
 		w.say("STORY: the remote node is not reached from %v", broken)
 		link := func(ip string, cut bool) {
