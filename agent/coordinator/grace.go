@@ -50,5 +50,6 @@ func (c *Core) reconcileFacts() {
 	}
 }
 
-// takeoverGrace lets the resources of a remote node outlast the takeover by the survivor of two: its delay, and a BMC's.
-const takeoverGrace = 20 * time.Second
+// takeoverGrace lets the resources of a remote node outlast the takeover by the survivor of two: its longest wait for a turn with the default
+// head start, and the time of a BMC.
+const takeoverGrace = 45 * time.Second
