@@ -213,7 +213,7 @@ func (w *world) orderPrimitive(r *rsc) {
 	}
 	for _, promote := range promotes {
 		w.orderBefore(starts, promote, needsFirst)
-		w.orderBefore(demotes, promote, needsFirst)
+		w.orderBefore(demotes, promote, flagIf(r.managed, needsFirst)) // an unmanaged primary stays one, even on a node that is offline
 	}
 	w.orderProbes(r, starts)
 }

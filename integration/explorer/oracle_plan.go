@@ -27,8 +27,10 @@ func (w *world) checkPlan(c *cib.CIB, plan *scheduler.Result) {
 			continue
 		}
 		before := predecessors(plan.Graph, a)
+		// A primitive that has left a globally unique clone may be running beside its former instances, which are other services.
+		moves := l.single() && slices.ContainsFunc(c.Status.Nodes, func(st *cib.NodeState) bool { return history.On(st, l.ID).State == history.Started })
 		for _, b := range actions {
-			if b.Kind == transition.KindResource && b != a && !before[b.ID] && cib.BaseID(b.Resource) == l.ID && w.mustPrecede(b, a, l) {
+			if b.Kind == transition.KindResource && b != a && !before[b.ID] && cib.BaseID(b.Resource) == l.ID && (!moves || b.Resource == a.Resource) && w.mustPrecede(b, a, l) {
 				w.violate(RuleUnordered, c, "%s does not wait for %s", a.Label(), b.Label())
 			}
 		}
