@@ -2,6 +2,10 @@ package fencing
 
 import "time"
 
+// Turn returns how much longer to delay an order that cuts power. at is when it is due, plus the configured delays that its level has left
+// then. continues says that another device of the level has already succeeded.
+type Turn func(at time.Time, continues bool) time.Duration
+
 // LeastDelays returns the cumulative configured delay before each level or device acts, in the order in which they are tried. It counts
 // pcmk_delay_base and the agent's own delay parameter, but no priority delay or random delay. The result has at least one element.
 func LeastDelays(req Request) []time.Duration {
@@ -10,13 +14,30 @@ func LeastDelays(req Request) []time.Duration {
 	out := make([]time.Duration, max(len(list), 1))
 	var total time.Duration
 	for i, w := range list {
-		for _, t := range w.tasks {
-			if t.action == Off || t.action == Reboot {
-				own, _ := ParseTime(t.dev.Params["delay"])
-				total += t.delay + own
-			}
-		}
+		total += delayOf(w.tasks)
 		out[i] = total
 	}
 	return out
+}
+
+func (t task) cuts() bool { return t.action == Off || t.action == Reboot }
+
+// delayOf sums the configured delays of tasks.
+func delayOf(tasks []task) (total time.Duration) {
+	for _, t := range tasks {
+		if t.cuts() {
+			own, _ := ParseTime(t.dev.Params["delay"])
+			total += t.delay + own
+		}
+	}
+	return total
+}
+
+// TurnWait returns how long the current order has to wait for Request.Turn if it is due at a time.
+func (m *Machine) TurnWait(due time.Time) time.Duration {
+	t := m.current()
+	if m.req.Turn == nil || !t.cuts() {
+		return 0
+	}
+	return m.req.Turn(due.Add(delayOf(m.list[m.way].tasks[m.task:])-t.delay), m.nodes != nil)
 }

@@ -31,8 +31,7 @@ type Request struct {
 	// PriorityDelay is added before the first action (priority-fencing-delay).
 	PriorityDelay time.Duration
 	Rand          *rand.Rand // for pcmk_delay_max
-	// Turn, if set, returns how much longer to delay an order that would begin to cut the power at a time.
-	Turn func(time.Time) time.Duration
+	Turn          Turn       // may be nil
 	// DeferOn makes a reboot end when the power is confirmed off, where the devices allow it. The caller switches them on later (LeftOff).
 	DeferOn bool
 	// StayOff has the IDs of the devices that do a reboot as off alone, even if they would otherwise reboot in one step.

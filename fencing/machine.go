@@ -193,7 +193,7 @@ func (m *Machine) startTask(now time.Time) {
 		m.end = earlier(m.end, now.Add(onTime+answerGrace))
 	}
 	m.holdUntil = now
-	if t.action == Off || t.action == Reboot {
+	if t.cuts() {
 		m.holdUntil = now.Add(t.delay)
 		if m.first {
 			m.holdUntil = m.holdUntil.Add(m.req.PriorityDelay)
@@ -264,11 +264,9 @@ func (m *Machine) advance(now time.Time) []Effect {
 		}
 		// What is left of the delay holds for every try: a node that fails early must not make the delay shorter.
 		hold := max(m.holdUntil.Sub(begin), 0)
-		if m.req.Turn != nil && m.task == slices.IndexFunc(m.list[m.way].tasks, func(t task) bool { return t.action == Off || t.action == Reboot }) {
-			wait := m.req.Turn(begin.Add(hold))
-			if hold += wait; m.try == 0 { // the wait of a retry counts against the timeout
-				m.taskEnd, m.end = m.taskEnd.Add(wait), m.end.Add(wait)
-			}
+		wait := m.TurnWait(begin.Add(hold))
+		if hold += wait; m.try == 0 { // the wait of a retry counts against the timeout
+			m.taskEnd, m.end = m.taskEnd.Add(wait), m.end.Add(wait)
 		}
 		budget := m.taskEnd.Sub(begin) - hold
 		switch {
@@ -302,7 +300,7 @@ func (m *Machine) ask(now time.Time, node string, hold, budget time.Duration) []
 	o := m.req.order(m.step, t.dev, t.action, budget)
 	o.Delay = hold
 	others := slices.ContainsFunc(m.list[m.way].tasks, func(x task) bool { return x.dev.ID != t.dev.ID })
-	if !others && (t.action == Off || t.action == Reboot) { // of several outlets one may be on again
+	if !others && t.cuts() { // of several outlets one may be on again
 		o.Boot = m.req.Boot
 		if m.task == len(m.list[m.way].tasks)-1 {
 			o.Completes, o.Origin, o.StartedMS = true, m.req.Origin, m.started.UnixMilli()

@@ -79,7 +79,7 @@ type pairFence struct {
 	held    time.Time // until when it is delayed in favor of the peer
 	poll    fencer.Poll
 	release release
-	turn    func(time.Time) time.Duration // see turns
+	inTurns bool // see turns
 }
 
 func (f *pairFence) running() bool { return f != nil && f.machine != nil }
@@ -107,9 +107,13 @@ type TakenOver struct{ Err error }
 // Stopping tells the Takeover that the daemon is shutting down, which it cannot commit in a partition. It then fences only a peer that is off.
 type Stopping struct{}
 
-func (Stopping) event()  {}
-func (LeaderIs) event()  {}
-func (TakenOver) event() {}
+// Announcing tells the Takeover that the daemon is about to announce a restart. It may never learn whether that was committed.
+type Announcing struct{}
+
+func (Announcing) event() {}
+func (Stopping) event()   {}
+func (LeaderIs) event()   {}
+func (TakenOver) event()  {}
 
 // TakeOver asks for the voter set to be rewritten to this node alone: the fencing of the peer is confirmed. It is void if
 // there was any contact with the peer beyond Contact: that is later than the order to fence it, so the peer may have been
@@ -205,9 +209,7 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 		t.trackOrder(now, e.Ordered)
 	case FenceReported:
 		if f := t.fence; f.running() && f.number == e.Result.Fence {
-			if f.release, f.out = (release{}), false; e.Result.OK {
-				f.poll.Answered = now
-			}
+			f.release, f.out = release{}, false
 			t.step(now, e.Result)
 		} else {
 			t.tasks.Handle(now, e.Result)
@@ -220,6 +222,8 @@ func (t *Takeover) Step(now time.Time, ev Event) []Effect {
 		if t.stopping = true; t.fence.running() && !t.switching() {
 			t.fence.machine = nil // the delayed order is no longer due
 		}
+	case Announcing:
+		t.boundUntil = now.Add(lifecycle.ReloadMax + steadyAfter)
 	case Responded:
 		t.responded(now, e.ID)
 	case DiskChecked:
@@ -392,13 +396,13 @@ func (t *Takeover) start(now time.Time, f *pairFence) {
 }
 
 // order sets the devices to work, that much later than is configured.
-func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration, turn func(time.Time) time.Duration) {
+func (t *Takeover) order(now time.Time, f *pairFence, wait time.Duration, turn fencing.Turn) {
 	req := t.tasks.Request(t.snap, f.Status, settings.Devices(t.snap), t.self, t.alone())
 	req.PriorityDelay, req.DeferOn, req.Turn = t.priorityDelay(t.self, f.Target)+wait, true, turn
 	if !takesTurns(t.snap) {
 		req.Rand = t.rng
 	}
-	f.machine, f.number, f.held, f.turn, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), turn, t.poll.Continued()
+	f.machine, f.number, f.held, f.inTurns, f.poll = fencing.NewMachine(req), req.Number, now.Add(wait), turn != nil, t.poll.Continued()
 	t.step(now, nil)
 }
 
@@ -413,7 +417,7 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 			}
 			if t.leavesPeerAlone() {
 				f.machine = nil
-				t.ended(now, f, fencing.Done{Started: now, Detail: "this node is shutting down, so no service would remain if it fenced its peer"})
+				t.ended(now, f, fencing.Done{Started: now, Detail: "this node is shutting down or has announced a restart, so it leaves the takeover to its peer"})
 				return
 			}
 			t.sendWhenReachable(now, f, e)
@@ -430,11 +434,15 @@ func (t *Takeover) step(now time.Time, ev fencing.Event) {
 }
 
 // leavesPeerAlone reports whether this node's shutdown rules out a takeover. A peer that has released it removes its vote without telling it,
-// and commits alone from then on, so not even the peer's loss of power makes this log current.
+// and commits alone from then on, so not even the peer's loss of power makes this log current. A peer that knows of an announced restart
+// expects no race, even if this daemon has not exited after all.
 func (t *Takeover) leavesPeerAlone() bool {
 	st := t.snap.NodeState(t.selfID)
 	released := StoppedGracefully(st) && st.Incarnation == t.incarnation
-	return (released || t.stopping || facts.ShuttingDown(st)) && (!t.peer.IsOff() || (released || t.undecided) && !t.ledLast())
+	if released || t.stopping || facts.ShuttingDown(st) {
+		return !t.peer.IsOff() || (released || t.undecided) && !t.ledLast()
+	}
+	return t.met.Before(t.boundUntil) && (facts.Restarting(st) || t.undecided && !t.ledLast()) && !t.peer.IsOff() && !t.fence.manual
 }
 
 func (t *Takeover) ended(now time.Time, f *pairFence, d fencing.Done) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/fencing"
 )
 
 // Gossip cannot distinguish a dead peer from a partition, in which both sides fence. One of them therefore delays its order. A peer without
@@ -16,14 +17,15 @@ const steadyAfter = 20 * time.Second
 // race is what decides which side goes first.
 type race struct {
 	origin
-	led      string        // the newest leader that was known
-	ledTerm  uint64        // the term in which it led
-	met      time.Time     // the last contact with the peer
-	looked   time.Time     // the last LeaderIs, which a pair gets several times in a detection time
-	resumed  time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
-	stopping bool          // see Stopping
-	late     bool          // the loss was noticed while an earlier order was out: the other side may be far ahead
-	behind   time.Duration // how much longer than the other side this one may have waited
+	led        string        // the newest leader that was known
+	ledTerm    uint64        // the term in which it led
+	met        time.Time     // the last contact with the peer
+	looked     time.Time     // the last LeaderIs, which a pair gets several times in a detection time
+	resumed    time.Time     // the end of the last stall of this node, during which the peer may have begun its own delay
+	boundUntil time.Time     // until when an announcement of this daemon's restart may affect the peer's side of the race
+	stopping   bool          // see Stopping
+	late       bool          // the loss was noticed while an earlier order was out: the other side may be far ahead
+	behind     time.Duration // how much longer than the other side this one may have waited
 }
 
 // origin is the end of the last steady term, from which both sides count their turns. On a lossy link, the short terms that follow, their
@@ -56,7 +58,7 @@ func (t *Takeover) noteRace(now time.Time, e LeaderIs) {
 // noteOrigin is called while there is a leader. The term in which either daemon joins is steady at once, because it knows no earlier one.
 // So is one in which the peer has announced a restart: it may have handed its leadership over, and does not race.
 func (t *Takeover) noteOrigin(now time.Time) {
-	if run := t.partnerRun(); !t.together || run != t.run || !t.peer.RestartEnds().IsZero() {
+	if run := t.partnerRun(); !t.together || run != t.run || now.Before(t.peer.RestartEnds()) {
 		t.run, t.steadyAt = run, time.Time{}
 	}
 	if since := now.Sub(t.steadyAt); since >= 0 {
@@ -123,7 +125,7 @@ func (t *Takeover) isIdleBeside(node, other string) bool {
 // each for the length of the lead, and give orders only at the beginning of their turn. It is nil with random delays.
 // What the first order is held back beyond that lead does not shift the turns, because the peer does not know it. Nor does
 // skipped, by which that order is early, or late if it is negative.
-func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Time) time.Duration {
+func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) fencing.Turn {
 	apart := -t.fixedLead(f.Target)
 	lead := apart.Abs()
 	if randomDelay(t.snap, t.self)+randomDelay(t.snap, f.Target) > 0 {
@@ -139,14 +141,18 @@ func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) func(time.Ti
 	case lead < switchTime:
 		lead = least
 	}
-	return func(at time.Time) time.Duration {
+	return func(at time.Time, continues bool) time.Duration {
 		repeats := !f.firstTurn.IsZero()
 		f.firstTurn = cmp.Or(f.firstTurn, at.Add(skipped-held))
 		into := at.Sub(f.firstTurn) % (2 * lead)
 		if into < 0 && repeats {
 			into += 2 * lead
 		}
-		missed := into > lead*3/10 || t.peer.Revived() && into > 0 && at.Sub(f.firstTurn) < lead // the whole head start, or none of it
+		window := lead * 3 / 10
+		if continues { // it only has to finish within the turn
+			window = lead - switchTime*7/10
+		}
+		missed := into > window || t.peer.Revived() && into > 0 && at.Sub(f.firstTurn) < lead // the whole head start, or none of it
 		if missed && lead >= switchTime && !t.peer.IsOff() && (!f.manual || t.peer.CanFence) {
 			return 2*lead - into
 		}

@@ -28,12 +28,17 @@ type duel struct {
 	query   time.Duration // how long each query takes, if the devices are only slow
 	takes   time.Duration // how long a device needs to switch
 	trace   []string
+
+	silent  string        // the ID of a device that is unreachable from the start; what waits for it gets through when it returns
+	returns time.Duration // that device
 }
+
+type nameSet = map[string]bool
 
 type duelist struct {
 	*Takeover
 	off, won bool
-	supplies int           // that are on, beyond the last one
+	outlets  nameSet       // the devices whose outlets are on, if it needs only one of several
 	lag      time.Duration // by which gossip reports the failure later than usual
 }
 
@@ -66,7 +71,11 @@ func (d *duel) tell(side int, ev Event) {
 		case TakeOver:
 			s.won = true
 		case SendFence:
-			d.after(e.Order.Delay, func() { d.release(side, e.Order) })
+			o := e.Order
+			if own, _ := fencing.ParseTime(o.Device.Params["delay"]); o.Action != fencing.Status {
+				o.Delay, o.Budget = o.Delay+own, o.Budget-own
+			}
+			d.after(o.Delay, func() { d.release(side, o) })
 		}
 	}
 }
@@ -79,6 +88,13 @@ func (d *duel) release(side int, o fencing.Order) {
 	switch s := d.sides[side]; {
 	case s.off || o.Delay > 0 && s.Due() != o.Fence:
 		answer(false)
+	case o.Device.ID == d.silent && d.now < d.returns:
+		if wait := d.returns - d.now; wait < o.Budget {
+			o.Delay, o.Budget = 0, o.Budget-wait
+			d.after(wait, func() { d.release(side, o) })
+		} else {
+			d.after(o.Budget, func() { answer(false) })
+		}
 	case d.hangs && d.now < d.broken && d.broken+time.Second < d.now+min(d.failure, o.Budget):
 		o.Delay = 0
 		d.after(d.broken-d.now+d.within(time.Second), func() { d.release(side, o) })
@@ -95,8 +111,8 @@ func (d *duel) release(side int, o fencing.Order) {
 		d.note(s.self + " switches")
 		d.after(d.takes, func() {
 			peer := d.sides[1-side]
-			peer.supplies--
-			peer.off = peer.supplies < 0
+			delete(peer.outlets, o.Device.ID)
+			peer.off = len(peer.outlets) == 0
 			answer(true)
 		})
 	}
@@ -120,7 +136,7 @@ func (d *duel) drawState() *cib.CIB {
 	for _, name := range []string{"a", "b"} {
 		n := &cib.Node{ID: "id-" + name, Uname: name, Attributes: []cib.NVSet{{Pairs: []cib.NVPair{{Name: "standby", Value: fmt.Sprint(name == standby)}}}}}
 		c.Configuration.Nodes = append(c.Configuration.Nodes, n)
-		c.Status.Nodes = append(c.Status.Nodes, &cib.NodeState{ID: n.ID, Uname: name, InCCM: "true", CRMD: "online", Join: "member", Expected: "member", Incarnation: "1"})
+		c.Status.Nodes = append(c.Status.Nodes, &cib.NodeState{ID: n.ID, Uname: name, InCCM: "true", CRMD: "online", Join: "member", Expected: "member", Boot: "1", Incarnation: "1"})
 	}
 	return c
 }
@@ -271,6 +287,31 @@ func plainState(known *cib.CIB, priority string) *cib.CIB {
 	return c
 }
 
+// withOutlets returns a state without delays or standby, in which the verified devices "power" and "second" form the given levels for both nodes.
+func withOutlets(known *cib.CIB, params []cib.NVPair, levels ...[]string) *cib.CIB {
+	c := plainState(known, "0")
+	second := device(c).Configuration.Resources[0]
+	second.ID, c.Configuration.Resources = "second", append(c.Configuration.Resources, second)
+	for i, devices := range levels {
+		c.Configuration.Topology = append(c.Configuration.Topology, cib.FencingLevel{TargetPattern: ".", Index: fmt.Sprint(1 + i), Devices: devices})
+	}
+	if params != nil { // b gets a first device of its own
+		own := device(c).Configuration.Resources[0]
+		own.ID, own.Params[0].Pairs = "own", append(own.Params[0].Pairs, params...)
+		c.Configuration.Resources = append(c.Configuration.Resources, own)
+		c.Configuration.Topology[0].TargetPattern = "a"
+		c.Configuration.Topology = append(c.Configuration.Topology, cib.FencingLevel{Target: "b", Index: "1", Devices: []string{"own"}})
+	}
+	var digests []string
+	for _, dev := range settings.Devices(c) {
+		digests = append(digests, settings.Digest(dev))
+	}
+	for _, id := range []string{"id-a", "id-b"} {
+		c, _ = cib.Apply(c, facts.Trusted.Set(id, digests)) // both nodes exist
+	}
+	return c
+}
+
 func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 	for name, twist := range map[string]func(*duel, *[2]LeaderIs){
 		"only a may know the winner of the last election": func(d *duel, last *[2]LeaderIs) {
@@ -334,12 +375,44 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 			c.Status.Nodes[1].Attributes = []cib.NVSet{{Pairs: []cib.NVPair{{Name: cib.FenceAgentsAttribute, Value: "fence_scsi=" + cib.UnfencedByTarget}}}}
 			last[0].CIB, last[1].CIB = c, c
 		},
+		"an agent delays its own action, and the devices fail for a while": func(d *duel, last *[2]LeaderIs) {
+			delay := d.of("5", "8", "15")
+			c := withOutlets(last[0].CIB, []cib.NVPair{{Name: "delay", Value: delay}}, []string{"power"}, []string{"second"})
+			last[0].CIB, last[1].CIB, d.broken, d.hangs, d.failure = c, c, d.within(time.Minute), false, d.within(time.Second)
+			d.note(fmt.Sprint("delay=", delay, ", failing for ", d.broken))
+		},
+		"the second of two outlets is unreachable for a while": func(d *duel, last *[2]LeaderIs) {
+			c := withOutlets(last[0].CIB, nil, []string{"power", "second"})
+			last[0].CIB, last[1].CIB, d.silent, d.returns = c, c, "second", d.within(time.Minute)
+			d.sides[0].outlets, d.sides[1].outlets = nameSet{"power": true, "second": true}, nameSet{"power": true, "second": true}
+			d.note(fmt.Sprint("it returns after ", d.returns))
+		},
+		"a daemon announces a restart, gets no answer, and keeps running": func(d *duel, last *[2]LeaderIs) {
+			side := d.IntN(2)
+			self, peer := d.sides[side], d.sides[1-side]
+			d.tell(side, Announcing{})
+			if side == 0 {
+				last[0].ID, last[0].Term, last[1].ID, last[1].Term = peer.selfID, 2, peer.selfID, 2
+			}
+			announced, _ := cib.Apply(last[0].CIB, facts.Restart.Set(self.selfID, facts.Daemon{Boot: "1", Incarnation: "1"})) // the node exists
+			switch knows := d.of("nobody", "the peer", "both"); knows {
+			case "both":
+				last[0].CIB, last[1].CIB = announced, announced
+			case "the peer":
+				last[1-side].CIB = announced
+				fallthrough
+			default:
+				last[side].Undecided = true
+				d.note(knows + " knows")
+			}
+			d.note(self.self + " announces")
+		},
 		"b has two power supplies": func(d *duel, last *[2]LeaderIs) {
 			c := plainState(last[0].CIB, "0")
 			second := device(c).Configuration.Resources[0]
 			second.ID, c.Configuration.Resources = "second", append(c.Configuration.Resources, second)
 			c.Configuration.Topology = []cib.FencingLevel{{Target: "b", Index: "1", Devices: []string{"power", "second"}}, {Target: "a", Index: "1", Devices: []string{"power"}}}
-			last[0].CIB, last[1].CIB, d.sides[1].supplies, d.takes = c, c, 1, 3*time.Second
+			last[0].CIB, last[1].CIB, d.sides[1].outlets, d.takes = c, c, nameSet{"power": true, "second": true}, 3*time.Second
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

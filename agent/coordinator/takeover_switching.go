@@ -35,7 +35,8 @@ func releaseOf(now time.Time, o fencing.Order) release {
 }
 
 // sendWhenReachable sends an order once its device is known to respond. In a network outage, the orders of both sides would wait for their
-// connections, and arrive together when it ends. A device that was never verified may not support queries.
+// connections, and arrive together when it ends. So each device must have responded since the partition, and one of them just now.
+// A device that was never verified may not support queries.
 func (t *Takeover) sendWhenReachable(asked time.Time, f *pairFence, ask fencing.Ask) {
 	o := &ask.Order
 	send := func(now time.Time) {
@@ -43,7 +44,7 @@ func (t *Takeover) sendWhenReachable(asked time.Time, f *pairFence, ask fencing.
 		t.sendFence(now, ask)
 		f.release, f.out = releaseOf(now, *o), true
 	}
-	if f.turn == nil || t.peer.IsOff() || f.poll.Answered.After(t.met) && asked.Sub(f.poll.Answered) < switchTime ||
+	if !f.inTurns || t.peer.IsOff() || f.poll.Answers[o.Device.ID].After(t.met) && asked.Sub(f.poll.Answered) < switchTime ||
 		!slices.Contains(facts.Trusted.Of(t.peer.Record), settings.Digest(o.Device)) {
 		send(asked)
 		return
@@ -63,7 +64,7 @@ func (t *Takeover) sendAfterQuery(asked time.Time, f *pairFence, o *fencing.Orde
 			return
 		}
 		delay := max(o.Delay-took, 0)
-		delay += f.turn(now.Add(delay))
+		delay += f.machine.TurnWait(now.Add(delay))
 		if o.Delay, o.Budget = delay, o.Delay+o.Budget-took-delay; o.Budget > 0 && t.Due() != 0 && (r.OK || now.Sub(f.poll.Asked) < pollQuick) {
 			send(now)
 		} else {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paceline/agent/cib/settings"
+	"paceline/agent/coordinator"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/network/nodeapi"
 	"paceline/resources/host/clock"
@@ -22,6 +23,7 @@ func (n *node) announceRestart(ctx context.Context) error {
 	if n.file.Witness {
 		return nil // it runs nothing: nobody is in a hurry to have it fenced
 	}
+	n.leadership.Tell(coordinator.Announcing{})
 	err := n.sayRestart(ctx)
 	if err == nil {
 		n.log.Info("the other nodes are waiting for this daemon to restart", "most", lifecycle.ReloadMax)

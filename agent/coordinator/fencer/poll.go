@@ -22,6 +22,8 @@ type Poll struct {
 	then    *func(time.Time, fencing.Result) // takes its result
 	// Asked is when the latest query began, and Answered when a device last responded.
 	Asked, Answered time.Time
+	// Answers has the latest response of each device, by its ID.
+	Answers map[string]time.Time
 }
 
 // Poll queries the trusted devices of a node in turn, from the live nodes, and reports an "off" to its life cycle. A query ends with the
@@ -79,7 +81,10 @@ func (t *Tasks) QueryPower(now time.Time, p *Poll, c *cib.CIB, n *lifecycle.Node
 			n.PoweredOff(now, incarnation)
 		}
 		if r.OK = r.OK || r.PowerOff(); r.OK {
-			p.Answered = now
+			if p.Answers == nil {
+				p.Answers = map[string]time.Time{}
+			}
+			p.Answered, p.Answers[o.Device.ID] = now, now
 		}
 		p.next = now.Add(pollPauseMin)
 		then(now, r)
