@@ -17,6 +17,7 @@ import (
 	"paceline/agent/services/config"
 	"paceline/agent/store"
 	"paceline/fencing/watchdog"
+	"paceline/resources/host/statefile"
 )
 
 // LogFormat is the newest format of the replicated log that this release reads.
@@ -39,7 +40,7 @@ func Check(ctx context.Context, opt Options) error {
 		return err
 	}
 	for _, path := range []string{opt.idPath(), opt.bootPath()} {
-		if _, err := readName(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if _, err := readName(path); statefile.IsFailure(err) {
 			return err
 		}
 	}

@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,6 +8,7 @@ import (
 	"paceline/agent/sys/envfile"
 	"paceline/resources/builtin"
 	"paceline/resources/host/cgroup"
+	"paceline/resources/host/statefile"
 	"paceline/resources/ocf"
 )
 
@@ -48,7 +47,7 @@ func (o *Options) linkTools(log *slog.Logger) string {
 // agentEnvironment returns the operator's variables for agents. It reads the file each time, so a change needs no reload.
 func (o *Options) agentEnvironment() map[string]string {
 	text, err := os.ReadFile(filepath.Join(o.ConfigDir, envfile.Name))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		o.Logger.Error("an agent runs without its environment variables", "err", err)
 	}
 	return envfile.Parse(text)

@@ -108,7 +108,7 @@ func openJournal(dir string, log *slog.Logger, open func(string) (journalFile, e
 	switch {
 	case errors.As(err, new(*DamageError)):
 		log.Error("the operation log is damaged; keeping its intact lines", "path", j.path, "cause", err)
-	case err != nil && !errors.Is(err, os.ErrNotExist):
+	case statefile.IsFailure(err):
 		return nil, err
 	}
 	j.state = Fold(entries)
@@ -383,11 +383,11 @@ func (j *journal) rotate() error {
 func (j *journal) replace(fresh string) error {
 	name := func(i int) string { return j.path + "." + strconv.Itoa(i) }
 	for i := JournalsKept - 1; i >= 1; i-- {
-		if err := os.Rename(name(i), name(i+1)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := os.Rename(name(i), name(i+1)); statefile.IsFailure(err) {
 			return err
 		}
 	}
-	if err := os.Link(j.path, name(1)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Link(j.path, name(1)); statefile.IsFailure(err) {
 		return err
 	}
 	if err := os.Rename(fresh, j.path); err != nil {

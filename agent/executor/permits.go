@@ -3,8 +3,6 @@ package executor
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"paceline/agent/transition"
 	"paceline/resources"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/statefile"
 	"paceline/resources/host/watch"
 )
 
@@ -76,7 +75,7 @@ func (e *Executor) readPermits() permits {
 	if e.cfg.Permits == "" {
 		return p
 	}
-	if err := durable.ReadJSON(e.cfg.Permits, &kept); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.ReadJSON(e.cfg.Permits, &kept); statefile.IsFailure(err) {
 		e.log.Warn("this site's ticket leases are unknown until its coordinator reports them", "err", err)
 	} else if kept.Boot == e.cfg.Boot && kept.Until != nil {
 		p.until = kept.Until

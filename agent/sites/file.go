@@ -2,15 +2,14 @@ package sites
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"sync"
 
 	"paceline/agent/sites/register"
 	"paceline/agent/sys/durable"
+	"paceline/resources/host/statefile"
 )
 
 // File stores an arbitrator's state in one file, which is replaced atomically.
@@ -30,7 +29,7 @@ type fileContents struct {
 // forgets its promises may grant a ticket twice.
 func OpenFile(path string) (*File, error) {
 	f := &File{path: path}
-	if err := durable.ReadJSON(path, &f.state); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.ReadJSON(path, &f.state); statefile.IsFailure(err) {
 		return nil, fmt.Errorf("%w (hint: if the file cannot be recovered, remove this arbitrator at a site, delete the file, and join again)", err)
 	}
 	return f, nil

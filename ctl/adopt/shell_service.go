@@ -2,9 +2,7 @@ package adopt
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"strings"
@@ -46,7 +44,7 @@ func carryEnvironment(ctx context.Context) error {
 		return err
 	}
 	old, err := os.ReadFile(agentsFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return err
 	}
 	if text := s.AgentsFile(string(old)); text != string(old) {

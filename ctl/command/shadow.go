@@ -58,7 +58,7 @@ func (d shadows) file(name string) (string, error) {
 // list returns the names, sorted.
 func (d shadows) list() ([]string, error) {
 	entries, err := os.ReadDir(d.dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return nil, fmt.Errorf("list shadow copies: %w", err)
 	}
 	var names []string

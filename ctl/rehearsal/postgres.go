@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -33,7 +32,7 @@ func (postgres) prepare(r *run) (time.Time, error) {
 			r.bin = dir
 		}
 	}
-	if err := r.root.Remove(r.inHome(r.data) + "/standby.signal"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := r.root.Remove(r.inHome(r.data) + "/standby.signal"); statefile.IsFailure(err) {
 		return time.Time{}, err
 	}
 	if err := r.copyLinkedDirs(); err != nil {

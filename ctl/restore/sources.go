@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"paceline/resources/host/statefile"
 )
 
 // checkSource fails if the backup is obviously not there.
@@ -98,7 +100,7 @@ func (r *Restore) unpackTar(ctx context.Context) error {
 		return err
 	}
 	spaces, err := os.ReadFile(filepath.Join(r.DataDir, "tablespace_map"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return err
 	}
 	for line := range strings.Lines(string(spaces)) {

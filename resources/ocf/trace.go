@@ -1,7 +1,6 @@
 package ocf
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"paceline/resources"
+	"paceline/resources/host/statefile"
 )
 
 // traces keeps what operations print whose resource has the parameter trace_ra: one file an operation, in a folder for each
@@ -66,7 +66,7 @@ func (t Trace) Text() ([]byte, error) { return os.ReadFile(t.path) }
 // Traces lists what is kept below a folder (Config.Trace) of a resource and all of its instances, the oldest first.
 func Traces(dir, resource string) ([]Trace, error) {
 	instances, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return nil, fmt.Errorf("list traces: %w", err)
 	}
 	want := folderOf(resource)

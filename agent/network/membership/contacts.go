@@ -1,8 +1,6 @@
 package membership
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
 	"net"
 	"slices"
@@ -11,6 +9,7 @@ import (
 
 	"paceline/agent/sys/durable"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/statefile"
 )
 
 // contactsMax bounds the remembered addresses.
@@ -30,7 +29,7 @@ type Contacts struct {
 // OpenContacts reads the file. If it is missing or invalid, this node waits for the others to contact it.
 func OpenContacts(path string, log *slog.Logger) *Contacts {
 	c := &Contacts{path: path, log: log}
-	if err := durable.ReadJSON(path, &c.known); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.ReadJSON(path, &c.known); statefile.IsFailure(err) {
 		c.known = nil
 		log.Warn("cannot read the saved node addresses; waiting for the other nodes to contact this one", "path", path, "err", err)
 	}

@@ -3,13 +3,13 @@ package remote
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"sync"
 
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/durable"
+	"paceline/resources/host/statefile"
 )
 
 // ErrNoToken is the error of OpenCredentials on a machine that was never given a token.
@@ -35,7 +35,7 @@ func OpenCredentials(path, token string) (*Credentials, error) {
 	case err == nil && (token == "" || token == kept.Token || peer.HashSecret(token) == kept.Used):
 		c.now = &kept
 		return c, nil
-	case err != nil && !errors.Is(err, fs.ErrNotExist) && token == "":
+	case statefile.IsFailure(err) && token == "":
 		return nil, fmt.Errorf("read %s: %w (hint: join with a new token to make this machine a remote node again)", path, err)
 	case token == "":
 		return nil, ErrNoToken

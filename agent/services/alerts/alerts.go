@@ -2,8 +2,6 @@ package alerts
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"reflect"
 	"sync"
@@ -15,6 +13,7 @@ import (
 	"paceline/agent/sys/durable"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/statefile"
 	"paceline/resources/host/watch"
 )
 
@@ -213,7 +212,7 @@ func (a *Alerts) load() {
 	switch {
 	case err == nil && s.ID == a.c.ID:
 		a.q.state, a.q.Current = s.state, false
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case statefile.IsFailure(err):
 		a.c.Logger.Warn("alerts queued on this node are lost, unless another node has them", "err", err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/sys/durable"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/statefile"
 )
 
 const (
@@ -43,7 +43,7 @@ type Cache struct {
 // NewCache returns a cache that asks until ctx ends. path is a file in the runtime directory, which is in memory and empty after a reboot.
 func NewCache(ctx context.Context, path string, ask func(ctx context.Context, name string) (string, error), log *slog.Logger) *Cache {
 	c := &Cache{ctx: ctx, path: path, ask: ask, log: log}
-	if err := durable.ReadJSON(path, &c.values); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(durable.ReadJSON(path, &c.values)) {
 		log.Warn("ignoring the cached secrets, which cannot be read", "path", path) // the cause may quote the file
 	}
 	if c.values == nil {

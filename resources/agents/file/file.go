@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
 	"paceline/resources/agents/health/script"
 	"paceline/resources/host/secret"
+	"paceline/resources/host/statefile"
 	"paceline/resources/host/supervisor"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
@@ -70,7 +70,7 @@ func (f *file) deliver(ctx context.Context, due bool) error {
 		return fmt.Errorf("%s is not a regular file: choose another path", f.Path)
 	}
 	old, err := os.ReadFile(f.Path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return err
 	}
 	due = due || string(old) != f.Content+"\n"

@@ -115,7 +115,7 @@ func (r *Runner) startServer(ctx context.Context, s settings) error {
 	}
 	// A copy of the data brings along the lock of a socket in it, with a process ID of another node.
 	for _, name := range []string{"recovery.signal", fmt.Sprintf(".s.PGSQL.%d.lock", s.port)} {
-		if err := s.remove(s.inData(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := s.remove(s.inData(name)); statefile.IsFailure(err) {
 			return err
 		}
 	}

@@ -306,7 +306,7 @@ func copyFiles(fromRoot, fromDir, toRoot, toDir string, names []string, replace 
 // autoConf returns the lines of postgresql.auto.conf that the agent does not own.
 func (s settings) autoConf() (kept string, err error) {
 	b, err := s.readFile(s.inData("postgresql.auto.conf"))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return "", err
 	}
 	for line := range strings.Lines(string(b)) {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/statefile"
 )
 
 // New data is written beside the old, on the same file systems: into stagingName below the data directory, a linked pg_wal and each tablespace.
@@ -207,7 +208,7 @@ func (s settings) recoverInterrupted() error {
 		err = json.Unmarshal(text, st)
 	}
 	switch {
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case statefile.IsFailure(err):
 		return fmt.Errorf("read %s: %w", st.journal(), err)
 	case st.Phase == filling:
 		return st.discard()

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"paceline/resources/host/statefile"
 )
 
 // firmware is a build of OVMF: its code, and the template of a machine's variable store.
@@ -21,7 +23,7 @@ var firmwares = []firmware{
 // findFirmware returns the first installed build that fits a machine's variable store, which need not exist yet.
 func findFirmware(builds []firmware, nvram string) (firmware, error) {
 	store, err := os.Stat(nvram)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if statefile.IsFailure(err) {
 		return firmware{}, fmt.Errorf("UEFI variables: %w", err)
 	}
 	err = errors.New("UEFI firmware is not installed on this node (Debian: apt-get install ovmf; RHEL: dnf install edk2-ovmf; SUSE: zypper install qemu-ovmf-x86_64)")

@@ -4,6 +4,7 @@ package statefile
 import (
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,3 +75,6 @@ func Text(path string) string {
 	b, _ := os.ReadFile(path)
 	return strings.TrimSpace(string(b))
 }
+
+// IsFailure reports whether an error is more than the absence of a file.
+func IsFailure(err error) bool { return err != nil && !errors.Is(err, fs.ErrNotExist) }
