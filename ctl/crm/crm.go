@@ -73,7 +73,7 @@ func read(base, earlier *cib.Configuration, text string, update bool) (*cib.Conf
 	if err != nil {
 		return nil, nil, Errors{place{1, 1}.errorf("%s", err)}
 	}
-	d := &document{c: c, update: update, targets: targets, earlier: earlier}
+	d := &document{c: c, update: update, targets: targets, earlier: earlier, oldLevels: len(c.Topology)}
 	if err := d.run(statements).sorted(); err != nil {
 		return nil, nil, err
 	}

@@ -17,6 +17,8 @@ type document struct {
 	known   map[string]bool // the IDs that were known before the load
 	targets map[target]place
 	notes   []Note
+	// oldLevels is the number of fencing levels that precede those of the statements.
+	oldLevels int
 	// earlier is the configuration whose elements pass their IDs on.
 	earlier *cib.Configuration
 	// objects and tree are indexes for the statement or the object lines being run; see index.
@@ -243,10 +245,10 @@ func mergeSets(into, lines []cib.NVSet) []cib.NVSet {
 	return into
 }
 
-// addLevels adds a fencing topology, which in an update takes the place of the old one.
+// addLevels adds fencing levels. In an update, those of all lines together replace the old ones.
 func (d *document) addLevels(s *statement, a *addition) {
 	if d.update {
-		d.c.Topology = nil
+		d.c.Topology, d.oldLevels = d.c.Topology[min(d.oldLevels, len(d.c.Topology)):], 0
 	}
 	d.c.Topology = append(d.c.Topology, a.levels...)
 	for _, n := range d.before {
