@@ -3,8 +3,8 @@ package fencing
 import "time"
 
 // Turn returns how much longer to delay an order that cuts power. at is when it is due, plus the configured delays that its level has left
-// then. continues says that another device of the level has already succeeded.
-type Turn func(at time.Time, continues bool) time.Duration
+// then. spent is how long the devices of the level that have succeeded took to switch.
+type Turn func(at time.Time, spent time.Duration) time.Duration
 
 // LeastDelays returns the cumulative configured delay before each level or device acts, in the order in which they are tried. It counts
 // pcmk_delay_base and the agent's own delay parameter, but no priority delay or random delay. The result has at least one element.
@@ -39,5 +39,9 @@ func (m *Machine) TurnWait(due time.Time) time.Duration {
 	if m.req.Turn == nil || !t.cuts() {
 		return 0
 	}
-	return m.req.Turn(due.Add(delayOf(m.list[m.way].tasks[m.task:])-t.delay), m.nodes != nil)
+	rest := m.list[m.way].tasks[m.task:]
+	due = due.Add(-t.delay) // it has passed by then
+	wait := m.req.Turn(due.Add(delayOf(rest)), m.spent)
+	m.switches = due.Add(wait + delayOf(rest[:1]))
+	return wait
 }

@@ -37,6 +37,9 @@ type Machine struct {
 	spared         []string  // devices that turned out not to have the target
 	notes          []note    // what failed
 	first          bool      // nothing was asked that a priority delay would hold back
+
+	switches time.Time     // when the device begins to switch for the latest order that had to await a turn
+	spent    time.Duration // see Turn
 }
 
 // pending is an order whose result is awaited.
@@ -154,7 +157,7 @@ func (m *Machine) result(now time.Time, r Result) {
 	}
 	m.pending = nil
 	if t := m.current(); !t.optional && t.action != List {
-		m.nodes = append(m.nodes, p.node)
+		m.nodes, m.spent = append(m.nodes, p.node), m.spent+now.Sub(m.switches)
 	}
 	m.task++
 	m.startTask(now)
@@ -321,7 +324,7 @@ func (m *Machine) giveUp(now time.Time, why string) {
 		if len(m.nodes) > 0 && m.current().action == Off {
 			m.broken = append(m.broken, "an outlet of the level stays off: if the node rejoins, run `paceline node fence "+m.req.Target+" --action on`")
 		}
-		m.way, m.task, m.nodes = m.way+1, 0, nil
+		m.way, m.task, m.nodes, m.spent = m.way+1, 0, nil, 0
 	}
 	m.startTask(now)
 }

@@ -122,7 +122,8 @@ func (t *Takeover) isIdleBeside(node, other string) bool {
 }
 
 // turns returns the fencing.Request.Turn that keeps retries and later levels as far from the peer's as the first orders are. The sides alternate,
-// each for the length of the lead, and give orders only at the beginning of their turn. It is nil with random delays.
+// each for the length of the lead, and give orders only while what is left of the turn is enough for the rest of a level
+// that needs 60 % of it. Another 10 % allow for the sides noticing the failure at different times. It is nil with random delays.
 // What the first order is held back beyond that lead does not shift the turns, because the peer does not know it. Nor does
 // skipped, by which that order is early, or late if it is negative.
 func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) fencing.Turn {
@@ -141,18 +142,14 @@ func (t *Takeover) turns(f *pairFence, held, skipped time.Duration) fencing.Turn
 	case lead < switchTime:
 		lead = least
 	}
-	return func(at time.Time, continues bool) time.Duration {
+	return func(at time.Time, spent time.Duration) time.Duration {
 		repeats := !f.firstTurn.IsZero()
 		f.firstTurn = cmp.Or(f.firstTurn, at.Add(skipped-held))
 		into := at.Sub(f.firstTurn) % (2 * lead)
 		if into < 0 && repeats {
 			into += 2 * lead
 		}
-		window := lead * 3 / 10
-		if continues { // it only has to finish within the turn
-			window = lead - switchTime*7/10
-		}
-		missed := into > window || t.peer.Revived() && into > 0 && at.Sub(f.firstTurn) < lead // the whole head start, or none of it
+		missed := into-spent > lead*3/10 || t.peer.Revived() && into > 0 && at.Sub(f.firstTurn) < lead // the whole head start, or none of it
 		if missed && lead >= switchTime && !t.peer.IsOff() && (!f.manual || t.peer.CanFence) {
 			return 2*lead - into
 		}

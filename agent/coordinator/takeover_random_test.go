@@ -29,8 +29,9 @@ type duel struct {
 	takes   time.Duration // how long a device needs to switch
 	trace   []string
 
-	silent  string        // the ID of a device that is unreachable from the start; what waits for it gets through when it returns
-	returns time.Duration // that device
+	takesOf map[string]time.Duration // by device, instead of takes
+	silent  string                   // the ID of a device that is unreachable from the start; what waits for it gets through when it returns
+	returns time.Duration            // that device
 }
 
 type nameSet = map[string]bool
@@ -109,7 +110,7 @@ func (d *duel) release(side int, o fencing.Order) {
 		d.after(min(d.failure, o.Budget), func() { answer(false) })
 	default:
 		d.note(s.self + " switches")
-		d.after(d.takes, func() {
+		d.after(cmp.Or(d.takesOf[o.Device.ID], d.takes), func() {
 			peer := d.sides[1-side]
 			delete(peer.outlets, o.Device.ID)
 			peer.off = len(peer.outlets) == 0
@@ -185,13 +186,7 @@ func playDuel(seed uint64, query, monitor time.Duration, twists ...func(d *duel,
 	if d.hangs = d.IntN(3) == 0; d.hangs || query > 0 {
 		d.note(fmt.Sprint("verified devices, unreachable for ", d.broken))
 		d.failure += 3 * time.Second
-		var digests []string
-		for _, dev := range settings.Devices(state.CIB) {
-			digests = append(digests, settings.Digest(dev))
-		}
-		for _, id := range state.Voters {
-			state.CIB, _ = cib.Apply(state.CIB, facts.Trusted.Set(id, digests)) // both nodes exist
-		}
+		state.CIB = withVerifiedDevices(state.CIB)
 	}
 	members := []membership.Member{member("a", "1", "1"), member("b", "1", "1")}
 	for side, m := range members {
@@ -302,6 +297,10 @@ func withOutlets(known *cib.CIB, params []cib.NVPair, levels ...[]string) *cib.C
 		c.Configuration.Topology[0].TargetPattern = "a"
 		c.Configuration.Topology = append(c.Configuration.Topology, cib.FencingLevel{Target: "b", Index: "1", Devices: []string{"own"}})
 	}
+	return withVerifiedDevices(c)
+}
+
+func withVerifiedDevices(c *cib.CIB) *cib.CIB {
 	var digests []string
 	for _, dev := range settings.Devices(c) {
 		digests = append(digests, settings.Digest(dev))
@@ -310,6 +309,32 @@ func withOutlets(known *cib.CIB, params []cib.NVPair, levels ...[]string) *cib.C
 		c, _ = cib.Apply(c, facts.Trusted.Set(id, digests)) // both nodes exist
 	}
 	return c
+}
+
+// drawOutlets gives each node two power supplies, whose devices together need 60 % of the head start to switch.
+func (d *duel) drawOutlets(last *[2]LeaderIs) {
+	lead := []time.Duration{0, 0, 6 * time.Second, 20 * time.Second}[d.IntN(4)]
+	c := withOutlets(last[0].CIB, nil, []string{"power", "second"})
+	params := &c.Configuration.Resources[0].Params[0]
+	params.Pairs = append(params.Pairs, cib.NVPair{Name: "pcmk_delay_base", Value: "a:" + lead.String()})
+	c = withVerifiedDevices(c)
+	d.takes = cmp.Or(lead, headStart(c)) * 6 / 10
+	first := duelTick + d.within(d.takes-2*duelTick)
+	last[0].CIB, last[1].CIB, d.takesOf = c, c, map[string]time.Duration{"power": first, "second": d.takes - first}
+	for _, s := range d.sides {
+		s.outlets = nameSet{"power": true, "second": true}
+	}
+	d.note(fmt.Sprint("lead ", lead, ", the outlets take ", d.takesOf))
+}
+
+func TestTheLoserCutsNoOutletWhileDevicesWork(t *testing.T) {
+	for seed := range uint64(200) {
+		d := playDuel(seed, 2*duelTick, 0, func(d *duel, last *[2]LeaderIs) { d.drawOutlets(last) })
+		isPunctual := !strings.Contains(strings.Join(d.trace, ";"), "rejected") // the wait for a restart may use up the turn
+		if left := len(d.sides[0].outlets) + len(d.sides[1].outlets); left != 2 && isPunctual || d.sides[0].off == d.sides[1].off {
+			t.Fatalf("seed %d: %d outlets are on: %s", seed, left, strings.Join(d.trace, "; "))
+		}
+	}
 }
 
 func TestSidesThatDifferHaveOneWinner(t *testing.T) {
@@ -382,9 +407,8 @@ func TestSidesThatDifferHaveOneWinner(t *testing.T) {
 			d.note(fmt.Sprint("delay=", delay, ", failing for ", d.broken))
 		},
 		"the second of two outlets is unreachable for a while": func(d *duel, last *[2]LeaderIs) {
-			c := withOutlets(last[0].CIB, nil, []string{"power", "second"})
-			last[0].CIB, last[1].CIB, d.silent, d.returns = c, c, "second", d.within(time.Minute)
-			d.sides[0].outlets, d.sides[1].outlets = nameSet{"power": true, "second": true}, nameSet{"power": true, "second": true}
+			d.drawOutlets(last)
+			d.silent, d.returns = "second", d.within(time.Minute)
 			d.note(fmt.Sprint("it returns after ", d.returns))
 		},
 		"a daemon announces a restart, gets no answer, and keeps running": func(d *duel, last *[2]LeaderIs) {

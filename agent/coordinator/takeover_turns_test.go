@@ -19,7 +19,7 @@ func orderTimes(t *testing.T, c *cib.CIB, self, target string) (times []time.Dur
 	held := m.delay(p.now, target)
 	turn := m.turns(f, held, 0)
 	for at := held + m.fixedDelays(self, target)[0]; at < 3*time.Minute; at += 250 * time.Millisecond {
-		times = append(times, at+turn(p.now.Add(at), false))
+		times = append(times, at+turn(p.now.Add(at), 0))
 	}
 	return times
 }
