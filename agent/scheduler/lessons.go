@@ -62,7 +62,8 @@ func (w *world) learnFromBlocks() {
 			(r.parent.clone.max < len(w.nodes)*r.parent.clone.nodeMax || len(r.parent.dependents) > 0 || crowded || firstLeaf(r).current().usable() ||
 				r.next == rolePromoted || slices.ContainsFunc(w.cachedTies().dependents[r.uber()], (*rsc).promotable)): // it, its dependents, its capacity or a promotion can go elsewhere
 			w.unready[[2]string{firstLeaf(r).base, r.assigned.name}] = a.blocked
-		case a.alone && a.task == taskPromote && a.need && instanceRole(r) != rolePromoted:
+		case a.task == taskPromote && a.need && instanceRole(r) != rolePromoted &&
+			(a.alone || !a.runnable && r.parent.isClone() && r.next == rolePromoted && slices.ContainsFunc(r.dependentList(), (*colocation).keepsPromoted)):
 			w.unready[[2]string{r.id + promotionPin, r.assigned.name}] = a.blocked
 		case a.node == nil || r == nil:
 		case a.task == taskPromote && a.done() && w.opts.byCapacity && r.role == roleUnpromoted && !r.failed && needsAny(r, taskStop, a.node):
@@ -203,7 +204,7 @@ func (w *world) learnFromRepulsions() {
 			w.keepAway(c.pri, c.dep)
 		}
 		down := c.dep.anyLeaf(func(d *rsc) bool { return d.assigned == nil && d.target != roleStopped })
-		misleads := c.score <= banned && down || c.score >= infinity && c.depRole == rolePromoted && instanceRole(c.dep) == rolePromoted && !c.pri.active(false)
+		misleads := c.score <= banned && down || c.keepsPromoted() && !c.pri.active(false)
 		if !misleads || !w.quorum {
 			continue
 		}
@@ -214,6 +215,11 @@ func (w *world) learnFromRepulsions() {
 			}
 		})
 	}
+}
+
+// keepsPromoted reports whether a dependent is promoted, and may stay so only beside its primary.
+func (c *colocation) keepsPromoted() bool {
+	return c.score >= infinity && c.depRole == rolePromoted && instanceRole(c.dep) == rolePromoted
 }
 
 // keepAway makes r give up the nodes on which another resource is unmanaged, or blocked from stopping.
