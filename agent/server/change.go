@@ -133,6 +133,11 @@ func (s *handler) commit(ctx context.Context, q *request, e edit) (*api.ChangeRe
 	switch reboots := preview.Reboots(); {
 	case q.occasion().Has(api.AtTerminal) && !e.yes:
 		e.risks = append(e.risks, reboots...)
+		for _, p := range warnings {
+			if p.Name == "device-conflict" { // it also disables a device that has worked
+				e.risks = append(e.risks, p.What)
+			}
+		}
 	case q.occasion().Has(api.AtTerminal) && e.derive != nil && e.statusOnly && !e.dryRun && len(reboots) > 0: // a cleanup, which has nothing else to confirm
 		return nil, confirm(q, reboots)
 	default:

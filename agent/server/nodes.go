@@ -135,7 +135,7 @@ func (s *handler) fence(ctx context.Context, q *request, r api.FenceRequest, sna
 	}
 	if !reply.Event.OK && r.Action == "test" {
 		return nil, api.Errorf(api.CodeFailed, "test fencing of "+node.Uname, "%s", cmp.Or(reply.Event.Detail, "no device responded")).
-			WithHint("until this is fixed, failover from %s needs an operator; `paceline doctor` shows details", node.Uname)
+			WithHint("until this is fixed, failover from %s needs another device that works, or an operator; `paceline doctor` shows details", node.Uname)
 	}
 	if !reply.Event.OK {
 		failure := api.Errorf(api.CodeFailed, q.what, "%s", cmp.Or(reply.Event.Detail, "no device confirmed it"))

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"paceline/agent/server/apitest"
 	"paceline/agent/server/status"
 	"paceline/ctl/render"
+	"paceline/fencing"
 )
 
 // A person at a terminal is asked before the last copy of something goes down; a script never is.
@@ -80,6 +82,29 @@ func TestEmptyingANodeIsAskedAboutAtATerminal(t *testing.T) {
 		}
 		if !strings.Contains(errs.String(), "note: node1 is drained: web moves to node2") {
 			t.Errorf("terminal %v: it is not told what moves: %s", terminal, errs.String())
+		}
+	}
+}
+
+// A second device with the address of a working one disables both. A script is only warned, as in earlier releases.
+func TestAConflictOfFenceDevicesIsAskedAboutAtATerminal(t *testing.T) {
+	for _, terminal := range []bool{true, false} {
+		cluster, socket := serveFake(t, "node1", "node2")
+		scope := cib.TransientChange("id-node1", cib.FenceAgentsAttribute, new("ipmi:"+string(fencing.SingleMachine)))
+		if _, err := cluster.Apply(t.Context(), server.Command{Change: scope}); err != nil {
+			t.Fatal(err)
+		}
+		for node, conflicts := range []bool{false, true} {
+			var out bytes.Buffer
+			s := Streams{
+				In: strings.NewReader("n\n"), Out: &out, Err: &out, Terminal: terminal,
+				Getenv: func(name string) string { return map[string]string{"PACELINE_SOCKET": socket}[name] },
+			}
+			line := fmt.Sprintf("paceline configure primitive --allow-unknown-agent bmc%d stonith:ipmi params ip=192.0.2.1 pcmk_host_list=node%[1]d", node+1)
+			refused := Run(t.Context(), strings.Fields(line), s) == exitRefused
+			if refused != (terminal && conflicts) || strings.Contains(out.String(), "controls only one machine") != conflicts {
+				t.Errorf("terminal %v, device %d: refused is %v: %s", terminal, node+1, refused, out.String())
+			}
 		}
 	}
 }
