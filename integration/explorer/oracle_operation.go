@@ -157,7 +157,7 @@ func (c *check) checkCount() {
 		c.violate(RuleHandsOff, "an operator works on its primary on %s", paused.on.name)
 	case c.starts():
 		for _, y := range c.others() {
-			if c.leaf.single() || y.number == c.number && (c.number != "" || y.on == c.m) {
+			if c.leaf.single() && !c.wasClonedFor(y) || y.number == c.number && (c.number != "" || y.on == c.m) {
 				c.violate(RuleTwice, "it runs on %s as %s", y.on.name, y.resource)
 			}
 		}
@@ -170,6 +170,16 @@ func (c *check) checkCount() {
 			c.violate(RulePromotedMax, "it is promoted on %s", primaries[0].on.name)
 		}
 	}
+}
+
+// wasClonedFor reports whether the resource became a clone while its start was on the way, and another instance was started as part of that.
+func (c *check) wasClonedFor(y *instance) bool {
+	if y.ordered <= c.Revision {
+		return false
+	}
+	then := c.w.layout(c.w.states[y.ordered])
+	l := then.leafOf(c.service)
+	return l != nil && l.clone != nil && len(c.others()) < then.number(l.clone, "clone-max", len(c.w.machines))
 }
 
 func (c *check) checkCapacity() {
