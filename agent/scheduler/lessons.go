@@ -146,7 +146,7 @@ func (r *rsc) isReplacedOn(n *node) bool {
 	})
 }
 
-// movesInVain reports whether a primitive moves to a node with no better score, and restarts a promotable clone or a connection. If it fits on its node, it is enough
+// movesInVain reports whether a primitive moves to a node that at most its optional dependents prefer, and restarts a promotable clone or a connection. If it fits on its node, it is enough
 // that the target is fuller, the move restarts others or leaves a dependent without a node, or it only
 // balances pinned resources, which the next plan may pin differently. A better but finite score does not justify a move that costs a dependent its capacity.
 func (w *world) movesInVain(r *rsc) bool {
@@ -157,12 +157,12 @@ func (w *world) movesInVain(r *rsc) bool {
 	stranding := slices.ContainsFunc(slices.Concat(r.dependentList(), r.uber().dependents), func(c *colocation) bool {
 		return c.score >= infinity && c.dep.uber().anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) && l.assigned == nil && l.target != roleStopped })
 	})
-	if r.at(r.assigned) > r.at(n) {
-		return w.opts.byCapacity && r.at(r.assigned) < infinity && r.at(n) >= 0 && fitsOn(n, r.util) && stranding
+	stops, gains := forcedStops(r), r.at(r.assigned) > r.at(n)
+	if (!gains || r.isBestOff) && slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && (a.rsc.promotable() || a.rsc.isRemote) }) {
+		return true // their promotion scores end with them, and the next plan would distribute the load, or the dependents, differently
 	}
-	stops := forcedStops(r)
-	if slices.ContainsFunc(stops, func(a *action) bool { return a.rsc != nil && (a.rsc.promotable() || a.rsc.isRemote) }) {
-		return true // their promotion scores end with them, and the next plan would distribute the load differently
+	if gains {
+		return w.opts.byCapacity && r.at(r.assigned) < infinity && r.at(n) >= 0 && fitsOn(n, r.util) && stranding
 	}
 	swaps := slices.ContainsFunc(r.assigned.running, func(x *rsc) bool { return x.assigned == n && x.at(n) == x.at(r.assigned) }) // the move itself fills n
 	return w.opts.byCapacity && (fitsOn(n, r.util) || swaps) && (stranding || len(r.util) > 0 && r.assigned.restartsForRoom(r) ||

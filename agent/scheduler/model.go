@@ -263,6 +263,7 @@ type rsc struct {
 	merging    bool
 	content    bool   // apart from colocations, it may stay on its node
 	mayStay    bool   // only its dependents can have ruled out its node
+	isBestOff  bool   // no node is better than its own, but for the preferences of optional dependents
 	fed        bool   // its prerequisites have been placed ahead of it
 	turns      []*rsc // clone: its instances in the order in which they were placed, and promoted
 	stopWhy    string

@@ -70,6 +70,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) {
 			w.placePrimaries(r) // what capacity they leave decides whether a dependent may ban a node
 		}
 		r.mayStay = r.mayStay || must && r.current() != nil && r.at(r.current()) >= 0
+		r.isBestOff = r.mayStay && r.at(r.current()) == slices.Max(r.scores)
 		w.heedDependents(r, must)
 	}
 	if r.next == roleStopped {
