@@ -47,7 +47,9 @@ func (w *world) checkPatience(c *cib.CIB, plan *scheduler.Result) {
 		}
 		placed := func(p scheduler.Placement) bool { return p.Resource == a.Resource }
 		migrates := func(b *transition.Action) bool {
-			return b.Resource == a.Resource && b.Operation == resources.MigrateTo && !isBannedByProbe(c, b.Meta["migrate_target"], a.Resource)
+			return b.Resource == a.Resource && b.Operation == resources.MigrateTo && !slices.ContainsFunc(w.layout(c).list, func(x *leaf) bool {
+				return (x == l || slices.Contains(w.layout(c).dependents(x), l)) && hasHardError(c, b.Meta["migrate_target"], x.ID)
+			})
 		}
 		connection := c.Configuration.Resource(a.Node)
 		leaves := facts.ShuttingDown(c.NodeState(a.Node)) || connection != nil && w.layout(c).Stopped(connection, nil)
@@ -108,11 +110,12 @@ func (w *world) checkWaitingGuests(c *cib.CIB, plan *scheduler.Result) {
 	}
 }
 
-// isBannedByProbe reports whether the probe of a resource on a node has returned a hard error. A virtual machine does not wait for that to expire.
-func isBannedByProbe(c *cib.CIB, node, resource string) bool {
+// hasHardError reports whether the probe or start of a resource on a node has returned an error that bans it there. A virtual machine does not
+// wait for that to expire, for itself or for what it needs.
+func hasHardError(c *cib.CIB, node, resource string) bool {
 	h := history.History(c.NodeState(node), resource)
 	return h != nil && slices.ContainsFunc(h.Ops, func(op *cib.OpRecord) bool {
-		return op.Operation == resources.Monitor && op.IntervalMS == "0" && slices.Contains([]string{"2", "4", "5"}, op.RC)
+		return (op.Operation == resources.Monitor || op.Operation == resources.Start) && op.IntervalMS == "0" && slices.Contains([]string{"2", "4", "5"}, op.RC)
 	})
 }
 
