@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 
 	"paceline/agent/sys/lists"
@@ -140,6 +141,9 @@ func (w *world) pseudoAction(key, variant string, minimum int) *action {
 	a.pseudo, a.kind, a.key, a.minimum = true, transition.KindPseudo, key, minimum
 	return a
 }
+
+// is reports whether the action has one of these tasks.
+func (a *action) is(tasks ...string) bool { return slices.Contains(tasks, a.task) }
 
 // existing returns an action that is not recurring, if it was made.
 func (w *world) existing(r *rsc, task string, n *node) *action {

@@ -38,7 +38,7 @@ func (r *rsc) excludedFrom(n *node) bool {
 //
 // References to secrets and switches such as use_password=true stay: they reveal nothing, and an agent may reject a mask in their place.
 func withholdCredentials(t *transition.Action, a *action) {
-	if !a.rsc.withheldFrom.has(a.node) || a.task == taskStart || a.task == taskMigrateFrom || a.task == taskReload {
+	if !a.rsc.withheldFrom.has(a.node) || a.is(taskStart, taskMigrateFrom, taskReload) {
 		return
 	}
 	for name, value := range t.Params {

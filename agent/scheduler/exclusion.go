@@ -14,7 +14,7 @@ import (
 
 // activates reports whether an action of the transition makes a primitive active or promoted on a node.
 func (a *action) activates() bool {
-	return a.done() && !a.pseudo && (a.task == taskStart && !a.again || a.task == taskPromote || a.task == taskMigrateTo || a.task == taskMigrateFrom)
+	return a.done() && !a.pseudo && (a.task == taskStart && !a.again || a.is(taskPromote, taskMigrateTo, taskMigrateFrom))
 }
 
 // rivals returns the instances that compete with an action's own, which is among them, and how many of them may have the role at once.
@@ -110,7 +110,7 @@ func (w *world) orderExclusion() {
 		if a.task == taskStart && len(w.fences) == 0 {
 			rivals = []*rsc{a.rsc} // a clone's start follows all probes and stops, with fewer edges
 		}
-		migrates := a.task == taskMigrateTo || a.task == taskMigrateFrom
+		migrates := a.is(taskMigrateTo, taskMigrateFrom)
 		for _, l := range rivals {
 			for _, b := range l.acts {
 				if b.done() && (b.isProbe() || lowers(b.task) && (!migrates || b.node == a.rsc.assigned)) {

@@ -13,7 +13,7 @@ func (e *edge) awaitsOtherNodes() bool {
 	if !f.rsc.hasInstances() || f.task != taskRunning || t.rsc == nil || t.rsc.assigned == nil {
 		return false
 	}
-	return (t.task == taskMigrateTo || t.task == taskMigrateFrom || t.task == taskStart) && movesAlong(t) && !needsAny(f.rsc, taskStart, t.rsc.assigned)
+	return t.is(taskMigrateTo, taskMigrateFrom, taskStart) && movesAlong(t) && !needsAny(f.rsc, taskStart, t.rsc.assigned)
 }
 
 // protectsSource reports whether an edge that follows the stop of a migrating resource keeps what it needs running on its source until it has left.

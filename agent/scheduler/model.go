@@ -311,6 +311,9 @@ type rsc struct {
 // primitive tells whether operations run on it.
 func (r *rsc) primitive() bool { return r.kind == cib.KindPrimitive }
 
+// isConnection reports whether r connects to a remote or guest node.
+func (r *rsc) isConnection() bool { return r.isRemote || r.guest != nil }
+
 // isDevice reports whether r is a fence device.
 func (r *rsc) isDevice() bool { return r.agent.Class == "stonith" }
 

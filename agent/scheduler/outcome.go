@@ -220,7 +220,7 @@ func (w *world) onFailOf(r *rsc, task string, interval int64) onFail {
 		return failRestart // nothing was lost
 	case task != taskStop:
 		return w.restartKind(r)
-	case r.container != nil && (r.isRemote || r.guest != nil || !inBundle(r)):
+	case r.container != nil && (r.isConnection() || !inBundle(r)):
 		return failRestartContainer
 	case w.opts.fencing && (r.isRemote || r.guest == nil):
 		return failFence

@@ -313,7 +313,7 @@ func (o *overlap) holdCapacity(h hold, r *rsc, n *node) {
 	for _, other := range o.w.all {
 		if other.primitive() && len(other.util) > 0 && other.assigned == n {
 			h.add(other, func(a *action) bool {
-				return a.task == taskStart || a.task == taskMigrateTo || a.task == taskMigrateFrom
+				return a.is(taskStart, taskMigrateTo, taskMigrateFrom)
 			})
 		}
 	}

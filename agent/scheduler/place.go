@@ -19,7 +19,7 @@ func (w *world) placeAll() {
 		}
 	}
 	for _, r := range order {
-		if r.isRemote || r.guest != nil {
+		if r.isConnection() {
 			w.placeSuperiors(r.container, order)
 			w.place(r, r.partialTo)
 		}
@@ -29,7 +29,7 @@ func (w *world) placeAll() {
 	}
 	followers := w.findFollowers(order)
 	for _, r := range order {
-		if !r.isRemote && r.guest == nil {
+		if !r.isConnection() {
 			w.placeFollowers(followers, r.priority)
 			w.place(r, nil)
 			followers.release(r)
@@ -96,7 +96,7 @@ func (w *world) placePrimitive(r *rsc, prefer *node) {
 			w.connectAnyway(r)
 		}
 	}
-	if r.isRemote || r.guest != nil {
+	if r.isConnection() {
 		w.connectionPlaced(r)
 	}
 }

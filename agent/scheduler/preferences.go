@@ -150,7 +150,7 @@ func (w *world) endLock(r *rsc, why string) {
 
 // isLockable reports whether a shutdown lock can hold r. Instances, devices and connections are never locked.
 func (r *rsc) isLockable() bool {
-	return r.managed && !r.isDevice() && !r.isRemote && r.guest == nil && !r.removed && r.inClone() == nil && !inBundle(r)
+	return r.managed && !r.isDevice() && !r.isConnection() && !r.removed && r.inClone() == nil && !inBundle(r)
 }
 
 // lock finds the node that r is locked to, and since when: its own, or that of what runs inside of it.

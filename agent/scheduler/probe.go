@@ -97,7 +97,7 @@ func (w *world) unsearched(r *rsc, n *node) bool {
 	if r.container != nil && r.guest == nil && !n.bundle {
 		return false // it can be nowhere but in its container
 	}
-	if n.remote() && (r.isRemote || r.guest != nil || r.isDevice()) || n.kind == kindGuest && (holdsGuest(r) || r.definesGuest()) {
+	if n.remote() && (r.isConnection() || r.isDevice()) || n.kind == kindGuest && (holdsGuest(r) || r.definesGuest()) {
 		return false // no connection leads on from there, and no guest is in another
 	}
 	if n.bundle && r.scores[n.idx] == absent {

@@ -19,7 +19,7 @@ func (w *world) propagate() {
 			return
 		}
 		w.settleMinimum(a)
-		if r := a.rsc; r != nil && a.isBlocked() && (a.task == taskStart || a.task == taskStop) {
+		if r := a.rsc; r != nil && a.isBlocked() && a.is(taskStart, taskStop) {
 			w.migrationStops(r, a.blocked) // what is left is an ordinary stop, which its dependents must precede
 		}
 		for _, e := range a.out {
@@ -106,7 +106,7 @@ func (w *world) update(e *edge) {
 			if t.follow(f) {
 				w.revisit(t)
 			}
-			if !f.runnable && (t.task == taskStopped || t.task == taskDemoted) && t.runnable {
+			if !f.runnable && t.is(taskStopped, taskDemoted) && t.runnable {
 				w.blockAction(t, f.blockedText())
 			}
 		} else if (!t.need || t.again || t.rsc != nil && !t.rsc.primitive() && !t.imposed) && e.flags&restarts == 0 {
@@ -333,7 +333,7 @@ func (a *action) describe() string {
 		}
 		return a.key
 	}
-	if a.task == taskPromoted || a.task == taskDemoted {
+	if a.is(taskPromoted, taskDemoted) {
 		return a.rsc.id + " is " + a.task
 	}
 	return a.rsc.id + " " + beginning(a.task) + "s"

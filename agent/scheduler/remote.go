@@ -147,7 +147,7 @@ func (w *world) loseConnection(r *rsc, from *node) {
 // keepOffRemotes bans what cannot run on remote nodes: connections, what holds guests, and fencing devices.
 func (w *world) keepOffRemotes() {
 	for _, r := range w.all {
-		if !r.primitive() || !r.isRemote && r.guest == nil && !r.isDevice() && !r.definesGuest() {
+		if !r.primitive() || !r.isConnection() && !r.isDevice() && !r.definesGuest() {
 			continue
 		}
 		for _, n := range w.nodes {

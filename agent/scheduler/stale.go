@@ -73,7 +73,7 @@ func (n *node) isUnprobed(r *rsc) bool {
 // counts even while it is unmanaged, because its service may be managed under a new name.
 func (w *world) mayBeHidden(r *rsc, n *node) bool {
 	fits := n.kind != kindGuest || !n.bundle && !holdsGuest(r) || r.container == n.conn.container
-	return n.isUnprobed(r) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil || r.removed) && !r.isRemote && r.guest == nil && !r.isDevice() &&
+	return n.isUnprobed(r) && !n.fencedOnce && r.primitive() && (r.managed || r.leftOn != nil || r.removed) && !r.isConnection() && !r.isDevice() &&
 		(r.known.has(n) || r.stale.has(n) || w.opts.probes && n.discovery && !r.removed && fits) && w.discoverable(r, n) && n.leftRunning(r)
 }
 
