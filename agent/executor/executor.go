@@ -234,7 +234,9 @@ func (e *Executor) recover() error {
 	for _, r := range s.Recurring {
 		res := e.resource(r.Action.Resource)
 		m := e.monitor(res, r.Action, r.Numbers, r.RC, r.Status)
-		m.due = true
+		if m.due = true; !m.watches() { // it reports again: a refresh may have erased all that the coordinator knew of it
+			m.status = cib.OpPending
+		}
 		res.doubtScore(m)
 		if !e.isSuspended(res, r.Action) {
 			m.first = true
