@@ -209,7 +209,10 @@ func (w *world) clearFailures(r *rsc, n *node) {
 
 // clearWhy tells why the fail count of an instance on a node is to be cleared; "" if it is not.
 func (w *world) clearWhy(r *rsc, n *node) string {
-	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 && !r.awaitsRecovery(n) {
+	if r.removed && r.awaitsRecovery(n) {
+		return "" // the failure may be all that shows it to be active
+	}
+	if r.removed && w.opts.stopRemoved && n.failCounts && rawFailures(r, n, "").count > 0 {
 		return "it is no longer configured"
 	}
 	if r.reconnect > 0 && slices.ContainsFunc(r.hist.on(n), func(k *record) bool { return k.expired && k.probe() }) {

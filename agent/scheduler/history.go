@@ -434,7 +434,7 @@ func (w *world) orderFormer() {
 		}
 		for _, stop := range slices.Concat(old.acting(taskStop), old.acting(taskDemote)) { // the stop may be blocked
 			for _, r := range configured {
-				if old.removed && r.isOnlyFoundOn(stop.node) { // the stop may end it, and is followed by another probe
+				if old.removed && (r.isOnlyFoundOn(stop.node) || r.agent == agent && slices.Contains(r.dangling, stop.node)) { // the stop may end it, and is followed by another probe
 					for _, a := range r.acts {
 						if a.node == stop.node {
 							w.order(stop, a, yields)
