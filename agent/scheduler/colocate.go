@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -141,7 +142,7 @@ func (w *world) followPrimaries(r *rsc, must bool) {
 
 func (c *colocation) mandatory() bool { return c.score >= infinity || c.score <= banned }
 
-// dependentIsPlaced reports whether a mandatory dependent, or one of its instances, got a node and its role, or may get them when the
+// dependentIsPlaced reports whether a mandatory dependent, its group or one of its instances got a node and its role, or may get them when the
 // starting instances of a clone have set their promotion scores. Until then, a planned promotion is provisional.
 func (c *colocation) dependentIsPlaced() bool {
 	if d := firstLeaf(c.dep); c.score >= infinity && d.content && d.current() == currentOf(c.pri) && !d.merging && d.inClone() == nil && len(d.withList()) == 1 { // it only follows
@@ -153,7 +154,7 @@ func (c *colocation) dependentIsPlaced() bool {
 	getsRole := c.depRole != rolePromoted || c.dep.anyLeaf(promoted) || needsAny(c.dep, taskStart, nil) ||
 		slices.ContainsFunc(firstLeaf(c.dep).dependencies, func(d transition.Dependency) bool { return d.Flags&transition.DependencyOnPromoted != 0 })
 	benefits := c.score >= infinity || c.score <= banned && places(c.dep, currentOf(c.pri), c.attr)
-	return benefits && (getsRole && goesOn(c.dep, false) || c.dep.anyPrimary(func(k *colocation) bool {
+	return benefits && (getsRole && goesOn(cmp.Or(c.dep.parent, c.dep), false) || c.dep.anyPrimary(func(k *colocation) bool {
 		return k.priRole == rolePromoted && (!k.pri.anyLeaf(promoted) || instanceRole(k.pri) != rolePromoted) &&
 			k.pri.anyLeaf(func(l *rsc) bool { return needsAny(l, taskStart, nil) && !needsAny(l, taskStop, nil) }) // the move itself may restart the others
 	}))
