@@ -2,7 +2,6 @@ package cib
 
 import (
 	"iter"
-	"maps"
 	"slices"
 
 	"paceline/agent/sys/lists"
@@ -261,7 +260,7 @@ func (c *Configuration) Tickets() (names []string) {
 	return names
 }
 
-func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[T any](m map[string]T) []string { return lists.SortedKeys(m) }
 
 // Transient returns the first value of a transient attribute. The state may be nil.
 func (st *NodeState) Transient(name string) (value string, ok bool) {

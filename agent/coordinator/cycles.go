@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -81,7 +81,7 @@ func (c *Core) planOutsideCycle(now time.Time) *scheduler.Result {
 	}
 }
 
-func (y *cycle) keptIDs() []string { return slices.Sorted(maps.Keys(y.kept)) }
+func (y *cycle) keptIDs() []string { return lists.SortedKeys(y.kept) }
 
 // planInput returns the newest state, with the kept resources unmanaged.
 func (c *Core) planInput() *cib.CIB {

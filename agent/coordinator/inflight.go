@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -58,9 +57,9 @@ func (c *Core) awaitsResends(now time.Time) bool {
 // inherited returns those of the reported operations that have not ended, one for each resource and node.
 func (c *Core) inherited() []scheduler.Operation {
 	var out []scheduler.Operation
-	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
+	for _, name := range lists.SortedKeys(c.sessions) {
 		if s := c.sessions[name]; s.up {
-			for _, resource := range slices.Sorted(maps.Keys(s.inFlight)) {
+			for _, resource := range lists.SortedKeys(s.inFlight) {
 				out = append(out, scheduler.Operation{Node: name, Resource: resource, Task: s.Tasks[resource], Peer: pendingPeer(c.stateOf(name), resource)})
 			}
 		}

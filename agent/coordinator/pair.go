@@ -1,20 +1,20 @@
 package coordinator
 
 import (
-	"maps"
 	"slices"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 )
 
 // takeAttributes returns, once, the changes for SessionUp.Attributes. They are committed before the first plan: by the attributes from
 // before a partition, it could stop the only healthy copy of a resource.
 func (s *session) takeAttributes(id string) []cib.Change {
 	var out []cib.Change
-	for _, name := range slices.Sorted(maps.Keys(s.Attributes)) {
+	for _, name := range lists.SortedKeys(s.Attributes) {
 		out = append(out, facts.Text(name).Set(id, s.Attributes[name]))
 	}
 	s.Attributes = nil

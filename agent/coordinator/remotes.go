@@ -3,7 +3,6 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"paceline/agent/coordinator/fencer"
 	"paceline/agent/coordinator/lifecycle"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources"
@@ -90,7 +90,7 @@ func (c *Core) reconcileRemotes(now time.Time) {
 			c.joinRemote(now, r, s, st)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.remotes.waiting)) {
+	for _, name := range lists.SortedKeys(c.remotes.waiting) {
 		if !c.isRemote(name) { // it was deleted before it joined
 			c.finishConnecting(name, false)
 		}

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/network/membership"
 	"paceline/agent/store/quorum"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/resources/host/clock"
@@ -353,7 +353,7 @@ func (r *Runner) heard() map[string]time.Time {
 func (r *Runner) nodes() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Sorted(maps.Keys(r.sessions))
+	return lists.SortedKeys(r.sessions)
 }
 
 func (r *Runner) closeSessions() {

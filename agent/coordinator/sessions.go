@@ -3,14 +3,13 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"sort"
 	"strings"
 	"time"
 
 	"paceline/agent/cib"
 	"paceline/agent/network/membership"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -131,7 +130,7 @@ func (c *Core) dropSession(now time.Time, node, why string) {
 		delete(c.sessions, node)
 	}
 	c.loseOrders(now, node, why)
-	for _, name := range slices.Sorted(maps.Keys(c.sessions)) { // others relay, too
+	for _, name := range lists.SortedKeys(c.sessions) { // others relay, too
 		if s := c.sessions[name]; s != nil && s.Via == node {
 			c.dropSession(now, name, node+", through which it was connected, is lost")
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
 	"paceline/fencing/sbd"
@@ -298,7 +298,7 @@ func (e *Executor) wasProbed() {
 }
 
 func (e *Executor) names() []string {
-	return slices.Sorted(maps.Keys(e.resources))
+	return lists.SortedKeys(e.resources)
 }
 
 // Close ends sessions, monitors and watchers, waits for operations in flight until ctx ends, then ends those, and closes

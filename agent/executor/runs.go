@@ -3,11 +3,11 @@ package executor
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -227,7 +227,7 @@ func (e *Executor) pendingRunResults(s *nodeSession) []any {
 		out = append(out, r)
 	}
 	s.refused = nil
-	for _, name := range slices.Sorted(maps.Keys(e.runs)) {
+	for _, name := range lists.SortedKeys(e.runs) {
 		if r := e.runs[name]; r.requester == s && r.Result != nil {
 			r.requester = nil
 			out = append(out, r.Result)

@@ -6,6 +6,7 @@ import (
 
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // duplicable reports whether a resource may run twice.
@@ -53,7 +54,7 @@ func avoidOutages(plan *Result) *Result {
 		return plan == next
 	}
 	if !try(all) && len(byResource) > 1 {
-		for _, id := range slices.Sorted(maps.Keys(byResource)) {
+		for _, id := range lists.SortedKeys(byResource) {
 			try(byResource[id])
 		}
 	}

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -51,7 +50,7 @@ func (w *world) orderReaders() {
 			}
 		}
 	}
-	for _, d := range slices.Sorted(maps.Keys(starts)) {
+	for _, d := range lists.SortedKeys(starts) {
 		w.orderEach(probes[d], starts[d], 0)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 )
 
@@ -61,7 +62,7 @@ func (p *probeTemplates) remember(t *transition.Action, r *rsc) {
 		return
 	}
 	var key strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(t.Meta)) {
+	for _, name := range lists.SortedKeys(t.Meta) {
 		if name != metaOnNode {
 			key.WriteString(name + "\x00" + t.Meta[name] + "\x00")
 		}

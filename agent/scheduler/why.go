@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -313,7 +312,7 @@ func (w *world) whyNotOn(r *rsc, n *node) []Why {
 		}
 	}
 	if w.opts.byCapacity {
-		for _, k := range slices.Sorted(maps.Keys(r.util)) {
+		for _, k := range lists.SortedKeys(r.util) {
 			if r.util[k] > n.capacity[k] {
 				say(WhyUtilization, k, "it needs %d of %s, but %s has only %d of %d left", r.util[k], k, n.name, n.capacity[k], n.offered[k])
 				out[len(out)-1].Needed = strconv.Itoa(n.offered[k] - n.capacity[k] + r.util[k])

@@ -74,7 +74,7 @@ func (s *handler) locateRedefined(ctx context.Context, q *request, p status.Prev
 		}
 	}
 	unknown := append(outOfReach(c, p.Before.Nodes, changes), failedProbes(c, probed, changes)...)
-	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(ids)), func(id string) bool { return !unwatched.Primitives[id] }); len(left) > 0 {
+	if left := slices.DeleteFunc(lists.SortedKeys(ids), func(id string) bool { return !unwatched.Primitives[id] }); len(left) > 0 {
 		notes = append(notes, "do not move "+status.List(left)+" by hand now: the previous definition is stopped only where it runs at this commit")
 	}
 	if confirmed {

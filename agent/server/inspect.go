@@ -3,17 +3,16 @@ package server
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/netip"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/parallel"
 )
 
@@ -41,7 +40,7 @@ func (s *handler) inspections(ctx context.Context, q *request) (any, error) {
 	live := s.Daemon.Live(ctx)
 	out := &api.InspectionsReply{Nodes: []api.Inspection{}}
 	all := s.lookAtAll(ctx, q, live, soughtOf(q))
-	for _, node := range slices.Sorted(maps.Keys(all)) {
+	for _, node := range lists.SortedKeys(all) {
 		if all[node].Err == nil {
 			out.Nodes = append(out.Nodes, all[node].Inspection)
 		}

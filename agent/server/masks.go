@@ -1,17 +1,16 @@
 package server
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 )
 
 // checkMasks refuses a change that brings a mask in place of a credential. Masks that are stored already do not count.
 func checkMasks(q *request, before, after *cib.Configuration) error {
 	stored, next := maskedCredentials(before), maskedCredentials(after)
-	for _, name := range slices.Sorted(maps.Keys(next)) {
+	for _, name := range lists.SortedKeys(next) {
 		if next[name] > stored[name] {
 			return q.invalid("%s contains a masked credential (%s), as in a report or a remote node's copy of the configuration", name, cib.Mask).
 				WithHint("nothing was changed; replace the mask with the real value, or export the configuration as root on a cluster node")

@@ -2,12 +2,11 @@ package server
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // withoutOverrides extends a change to remove the transient attributes of remote nodes that would override the permanent ones it sets. A
@@ -32,7 +31,7 @@ func withoutOverrides(before *cib.CIB, change cib.Change) (cib.Change, []string)
 			continue
 		}
 		was, is := permanentAttributes(before, r.Name), permanentAttributes(after, r.Name)
-		for _, name := range slices.Sorted(maps.Keys(is)) {
+		for _, name := range lists.SortedKeys(is) {
 			old, existed := was[name]
 			if existed && old == is[name] || isControlAttribute(name) && !strings.HasPrefix(name, "#health") {
 				continue

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -47,7 +46,7 @@ func (s *handler) restartSteps(ctx context.Context, snap status.Snapshot, clone 
 	prefix, end := replicasBan(clone.ID), now.Add(3*wait)
 	offReplicas := func(id, role string) *cib.Location {
 		var nodes []cib.Expression
-		for i, node := range slices.Sorted(maps.Keys(primaries)) {
+		for i, node := range lists.SortedKeys(primaries) {
 			nodes = append(nodes, nodeExpression(fmt.Sprintf("%s-node%d", id, i+1), "ne", node))
 		}
 		return expiring(id, clone.ID, role, "-INFINITY", end, nodes...)

@@ -9,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/secret"
 )
 
@@ -115,7 +116,7 @@ func (s *handler) checkSecrets(q *request, before, next *cib.Configuration, dryR
 	}
 	var missing []api.Problem
 	known := before.SecretUsers()
-	for _, name := range slices.Sorted(maps.Keys(users)) {
+	for _, name := range lists.SortedKeys(users) {
 		for _, user := range users[name] {
 			if slices.Contains(known[name], user) {
 				continue

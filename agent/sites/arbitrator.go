@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
 	"paceline/agent/network/peer"
 	"paceline/agent/sites/register"
+	"paceline/agent/sys/lists"
 )
 
 // ArbitratorIdentity is an arbitrator's name, address and inter-site key, as stored in its file.
@@ -94,7 +93,7 @@ func (a *Arbitrator) Run(ctx context.Context) error {
 // View returns the arbitrator's local state. It contacts no member, so it has no reachability information.
 func (a *Arbitrator) View() *View {
 	kept, v := a.c.File.Load(), a.c.File.View()
-	for _, name := range slices.Sorted(maps.Keys(kept.Records)) {
+	for _, name := range lists.SortedKeys(kept.Records) {
 		part := a.acceptor.Snapshot(name)
 		if name == "" || part.Lease.Epoch == 0 {
 			continue

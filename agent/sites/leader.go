@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -85,7 +84,7 @@ func (l *leader) run(ctx context.Context) {
 	seen := map[string]bool{}
 	for {
 		kept := l.storage.Load()
-		for _, ticket := range slices.Sorted(maps.Keys(kept.Records)) {
+		for _, ticket := range lists.SortedKeys(kept.Records) {
 			if ticket != "" && !seen[ticket] && kept.Roster.Number > 0 {
 				seen[ticket] = true
 				l.wg.Go(func() { l.maintainLease(ctx, ticket) })

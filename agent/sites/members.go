@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"paceline/agent/cib"
@@ -13,6 +11,7 @@ import (
 	"paceline/agent/network/peer"
 	"paceline/agent/sites/register"
 	"paceline/agent/store"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 
@@ -168,7 +167,7 @@ func (l *leader) changeRoster(ctx context.Context, ch Change) (Roster, error) {
 	if m == nil {
 		return Roster{}, fmt.Errorf("unknown site or arbitrator %s", ch.Remove)
 	}
-	for _, ticket := range slices.Sorted(maps.Keys(l.storage.Load().Records)) {
+	for _, ticket := range lists.SortedKeys(l.storage.Load().Records) {
 		if part := l.acceptor.Snapshot(ticket); ticket != "" && part.Lease.Holder == m.ID && !part.Lease.Free && part.Left(l.s.c.Uptime()) > 0 {
 			return Roster{}, stillHoldsError(m.Name, ticket)
 		}

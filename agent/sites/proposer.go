@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"paceline/agent/sites/register"
+	"paceline/agent/sys/lists"
 )
 
 // requestTimeout bounds one request between members.
@@ -158,7 +158,7 @@ func (s *Proposer) ChangeRoster(ctx context.Context, gone string, by func(Roster
 	}
 	roster := kept.Roster
 	if m := roster.Find(gone); m != nil { // this site may have missed a lease
-		for _, ticket := range slices.Sorted(maps.Keys(known)) {
+		for _, ticket := range lists.SortedKeys(known) {
 			if lease := known[ticket].Lease; lease.Holder == gone && lease.Indefinite() {
 				return roster, stillHoldsError(m.Name, ticket)
 			}

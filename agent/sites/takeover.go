@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // A site asks for a lease that expires, and so offers automatic takeover, only while its nodes enforce the loss of the ticket
@@ -80,7 +80,7 @@ func (f siteFacts) takeover() takeover {
 	}
 	var t takeover
 	var guarded, unguarded []string
-	for _, name := range slices.Sorted(maps.Keys(f.nodes)) {
+	for _, name := range lists.SortedKeys(f.nodes) {
 		g := f.nodes[name]
 		window := settings.StopWindow(f.quiet, g.Watchdog)
 		switch n := f.state.NodeByName(name); {

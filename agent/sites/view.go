@@ -189,7 +189,7 @@ func (l *leader) overview(kept PersistentState, members []Contact, now register.
 	rules := l.rules()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(l.tickets)) {
+	for _, name := range lists.SortedKeys(l.tickets) {
 		t := l.tickets[name]
 		x := Ticket{Name: name, Epoch: max(t.epoch, t.vote.Lease.Epoch), Within: rules.Wait() + rules.Pause()*12/10}
 		holder := t.vote.Lease.Holder

@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -36,12 +35,12 @@ func AttributeChanges(from, to *cib.CIB, nodes []string) []api.AttributeChange {
 	var out []api.AttributeChange
 	for _, node := range nodes {
 		want, have := transient(from, node), transient(to, node)
-		for _, name := range slices.Sorted(maps.Keys(want)) {
+		for _, name := range lists.SortedKeys(want) {
 			if have[name] != want[name] {
 				out = append(out, api.AttributeChange{Scope: api.ScopeTransient, Node: node, Name: name, Value: new(want[name])})
 			}
 		}
-		for _, name := range slices.Sorted(maps.Keys(have)) {
+		for _, name := range lists.SortedKeys(have) {
 			if want[name] == "" {
 				out = append(out, api.AttributeChange{Scope: api.ScopeTransient, Node: node, Name: name})
 			}

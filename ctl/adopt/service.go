@@ -3,10 +3,10 @@ package adopt
 import (
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 
 	"paceline/agent/sys/envfile"
+	"paceline/agent/sys/lists"
 )
 
 const agentsFile = "/etc/paceline/" + envfile.Name
@@ -36,7 +36,7 @@ func (s Service) carries(name string) bool {
 // AgentsFile returns the text of agentsFile with the variables that agents keep.
 func (s Service) AgentsFile(text string) string {
 	have := envfile.Parse([]byte(text))
-	for _, name := range slices.Sorted(maps.Keys(s.Running)) {
+	for _, name := range lists.SortedKeys(s.Running) {
 		if value, set := have[name]; s.carries(name) && (!set || value != s.Running[name]) {
 			line, _ := envfile.Line(name, s.Running[name])
 			text = strings.TrimLeft(strings.TrimSuffix(text, "\n")+"\n", "\n") + line
@@ -50,7 +50,7 @@ func (f *Findings) service(s Service) {
 	all := map[string]string{}
 	maps.Copy(all, s.File)
 	maps.Copy(all, s.Running)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range lists.SortedKeys(all) {
 		if s.carries(name) {
 			f.maps("environment variable %s: passed to agents through %s", name, agentsFile)
 		} else if s.File[name] != "" || !fromSystemd.MatchString(name+"="+all[name]) {

@@ -2,10 +2,9 @@ package command
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/adopt"
 )
 
@@ -99,7 +98,7 @@ func (in *invocation) printFindings(r *adopt.Adoption) {
 
 func (in *invocation) printAdoption(r *adopt.Adoption, goal adopt.Goal) {
 	in.printf("%s: %s\n", r.Node, r.Phase.Manager())
-	for _, name := range slices.Sorted(maps.Keys(r.Tokens)) {
+	for _, name := range lists.SortedKeys(r.Tokens) {
 		in.printf("\nOn %s (keep the token secret):\n\n  paceline cluster adopt %s\n", name, r.Tokens[name])
 	}
 	switch {

@@ -13,6 +13,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 	"paceline/agent/sys/passphrase"
 	"paceline/ctl/crm/draft"
 	"paceline/ctl/render"
@@ -143,7 +144,7 @@ func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(b.Secrets)) {
+	for _, name := range lists.SortedKeys(b.Secrets) {
 		switch {
 		case slices.ContainsFunc(existing.Secrets, func(s api.Secret) bool { return s.Name == name }):
 			in.note("secret " + name + " already exists, and keeps its value")
@@ -160,7 +161,7 @@ func (in *invocation) restoreSecrets(b *api.Backup, dryRun bool) error {
 }
 
 func (in *invocation) restoreFiles(b *api.Backup, dryRun bool) error {
-	for _, node := range slices.Sorted(maps.Keys(b.Files)) {
+	for _, node := range lists.SortedKeys(b.Files) {
 		var request api.FilesRequest // without files, it only checks the node
 		if !dryRun {
 			request.Files = b.Files[node]

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 )
 
@@ -94,7 +95,7 @@ func sharedFlags() []string {
 		}
 	}
 	maps.DeleteFunc(count, func(_ string, n int) bool { return n < sharedMin })
-	return slices.Sorted(maps.Keys(count))
+	return lists.SortedKeys(count)
 }
 
 func (f flag) row() string {

@@ -3,8 +3,6 @@ package command
 import (
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
 	"paceline/agent/scheduler/whatif"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/ctl/render"
 )
@@ -89,7 +88,7 @@ func writeScores(b *strings.Builder, plan *scheduler.Result) {
 		b.WriteString("\nUtilization (free of total capacity):\n")
 		for _, c := range list {
 			var parts []string
-			for _, name := range slices.Sorted(maps.Keys(c.Total)) {
+			for _, name := range lists.SortedKeys(c.Total) {
 				parts = append(parts, fmt.Sprintf("%s %d of %d", name, c.Left[name], c.Total[name]))
 			}
 			fmt.Fprintf(b, "  %s: %s\n", c.Node, strings.Join(parts, ", "))

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/templates"
 )
 
@@ -69,7 +69,7 @@ func (q request) command() (act, []string, error) {
 	}
 	if q.Act == "set" {
 		words = strings.Fields(templates.Settings.Command)
-		for _, name := range slices.Sorted(maps.Keys(q.Values)) {
+		for _, name := range lists.SortedKeys(q.Values) {
 			words = append(words, "--"+name+"="+q.Values[name])
 		}
 	}

@@ -1,12 +1,12 @@
 package dashboard
 
 import (
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/outline"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
@@ -66,7 +66,7 @@ func (v *live) utilization() map[string]outline.Amounts {
 }
 
 func meters(used, capacity outline.Amounts) (out []meter) {
-	for _, name := range slices.Sorted(maps.Keys(capacity)) {
+	for _, name := range lists.SortedKeys(capacity) {
 		out = append(out, meter{name, used[name], capacity[name]})
 	}
 	return out

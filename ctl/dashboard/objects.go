@@ -3,7 +3,6 @@ package dashboard
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -130,7 +129,7 @@ func (o *object) findResource(v *live) bool {
 	primitive := onlyPrimitive(&r)
 	o.Facts = []fact{{"Address", v.outline.Addresses[primitive.ID]}}
 	needs := v.outline.Needs[primitive.ID]
-	for _, name := range slices.Sorted(maps.Keys(needs)) {
+	for _, name := range lists.SortedKeys(needs) {
 		o.Facts = append(o.Facts, fact{"Needs " + name, fmt.Sprint(needs[name])})
 	}
 	if o.members[r.ID+"-service"] || primitive.Kind == "primitive" && !slices.ContainsFunc(v.Jobs, func(j api.Job) bool { return j.ID == primitive.ID }) {

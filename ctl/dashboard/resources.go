@@ -2,10 +2,10 @@ package dashboard
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"paceline/agent/api"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 	"paceline/resources/extension"
 )
@@ -96,7 +96,7 @@ func (v *live) placesOf(r *api.Resource) []place {
 		return []place{{Nodes: some(r.Nodes)}}
 	}
 	var out []place
-	for _, role := range slices.Sorted(maps.Keys(at)) { // Promoted before Started before Unpromoted
+	for _, role := range lists.SortedKeys(at) { // Promoted before Started before Unpromoted
 		slices.Sort(at[role])
 		out = append(out, place{role, some(at[role])})
 	}

@@ -3,7 +3,6 @@ package ocftools
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,7 +180,7 @@ func (m *monCall) attributes(c *cib.CIB) *etree.Element {
 			continue
 		}
 		e := addElement(list, "node", "name", n.Uname)
-		for _, name := range slices.Sorted(maps.Keys(values)) {
+		for _, name := range lists.SortedKeys(values) {
 			addElement(e, "attribute", "name", name, "value", values[name])
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/resources/ocf"
 )
 
@@ -96,7 +96,7 @@ var tools = map[string]func(*call) error{
 
 // Names lists the names that the program answers to as a tool.
 func Names() []string {
-	return slices.Sorted(maps.Keys(tools))
+	return lists.SortedKeys(tools)
 }
 
 // AgentNames lists the tools that come first on the PATH of agents. The others serve DRBD, pcs and crmsh: an agent that found one of them

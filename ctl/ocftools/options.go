@@ -2,9 +2,10 @@ package ocftools
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // version is what --version says first: agents compare the number.
@@ -119,7 +120,7 @@ func commonOptions(c *call) *options {
 	}, "version", "$")
 	o.add(noValue, func(string) {
 		text := c.name + " of paceline:"
-		for _, name := range slices.Sorted(maps.Keys(o.known)) {
+		for _, name := range lists.SortedKeys(o.known) {
 			text += " " + dashed(name)
 		}
 		c.say(text + "\n")

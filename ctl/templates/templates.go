@@ -3,7 +3,6 @@ package templates
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/crm"
 )
 
@@ -129,7 +129,7 @@ func (t *Template) Render(v Values, c *cib.Configuration) (*Result, error) {
 
 // complete checks values against the fields' types, and fills in the defaults.
 func (t *Template) complete(v Values) (Values, error) {
-	for _, name := range slices.Sorted(maps.Keys(v)) {
+	for _, name := range lists.SortedKeys(v) {
 		if v[name] != "" && !slices.ContainsFunc(t.Fields, func(f api.AgentParameter) bool { return f.Name == name }) {
 			return nil, invalid(name, "not supported by `paceline %s`", t.Command)
 		}

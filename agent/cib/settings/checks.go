@@ -3,7 +3,6 @@ package settings
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +37,7 @@ func CheckTarget(key string) string { return key[strings.LastIndex(key, ":")+1:]
 // Digest identifies the configuration of a device: a result holds for that one only.
 func Digest(d fencing.Device) string {
 	text := d.Agent
-	for _, name := range slices.Sorted(maps.Keys(d.Params)) {
+	for _, name := range lists.SortedKeys(d.Params) {
 		text += "\n" + name + "=" + d.Params[name]
 	}
 	sum := sha256.Sum256([]byte(text))
@@ -87,7 +86,7 @@ func DevicesFor(c *cib.CIB, target string) []fencing.Device {
 	for i, d := range out {
 		works, errs := results(recorded[Check{Device: d, Target: target}.Key()], d)
 		out[i].ActiveOn = append(works, d.ActiveOn...)
-		out[i].FailsOn = lists.Without(append(d.FailsOn, slices.Sorted(maps.Keys(errs))...), works...)
+		out[i].FailsOn = lists.Without(append(d.FailsOn, lists.SortedKeys(errs)...), works...)
 	}
 	return out
 }

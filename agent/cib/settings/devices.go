@@ -185,7 +185,7 @@ func Levels(c *cib.CIB, target string) [][]string {
 		}
 	}
 	var out [][]string
-	for _, index := range slices.Sorted(maps.Keys(levels)) {
+	for _, index := range lists.SortedKeys(levels) {
 		out = append(out, levels[index])
 	}
 	return out

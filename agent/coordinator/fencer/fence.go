@@ -2,7 +2,6 @@ package fencer
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -201,7 +200,7 @@ func (f *Fencer) ConfirmedAt(node string) time.Time { return f.confirmed[node].a
 
 // Pending lists the fencings and unfencings that have not succeeded.
 func (f *Fencer) Pending() (list []Status) {
-	for _, target := range slices.Sorted(maps.Keys(f.fences)) {
+	for _, target := range lists.SortedKeys(f.fences) {
 		x := f.fences[target]
 		x.Running = x.attempt.running()
 		list = append(list, x.Status)

@@ -119,7 +119,7 @@ func (f *Fencer) loadPowerOns(now time.Time) {
 // stepPowerOns starts the power-ons that are due. None starts during a fencing, because many devices accept one login at a time.
 func (f *Fencer) stepPowerOns(now time.Time) {
 	f.loadPowerOns(now)
-	for _, target := range slices.Sorted(maps.Keys(f.power.jobs)) {
+	for _, target := range lists.SortedKeys(f.power.jobs) {
 		p, st := f.power.jobs[target], f.node(target)
 		switch {
 		case p.Shared && st != nil && st.Fenced == "" && !settings.InMembership(st): // it has left, and may have been shut down: this waits for its return

@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"paceline/agent/sys/beat"
+	"paceline/agent/sys/lists"
 )
 
 // Config is what a member says of itself, and how it gossips.
@@ -550,5 +551,5 @@ func (m *Membership) lost() (addrs []string, alone bool) {
 			targets[endpoint(o)] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(targets)), len(v.Alive()) <= 1
+	return lists.SortedKeys(targets), len(v.Alive()) <= 1
 }

@@ -2,10 +2,11 @@ package membership
 
 import (
 	"maps"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"paceline/agent/sys/lists"
 
 	"github.com/hashicorp/serf/serf"
 )
@@ -146,7 +147,7 @@ func (t *table) next() View {
 	for _, e := range t.members {
 		names[e.ID]++
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.members)) {
+	for _, name := range lists.SortedKeys(t.members) {
 		if m := t.members[name].Member; names[m.ID] == 1 || !t.renamed(m) {
 			v.Members = append(v.Members, m)
 		}

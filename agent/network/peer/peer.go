@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"paceline/agent/sys/lists"
 )
 
 // The protocols of the port.
@@ -303,5 +305,5 @@ func handshakeError(err error) error {
 func (p *Peer) protocols() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Sorted(maps.Keys(p.listeners))
+	return lists.SortedKeys(p.listeners)
 }

@@ -2,12 +2,12 @@ package whatif
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/scheduler"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -54,7 +54,7 @@ func (r *Run) Effects(was []scheduler.Placement) []Effect {
 	}
 	all := r.trace(was)
 	out := []Effect{}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range lists.SortedKeys(all) {
 		t := all[name]
 		slices.SortFunc(t.From, compareSpots)
 		slices.SortFunc(t.To, compareSpots)

@@ -110,7 +110,7 @@ func byID(list []primitive) map[string]primitive {
 
 func (p primitive) request(params map[string]string) resources.Request {
 	req := resources.Request{Agent: p.agent, Resource: p.id, Params: params, Meta: p.meta}
-	for _, name := range slices.Sorted(maps.Keys(params)) {
+	for _, name := range lists.SortedKeys(params) {
 		if secret.Is(params[name]) {
 			req.Secret = append(req.Secret, name)
 		}
@@ -242,7 +242,7 @@ func (p primitive) misspelled(was primitive) []string {
 	meta := p.checker.Parameters()
 	var out []string
 	for _, params := range p.variants {
-		for _, name := range slices.Sorted(maps.Keys(params)) {
+		for _, name := range lists.SortedKeys(params) {
 			isOld := slices.ContainsFunc(was.variants, func(v map[string]string) bool { _, has := v[name]; return has })
 			why := "parameter " + name + ": " + p.agent.String() + " has no such parameter; did you mean " + meta.Misspelled(name) + "?"
 			if !isOld && meta.Misspelled(name) != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/server/status"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 	"paceline/resources/builtin"
 	"paceline/resources/cluster"
@@ -133,7 +133,7 @@ func stops(p status.Plan, id string) bool {
 func (r *Review) askNodes(ctx context.Context, changes map[string][]change) []string {
 	ctx, cancel := context.WithTimeout(ctx, checkMax)
 	defer cancel()
-	nodes := slices.Sorted(maps.Keys(changes))
+	nodes := lists.SortedKeys(changes)
 	found := make([][]string, len(nodes))
 	parallel.Each(nodes, func(i int, node string) {
 		reasons, err := nodeCheck.AskNode(ctx, r.cluster, node, changes[node])

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -195,7 +194,7 @@ func (p DoctorInput) clocks() api.Check {
 	return c
 }
 
-func (p DoctorInput) inspectedNodes() []string { return slices.Sorted(maps.Keys(p.Inspections)) }
+func (p DoctorInput) inspectedNodes() []string { return lists.SortedKeys(p.Inspections) }
 
 // rules reports constraints left over from moves and bans.
 func (p DoctorInput) rules() api.Check {
@@ -215,7 +214,7 @@ func (p DoctorInput) agents() api.Check {
 			uses[agent] = append(uses[agent], r.ID)
 		}
 	}
-	for _, agent := range slices.Sorted(maps.Keys(uses)) {
+	for _, agent := range lists.SortedKeys(uses) {
 		var with, without []string
 		for _, name := range p.inspectedNodes() {
 			l := p.Inspections[name]
@@ -262,7 +261,7 @@ func Units(c *cib.Configuration) []string {
 func (p DoctorInput) versions() api.Check {
 	c := api.Check{Name: "versions"}
 	by := nodesByVersion(p.Status.Nodes)
-	all := slices.Sorted(maps.Keys(by))
+	all := lists.SortedKeys(by)
 	if len(all) < 2 {
 		c.Text = "all nodes run the same version"
 		if len(all) == 1 {
@@ -289,7 +288,7 @@ func (p DoctorInput) failures() api.Check {
 	}
 	for _, ns := range p.CIB.Status.Nodes {
 		counts := failCounts(ns)
-		for _, id := range slices.Sorted(maps.Keys(counts)) {
+		for _, id := range lists.SortedKeys(counts) {
 			if counts[id] == "INFINITY" && !seen[BaseID(id)+" "+ns.Uname] {
 				add(&c, api.SeverityWarning, "failcount", id, "paceline resource cleanup "+BaseID(id)+" "+ns.Uname,
 					"%s can no longer run on %s: its fail count is INFINITY", id, ns.Uname)

@@ -2,7 +2,6 @@ package status
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"paceline/agent/api"
@@ -140,7 +139,7 @@ func deviceFault(c *cib.CIB, st *api.Status, e deviceState, id, node string) *un
 	}
 	for _, k := range e.checks {
 		if k.Device.ID == id && k.Target == node && len(k.WorksOn) == 0 && len(k.Errors) > 0 {
-			on := slices.Sorted(maps.Keys(k.Errors))
+			on := lists.SortedKeys(k.Errors)
 			return fault(id+" fails on "+List(on)+because(k.Errors[on[0]]),
 				"a node never runs its own fence device: make "+id+" work on the other nodes (agent, password file, network path), then run `paceline fence test "+node+"`")
 		}

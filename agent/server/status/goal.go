@@ -11,6 +11,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/whatif"
+	"paceline/agent/sys/lists"
 )
 
 // How long an idle cluster may take to start a resource that has not failed.
@@ -125,7 +126,7 @@ func (c Commit) unled(plan func(*cib.CIB) Plan) map[string]bool {
 // firstPromotions returns the primitives that the commit lets be promoted.
 func (c Commit) firstPromotions(old, next *intent, plan func(*cib.CIB) Plan) map[string]bool {
 	var ids []string
-	for _, id := range slices.Sorted(maps.Keys(next.primitives)) {
+	for _, id := range lists.SortedKeys(next.primitives) {
 		if !next.promotable(id) || next.hold(id) != notHeld {
 			continue
 		}

@@ -2,13 +2,13 @@ package status
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/fencing"
 )
 
@@ -49,7 +49,7 @@ func addNodeHint(devices []fencing.Device, node string) string {
 		return "configure a new device that controls " + node + ", with pcmk_host_list=" + node + " (docs/how-to/fencing.md)"
 	}
 	words := []string{"ip=BMC_ADDRESS"}
-	for _, name := range slices.Sorted(maps.Keys(devices[at].Params)) {
+	for _, name := range lists.SortedKeys(devices[at].Params) {
 		value := devices[at].Params[name]
 		switch {
 		case slices.Contains(sharedParameters, name), strings.HasPrefix(value, "secret:"):

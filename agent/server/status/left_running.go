@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"paceline/agent/api"
@@ -10,6 +9,7 @@ import (
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 )
 
 // LeftRunning reports the unmanaged resources that a stopped daemon has left running. A plan counts them as stopped until they are managed again.
@@ -55,10 +55,10 @@ func (p Preview) Fenced() []string {
 		return nil
 	}
 	var out []string
-	for _, node := range slices.Sorted(maps.Keys(p.After.Nodes)) {
+	for _, node := range lists.SortedKeys(p.After.Nodes) {
 		fences := func(a api.Action) bool { return a.Resource == "" && a.Node == node }
 		offline, lost := p.Before.Nodes[node] == string(api.NodeOffline), p.Before.Nodes[node] == string(api.NodeUnclean)
-		active := slices.Sorted(maps.Keys(basesOn(p.After.Active, node)))
+		active := lists.SortedKeys(basesOn(p.After.Active, node))
 		exposed, fenced := p.Exposed[node], slices.ContainsFunc(p.After.Actions, fences)
 		switch {
 		case exposed && !slices.ContainsFunc(p.Old.Members(), func(n *cib.Node) bool { return n.Uname == node }):

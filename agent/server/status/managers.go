@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // ReportedSoftware returns the other cluster software that the nodes have reported, by node.
@@ -26,7 +26,7 @@ func ReportedSoftware(c *cib.CIB) map[string]cib.Software {
 // OtherManagers lists the cluster managers that may start the resources of a configuration a second time.
 func OtherManagers(c *cib.Configuration, software map[string]cib.Software) []api.Problem {
 	var out []api.Problem
-	for _, node := range slices.Sorted(maps.Keys(software)) {
+	for _, node := range lists.SortedKeys(software) {
 		add := func(what, hint string) {
 			appendTo(&out)(api.ProblemOtherManager, api.SeverityError, node, what, hint)
 		}

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -66,10 +65,10 @@ func pairProblems(p settings.Pair, live Live) []api.Problem {
 	runs := cmp.Or(List(a.Active), "nothing")
 	add("running-alone", api.SeverityWarning, live.Node, fmt.Sprintf("%s has no coordinator and runs %s from the last committed configuration, "+
 		"which is read-only; what its peer runs is unknown", live.Node, runs), "bring the peer back, or repair the network")
-	for _, id := range slices.Sorted(maps.Keys(a.Waiting)) {
+	for _, id := range lists.SortedKeys(a.Waiting) {
 		add("running-alone", api.SeverityWarning, id, fmt.Sprintf("%s does not take over %s: %s", live.Node, id, a.Waiting[id]), "")
 	}
-	for _, id := range slices.Sorted(maps.Keys(a.Conflicts)) {
+	for _, id := range lists.SortedKeys(a.Conflicts) {
 		add("running-alone", api.SeverityError, id, fmt.Sprintf("%s runs %s, but %s too", live.Node, id, a.Conflicts[id]),
 			"check that pacelined runs on the peer, and that no other host has the address")
 	}

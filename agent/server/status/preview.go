@@ -1,7 +1,6 @@
 package status
 
 import (
-	"maps"
 	"slices"
 
 	"paceline/agent/api"
@@ -34,7 +33,7 @@ func (p Preview) Lost() []string {
 // Demoted lists the primitives that would keep running after the change, but lose their last promoted instance.
 func (p Preview) Demoted() []string {
 	active, wanted, still, running := promotedIn(p.Before.Active), promotedIn(p.Before.Wanted), promotedIn(p.After.Wanted), bases(p.After.Wanted)
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(active)), func(id string) bool { return !wanted[id] || still[id] || !running[id] })
+	return slices.DeleteFunc(lists.SortedKeys(active), func(id string) bool { return !wanted[id] || still[id] || !running[id] })
 }
 
 // Leaving describes the primitives, other than fence devices, that the change takes off a node: "web moves to node2", "db stops".

@@ -2,10 +2,10 @@ package alerts
 
 import (
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
+
+	"paceline/agent/sys/lists"
 )
 
 // environment returns the variables that Pacemaker documents for alert agents. sequence increases with every call on this node.
@@ -43,7 +43,7 @@ func environment(r *Receiver, e Event, version string, sequence int64) (map[stri
 		out["CRM_alert_"+name] = value
 		out["CRM_notify_"+name] = value // for scripts written for cluster monitoring resources
 	}
-	for _, name := range slices.Sorted(maps.Keys(out)) {
+	for _, name := range lists.SortedKeys(out) {
 		if strings.ContainsRune(out[name], 0) {
 			return nil, errors.New(name + " contains a NUL byte, which cannot be passed to a program")
 		}

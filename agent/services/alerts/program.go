@@ -4,19 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"os"
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 	"paceline/resources/host/account"
 	"paceline/resources/host/bounded"
@@ -88,7 +87,7 @@ func (w *dispatcher) run(ctx context.Context, to *Receiver, e Event) error {
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
+	for _, name := range lists.SortedKeys(env) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
 	}
 	if _, has := env["PATH"]; !has {

@@ -12,11 +12,11 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/output"
 )
 
@@ -114,7 +114,7 @@ func labels(cluster string, e Event) map[string]string {
 
 func fingerprint(labels map[string]string) string {
 	h := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
+	for _, name := range lists.SortedKeys(labels) {
 		fmt.Fprintf(h, "%s\xff%s\xff", name, labels[name])
 	}
 	return hex.EncodeToString(h.Sum(nil)[:8])

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"net/http"
 	"os"
 	"reflect"
@@ -145,7 +144,7 @@ func (k *Manager) setPrivate(ctx context.Context, changes []api.AttributeChange)
 		byNode[c.Node] = append(byNode[c.Node], c)
 	}
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(byNode)) {
+	for _, name := range lists.SortedKeys(byNode) {
 		if name == k.name {
 			errs = append(errs, k.privates.set(byNode[name]))
 			continue

@@ -1,7 +1,6 @@
 package pair
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"paceline/agent/cib/settings"
 	"paceline/agent/scheduler"
 	"paceline/agent/scheduler/outcome"
+	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/resources"
 )
@@ -55,7 +55,7 @@ func localView(c *cib.CIB, id, boot string, attributes map[string]string) *cib.C
 		}
 		st.InCCM, st.CRMD, st.Join = "true", "online", "member"
 		changes = append(changes, cib.TransientChange(id, "shutdown", nil)) // of an earlier daemon
-		for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		for _, name := range lists.SortedKeys(attributes) {
 			set := &cib.SetTransient{NodeID: id, Name: name}
 			if value := attributes[name]; value != "" {
 				set.Value = &value

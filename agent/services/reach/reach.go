@@ -94,7 +94,7 @@ func (s *Service) Run(ctx context.Context) {
 				s.survey(ctx, snap.CIB)
 			}
 			others := s.readReports(snap.CIB)
-			d.update(ctx, s.c, s.declared, slices.Sorted(maps.Keys(s.Peers())))
+			d.update(ctx, s.c, s.declared, lists.SortedKeys(s.Peers()))
 			s.test(ctx, snap.CIB, others)
 		}
 		if len(s.except) > 0 {

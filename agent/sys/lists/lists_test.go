@@ -18,6 +18,7 @@ func TestResults(t *testing.T) {
 		{AppendNew(nil, 1), []int{1}},
 		{SortUnique([]int{2, 1, 2}), []int{1, 2}},
 		{[]int{TrueFirst(true, false), TrueFirst(false, true), TrueFirst(true, true), TrueFirst(false, false)}, []int{-1, 1, 0, 0}},
+		{SortedKeys(Set(list)), []int{1, 2, 3}},
 		{list, []int{3, 1, 3, 2}},
 	} {
 		if !reflect.DeepEqual(c.got, c.want) {
