@@ -112,6 +112,8 @@ func (w *world) keepUnmanaged(r *rsc) {
 	n := r.current()
 	if len(r.running) > 1 && r.partialTo != nil {
 		n = r.partialTo
+	} else if i := slices.IndexFunc(r.running, (*node).operable); i >= 0 && n.unclean { // its dependents keep the copy that is not lost
+		n = r.running[i]
 	}
 	w.assign(r, n, "")
 	if n != nil {
