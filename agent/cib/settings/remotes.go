@@ -181,3 +181,6 @@ func connected(h *cib.ResourceHistory) (active, lost bool) {
 	}
 	return active, failed > 0 && failed >= made
 }
+
+// NotReconnected begins the exit reason of a connection's monitor that has failed to reconnect after a daemon restart.
+const NotReconnected = "not reconnected after a daemon restart"

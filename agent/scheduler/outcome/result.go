@@ -39,7 +39,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 		return []cib.Change{unknown}
 	}
-	if failed && isLate(c, st, r) {
+	if failed && (isLate(c, st, r) || blamesRemote(r)) {
 		return recheck(st, h, f)
 	}
 	if failed && isUnwatched(c, st, f, r) {

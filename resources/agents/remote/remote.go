@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -180,7 +181,9 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 	}
 	err := r.c.Connections.Check(req.Resource)
 	if errors.Is(err, ErrNotHeld) { // the daemon has restarted
-		err = r.connectWithRetry(ctx, req, m)
+		if err = r.connectWithRetry(ctx, req, m); err != nil { // the coordinator looks for settings.NotReconnected
+			err = fmt.Errorf("not reconnected after a daemon restart: %w", err)
+		}
 	}
 	// A loss is reported first, and at once. A later probe (a cleanup while the connection is unmanaged) finds out whether the node is back.
 	if _, again := r.reported.LoadAndDelete(req.Resource); again && req.Interval == 0 && err != nil && !errors.Is(err, ErrRelayed) {
