@@ -439,7 +439,8 @@ func (w *world) mergeScores(scores []int, src *rsc, c *colocation, factor float6
 			at = hostOf(n) // what is with a promoted replica runs beside its container
 		}
 		have := w.bestMatching(src, at, c)
-		if math.Abs(factor) < 1 || src.managed && c.attr != "#uname" && c.pri.hasInstances() { // the primary is optional, or a pin would draw more instances
+		draws := c.attr != "#uname" || c.priRole != rolePromoted && firstLeaf(c.pri).promotable() // more instances, or a promotion that it does not need
+		if math.Abs(factor) < 1 || src.managed && draws && c.pri.hasInstances() {                 // the primary is optional, or a pin would draw too much
 			have = w.attraction(src, have)
 		}
 		if factor < 0 && have < 0 && (have > banned || !c.mandatory() || src.clone != nil || !w.allowedOnOne(src)) {
