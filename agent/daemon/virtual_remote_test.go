@@ -276,15 +276,14 @@ func testBrokenLinks(t *testing.T, members int) {
 		}
 		time.Sleep(5 * time.Second)
 		holder, starts := w.holder("far"), w.started()
-		broken := map[string]bool{holder.ip: true, w.nodes[0].ip: true}
-		if w.nodes[0] == holder {
-			broken[w.nodes[1].ip] = true
-		}
+		var relay *wholeNode
+		broken := map[string]bool{}
 		for _, n := range w.nodes {
-			if members > 3 && n.daemon().current().Voter() {
-				broken[n.ip] = true
+			if broken[n.ip] = true; n != holder && (relay == nil || relay.daemon().current().Voter()) {
+				relay = n
 			}
 		}
+		delete(broken, relay.ip)
 		w.say("STORY: the remote node is not reached from %v", broken)
 		link := func(ip string, cut bool) {
 			w.wires.set(ip, far.ip, cut)
