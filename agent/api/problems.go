@@ -35,7 +35,7 @@ var ProblemKinds = []ProblemKind{
 	{"data-unsafe", "A setting of a database allows acknowledged writes to be lost.", false},
 	{"degraded", "A resource is running, but its agent reports that it is degraded.", false},
 	{"destroys-node", "A resource is not started because it would take over an address, directory or systemd unit that a node itself needs.", false},
-	{"device-conflict", "Fence devices would act on the same machine for several nodes, so they are not used for any of them. At a terminal, a change that causes this needs a confirmation.", false},
+	{"device-conflict", "Fence devices would act on the same machine for several nodes, so they are not used for any of them; at a terminal, a change that causes this needs a confirmation.", false},
 	{"device-delay", "The delay of a fence device is as long as the fencing timeout, or longer.", true},
 	{"device-disabled", "A fence device is disabled (its target-role is Stopped).", true},
 	{"device-not-running", "A fence device does not respond on any node.", true},
