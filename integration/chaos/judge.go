@@ -61,7 +61,7 @@ func (r *run) broken(rule, detail string) {
 // answered judges how long a command took.
 func (r *run) answered(args []string, took time.Duration) {
 	r.judged(ruleAnswer)
-	if took > answerMax {
+	if took > answerMax+extraTime(args) {
 		r.broken(ruleAnswer, fmt.Sprintf("`paceline %s` took %v", strings.Join(args, " "), took.Round(time.Millisecond)))
 	}
 }

@@ -8,6 +8,9 @@ const (
 	// answerMax is what a command may take before it counts as one that hangs: an API call answers within 2 s, looks for a
 	// coordinator that long at most, and is forwarded once; tripled for a loaded machine.
 	answerMax = 15 * time.Second
+	// fenceExtra is added to both for a fencing. If its coordinator is lost, the command waits out its own timeout, which is 15 s in this
+	// configuration: a device may have received the order.
+	fenceExtra = 10 * time.Second
 	// restMax bounds the way back to rest after everything is mended: 10 s plus the longest operation (20 s, and its retry), a
 	// fencing that is retried with growing pauses (to 60 s), doubled for a loaded machine.
 	restMax = 180 * time.Second

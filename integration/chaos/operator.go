@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,7 +15,7 @@ var operations = []string{"standby", "move", "unmanage", "maintenance", "change 
 // command runs the command line on a node that can, and notes how long that took: one that hangs breaks a promise. What it
 // refuses during a fault is no error of the test's, and is returned for the record.
 func (r *run) command(ctx context.Context, input string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, commandMax+extraTime(args))
 	defer cancel()
 	var last error
 	for _, n := range r.c.Nodes() {
@@ -38,6 +39,14 @@ func (r *run) command(ctx context.Context, input string, args ...string) (string
 		}
 	}
 	return "", errors.Join(last, ctx.Err())
+}
+
+// extraTime returns how much longer than others a command may take.
+func extraTime(args []string) time.Duration {
+	if slices.Contains(args, "fence") && !slices.Contains(args, "--confirmed") {
+		return fenceExtra
+	}
+	return 0
 }
 
 // operate does something as a person, and undoes it when the fault's time is over.
