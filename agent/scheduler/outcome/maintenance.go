@@ -2,7 +2,6 @@ package outcome
 
 import (
 	"slices"
-	"strings"
 
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
@@ -38,13 +37,7 @@ func isLate(c *cib.CIB, st *cib.NodeState, r transition.Result) bool {
 		r.CallID > NewestCall(st, r.Resource) && !slices.Contains(settings.Unmanaged(c, st.Uname), id)
 }
 
-// blamesRemote reports whether a restarted daemon has failed to reconnect to a remote or guest node, unasked. It may have been partitioned itself
-// then, which is no reason to fence that node.
-func blamesRemote(r transition.Result) bool {
-	return r.Unasked && strings.HasPrefix(r.ExitReason, settings.NotReconnected) && r.Agent == settings.RemoteAgent
-}
-
-// recheck returns the changes that replace a late failure by a probe. The monitors are ordered again, because they report only changes.
+// recheck returns the changes that replace a failure by a probe. The monitors are ordered again, because they report only changes.
 func recheck(st *cib.NodeState, h *cib.ResourceHistory, f instance.Facts) []cib.Change {
 	var drop []string
 	for _, m := range f.Monitors {
