@@ -96,6 +96,7 @@ type Executor struct {
 	kick      chan struct{} // capacity 1: the lease's next tick may be earlier
 	informed  watch.Signal  // a policy has arrived
 	admission chan struct{} // capacity 1: held while a session is admitted
+	saved     SessionLine   // under admission: the last session that the journal has written, without its Serial
 	probed    chan struct{} // closed when all that New wanted to know was asked
 
 	mu         sync.Mutex // never held across the disk, the network or an agent

@@ -20,11 +20,12 @@ import (
 	"paceline/resources"
 )
 
-// disk is a disk that can be full, or fail to sync.
+// disk is a disk that can be full, stall, or fail to sync.
 type disk struct {
 	mu     sync.Mutex
 	full   bool
-	broken bool // syncs fail
+	broken bool      // syncs fail
+	stalls time.Time // until when syncs block
 	// Of the newest file:
 	written int
 	synced  int
@@ -58,6 +59,10 @@ func (f *weakFile) Write(p []byte) (int, error) {
 }
 
 func (f *weakFile) Datasync() error {
+	f.d.mu.Lock()
+	stall := time.Until(f.d.stalls)
+	f.d.mu.Unlock()
+	time.Sleep(stall)
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
 	if f.d.broken {

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,7 +21,7 @@ import (
 
 // step is one thing that happens to a node in the property test.
 type step struct {
-	What     string // order, cut, session, restart, reboot, pause, fail, wait
+	What     string // order, cut, session, restart, reboot, pause, event, stall
 	Resource string
 	Op       string
 	Interval time.Duration
@@ -30,7 +31,7 @@ type step struct {
 func genSteps() *rapid.Generator[[]step] {
 	one := rapid.Custom(func(t *rapid.T) step {
 		return step{
-			What:     rapid.SampledFrom([]string{"order", "order", "order", "order", "order", "cut", "session", "restart", "reboot", "pause", "event"}).Draw(t, "what"),
+			What:     rapid.SampledFrom([]string{"order", "order", "order", "order", "order", "cut", "session", "restart", "reboot", "pause", "event", "stall"}).Draw(t, "what"),
 			Resource: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "resource"),
 			Op: rapid.SampledFrom([]string{resources.Start, resources.Stop, resources.Monitor, resources.Monitor, resources.Promote,
 				resources.Demote, opCancel, opDelete, resources.Notify}).Draw(t, "op"),
@@ -63,6 +64,7 @@ type player struct {
 	t       *testing.T
 	a       *agents
 	dir     string
+	disk    disk
 	e       *Executor
 	c       *coordinator
 	readers sync.WaitGroup
@@ -78,14 +80,43 @@ func (p *player) boot(boot int) {
 	p.starts++
 	cfg := config(p.dir, p.a)
 	cfg.Incarnation, cfg.Boot = fmt.Sprint("inc", p.starts), fmt.Sprint("boot", boot)
+	cfg.openFile = p.disk.open
 	p.e = start(p.t, cfg)
 }
 
 func (p *player) session() {
 	p.term++
+	if err := p.reconnect(); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// stall blocks the journal's disk and breaks the session. The same coordinator must get a new one, and the next one must not.
+func (p *player) stall() error {
+	p.hangUp()
+	p.session()
+	ends := time.Now().Add(25 * time.Second)
+	p.disk.mu.Lock()
+	p.disk.stalls = ends
+	p.disk.mu.Unlock()
+	p.hangUp()
+	defer func() { time.Sleep(time.Until(ends)) }()
+	time.Sleep(2 * syncIdle)
+	if err := p.reconnect(); err != nil {
+		return fmt.Errorf("a stalled disk kept out the same term: %w", err)
+	}
+	p.hangUp()
+	p.term++
+	if p.reconnect() == nil {
+		return errors.New("a new term was accepted before it was on the disk")
+	}
+	return nil
+}
+
+func (p *player) reconnect() error {
 	c, err := connect(p.t, p.e, hello(p.term))
 	if err != nil {
-		p.t.Fatal(err)
+		return err
 	}
 	p.c = c
 	p.readers.Go(func() {
@@ -104,6 +135,7 @@ func (p *player) session() {
 			}
 		}
 	})
+	return nil
 }
 
 func (p *player) hangUp() {
@@ -154,6 +186,12 @@ func play(t *testing.T, dir string, steps []step) error {
 				a.mu.Unlock()
 			}
 			p.boot(boot)
+		case "stall":
+			if err := p.stall(); err != nil {
+				p.mu.Lock()
+				p.err = err
+				p.mu.Unlock()
+			}
 		case "pause":
 			pause(p.e, 2*lease)
 		case "event":

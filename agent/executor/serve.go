@@ -109,9 +109,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()
 	}
-	line := Entry{Kind: KindSession, Session: sessionLine(h), Policy: &h.Policy}
-	line.Session.Unbound = e.Unbound()
-	if err := e.j.append(line, h.Term != before.HighestTerm, journalWait); err != nil {
+	if err := e.saveSession(h, h.Term != before.HighestTerm); err != nil {
 		return nil, &Refused{Highest: before.HighestTerm, Reason: fmt.Sprintf("%s cannot save the term: %v", e.cfg.Node, err)}
 	}
 	e.mu.Lock()
@@ -149,6 +147,23 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	before.Inventory = e.Inventory()
 	e.log.Info("session opened", "term", h.Term, "coordinator", h.Coordinator)
 	return &before, nil
+}
+
+// saveSession writes a session to the journal; e.admission is held. It waits only if the session changes what other nodes rely on: with a
+// stalled disk, a node that has lost its connection would otherwise lose its lease too.
+func (e *Executor) saveSession(h Hello, newTerm bool) error {
+	line := Entry{Kind: KindSession, Session: sessionLine(h), Policy: &h.Policy}
+	line.Session.Unbound = e.Unbound()
+	terms := *line.Session
+	if terms.Serial = 0; terms == e.saved {
+		e.j.note(line)
+		return nil
+	}
+	err := e.j.append(line, newTerm, journalWait)
+	if e.saved = terms; err != nil {
+		e.saved = SessionLine{} // the line may still be written
+	}
+	return err
 }
 
 // judge refuses what must not become a session; nil if it may.
