@@ -160,6 +160,12 @@ func TestAWatchdogThatDoesNotCountProtectsNobody(t *testing.T) {
 		if because := strings.Join(got.Because, "; "); got.Yes != (want == "") || !strings.Contains(because, want) {
 			t.Errorf("with a device for %q protected is %v, because %s", list, got.Yes, because)
 		}
+		// The watchdog of a lost node is the one that the recovery depends on.
+		c.Status.Nodes[2].InCCM, c.Status.Nodes[2].CRMD, live.Members = "false", "offline", live.Members[:2]
+		w := Summarize(Snapshot{Revision: 2, CIB: c}, live, Plan{Nodes: map[string]string{"n3": "unclean"}}, time.Unix(10, 0)).Fencing.Watchdog
+		if endsByWatchdog(w, "n3") != (want == "") || slices.Contains(w.Unarmed, "n3") != (want != "") {
+			t.Errorf("with a device for %q and n3 lost, the watchdogs are %+v", list, w)
+		}
 	}
 }
 

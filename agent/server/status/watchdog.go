@@ -18,7 +18,7 @@ func watchdogOf(c *cib.CIB, live Live, nodes []api.Node) *api.WatchdogFencing {
 	out := &api.WatchdogFencing{Armed: []api.WatchdogNode{}, Unarmed: []string{}, Why: map[string]string{}}
 	for _, n := range nodes {
 		st := settings.StateOf(c, n.Name)
-		if !n.IsFullMember() || st == nil || !n.Online {
+		if !n.IsFullMember() || st == nil || !n.Online && n.State != api.NodeUnclean {
 			continue
 		}
 		if after, why := settings.PresumedDead(c, st, live.Quorum.Total); after > 0 {
