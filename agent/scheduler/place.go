@@ -112,13 +112,24 @@ func (w *world) keepUnmanaged(r *rsc) {
 	n := r.current()
 	if len(r.running) > 1 && r.partialTo != nil {
 		n = r.partialTo
-	} else if i := slices.IndexFunc(r.running, (*node).operable); i >= 0 && n.unclean { // its dependents keep the copy that is not lost
-		n = r.running[i]
+	} else {
+		for _, other := range r.running { // its dependents keep the copy that they use, unless it is lost
+			if other.operable() && (n.unclean || r.isUsedOn(other) && !r.isUsedOn(n)) {
+				n = other
+			}
+		}
 	}
 	w.assign(r, n, "")
 	if n != nil {
 		r.next = max(r.role, roleStarted)
 	}
+}
+
+// isUsedOn reports whether something that is placed with r runs on n.
+func (r *rsc) isUsedOn(n *node) bool {
+	return slices.ContainsFunc(r.dependentList(), func(c *colocation) bool {
+		return c.score > 0 && c.dep.anyLeaf(func(l *rsc) bool { return l.isRunningOn(n) })
+	})
 }
 
 // assign gives r its node, or none.
