@@ -134,6 +134,20 @@ func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
 	}
 }
 
+// addConnectWait tells an operation that connects to an online remote node for how long to retry, because its failure gets the node fenced.
+// A probe only has what is left of the wait for a session, since it would delay the recovery afterwards.
+func (c *Core) addConnectWait(a *transition.Action) {
+	if a.Agent != settings.RemoteAgent || a.IntervalMS > 0 || a.Meta["container"] != "" || !c.cluster.CanFence || !settings.InMembership(c.stateByName(a.Resource)) {
+		return
+	}
+	wait := c.cluster.Allowance(c.cluster.NodeLease)
+	if s := c.sessions[a.Resource]; a.Operation == resources.Monitor && s != nil && !s.downSince.IsZero() {
+		wait = max(wait-c.issued.Sub(s.downSince), 0)
+	}
+	a.Meta[transition.MetaConnectWait] = wait.String()
+	a.TimeoutMS += wait.Milliseconds()
+}
+
 // lostConnection returns a synthetic monitor failure for a connection whose node accepts no operations.
 func lostConnection(now time.Time, host *cib.NodeState, name, why string) transition.Result {
 	out := transition.Result{

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"paceline/agent/cib/settings"
 	"paceline/resources"
 	"paceline/resources/agents/remote"
 )
@@ -16,7 +17,10 @@ type connectionAgent struct {
 }
 
 func (a connectionAgent) Run(ctx context.Context, req resources.Request) resources.Result {
-	defer a.connections.call(req.Resource, func() {})
+	defer a.connections.call(req.Resource, func() { // the first monitor of a restarted daemon may fail, and is repeated as a probe
+		w := a.connections.m.w
+		w.faulted = w.faulted || req.Operation == resources.Monitor && time.Now().Before(w.machine(req.Resource).blipEnds)
+	})
 	return a.Runner.Run(ctx, req)
 }
 
@@ -35,12 +39,25 @@ func (c connections) Connect(_ context.Context, node, _ string) (err error) {
 		if far := c.m.w.machine(node); !far.reachable() || !c.alive() || c.m.isolated {
 			err = remote.ErrUnresponsive
 			c.m.w.faulted = c.m.w.faulted || c.m.isolated // even a partition within node-timeout may outlast the start
+		} else if far.isBlipping() {
+			err = remote.ErrUnresponsive
 		} else {
 			c.m.connections[node] = far.boots
 			c.m.w.logf("%s connects to %s", c.m.name, node)
 		}
 	})
 	return err
+}
+
+// isBlipping reports whether a remote node misses an attempt to connect. A blip begins with the next attempt for which the node could be fenced.
+func (m *machine) isBlipping() bool {
+	w, c := m.w, m.w.state()
+	if w.blip > 0 && m.host == nil && settings.FencingEnabled(c) && settings.InMembership(c.NodeState(m.name)) {
+		w.logf("%s accepts no connections for %v", m.name, w.blip)
+		w.expectReaction(w.blip + 2*time.Second)
+		m.blipEnds, w.blip = time.Now().Add(w.blip), 0
+	}
+	return time.Now().Before(m.blipEnds)
 }
 
 func (c connections) Check(node string) (err error) {

@@ -237,6 +237,10 @@ func (s subject) daemon() {
 }
 
 func (s subject) network() {
+	if slices.Contains(s.nodes, remoteNode) && s.oneIn(3) { // its port is late when another member takes the connection over
+		s.do("blip "+s.of("3s", "12s"), s.of("reset ", "reboot ", "reload ")+s.member(), "settle", "blip 0s")
+		return
+	}
 	s.do(words(s.of("stall", "partition"), s.node, s.of("500ms", "3s", "12s", "30s", "60s")))
 }
 

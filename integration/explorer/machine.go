@@ -42,9 +42,10 @@ type machine struct {
 	operations  int                // in flight, without recurring monitors
 	migrations  []*operation       // the migrate_to of VMs among them
 
-	blocked     bool // its peer port: sessions stall
-	isolated    bool // gossip fails as well
-	rumors      int  // see gossip
+	blocked     bool      // its peer port: sessions stall
+	isolated    bool      // gossip fails as well
+	rumors      int       // see gossip
+	blipEnds    time.Time // see isBlipping
 	heartbeats  *heartbeats
 	dialed      int
 	links       []*linkEnd     // both ends of the sessions with its executor

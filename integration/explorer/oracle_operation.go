@@ -29,17 +29,18 @@ type observed struct {
 	inFlight          int // operations, without recurring monitors
 	probes            int // those of them that are probes
 	lastActivity      time.Time
-	lastChange        time.Time // of what runs
-	reactionBy        time.Time // see expectReaction
-	lastCause         uint64    // the revision at the last command or fault
-	lastCauseAt       time.Time // of the last command or fault
-	lastFlap          time.Time // when a start was last followed by an injected crash, whose recovery gets its own time
-	powerCutAt        time.Time // the last one
-	soundAtCut        bool      // all other members were online then, and all devices worked
-	failures          []uint64  // the revisions after which the coordinator has recorded one
-	episode           []change  // since the cluster was last at rest
-	stepBegins        int       // the index in episode of the current step's first change
-	neutral           bool      // the current step must change nothing
+	lastChange        time.Time     // of what runs
+	reactionBy        time.Time     // see expectReaction
+	lastCause         uint64        // the revision at the last command or fault
+	lastCauseAt       time.Time     // of the last command or fault
+	lastFlap          time.Time     // when a start was last followed by an injected crash, whose recovery gets its own time
+	blip              time.Duration // see isBlipping
+	powerCutAt        time.Time     // the last one
+	soundAtCut        bool          // all other members were online then, and all devices worked
+	failures          []uint64      // the revisions after which the coordinator has recorded one
+	episode           []change      // since the cluster was last at rest
+	stepBegins        int           // the index in episode of the current step's first change
+	neutral           bool          // the current step must change nothing
 }
 
 // check is the judgment of one operation as it begins.

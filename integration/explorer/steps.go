@@ -71,6 +71,7 @@ var verbs = map[string]verb{
 	"kill":      machineFault("NODE", (*machine).kill),
 	"stall":     machineFault("NODE TIME", (*machine).interrupt),
 	"partition": machineFault("NODE TIME", (*machine).interrupt),
+	"blip":      {"TIME", "", func(w *world, s Step) error { w.blip = s.duration(0); return nil }},
 	"poweron":   {"NODE", "", (*world).bringBack},
 	"join":      {"NODE", "", (*world).bringBack},
 	"replace":   {"", "/v1/configuration", (*world).replaceRemote},

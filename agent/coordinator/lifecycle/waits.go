@@ -110,7 +110,7 @@ var (
 		reason: "it does not respond to the coordinator",
 		end:    func(n *Node) (time.Time, bool) { return n.DownSince.Add(max(n.NodeLease, n.NodeTimeout)), true },
 	}
-	// Any member may restart the connection, while the node's resources keep running.
+	// Any member may restart the connection, while the node's resources keep running. With fencing, an attempt that begins meanwhile lasts as long.
 	Disconnected = &Wait{
 		Delays: "going offline", When: "It is a remote or guest node whose connection is stopped or lost.",
 		Length: "one lease; at least `node-timeout`, and without fencing two leases and the grace period", reason: "it is not connected",
