@@ -52,7 +52,7 @@ func isClosed(ch <-chan struct{}) bool {
 // one of the same or a lower term.
 func (e *Executor) Serve(ctx context.Context, conn net.Conn) error {
 	defer conn.Close()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	stop := watch.CloseWhenDone(ctx, conn)
 	defer stop()
 	s := &nodeSession{wire: newWire(conn), wake: make(chan struct{}, 1), sent: map[int64]bool{}}
 	m, err := s.read(handshakeMax)

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/sys/beat"
 	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
@@ -68,7 +70,7 @@ func Dial(ctx context.Context, conn net.Conn, hello Hello) (*Session, Welcome, e
 	}
 	hello.Serial = fencing.Serial(hello.Term, hello.Uptime())
 	w := newWire(conn)
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	stop := watch.CloseWhenDone(ctx, conn)
 	welcome, err := greet(w, hello)
 	if !stop() && err == nil {
 		err = fmt.Errorf("open session: %w", context.Cause(ctx))

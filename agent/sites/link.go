@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/lists"
 )
@@ -175,7 +177,7 @@ func (l *link) serve(ctx context.Context, answer func(context.Context, Request) 
 	for alpn, mux := range map[string]*http.ServeMux{peer.ALPNSites: asks, peer.ALPNSitesJoin: joins} {
 		srv := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
 		listener := l.peer.Listener(alpn)
-		stop := context.AfterFunc(ctx, func() { srv.Close() })
+		stop := watch.CloseWhenDone(ctx, srv)
 		wg.Go(func() {
 			defer stop()
 			_ = srv.Serve(listener) // it ends with ctx, or with the port

@@ -2,11 +2,11 @@ package rolling
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"paceline/agent/sys/lists"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
@@ -40,7 +40,7 @@ type record struct {
 func (r record) String() string {
 	text := fmt.Sprintf("%s owner=%s since=%d boot=%s exec=%t reboot=%t", r.step, r.owner, r.since.Unix(), r.boot, r.exec, r.reboot)
 	text += render.Prefixed(" accepted=", r.accepted)
-	for _, id := range slices.Sorted(maps.Keys(r.scores)) {
+	for _, id := range lists.SortedKeys(r.scores) {
 		text += fmt.Sprintf(" score=%d:%s", r.scores[id], id)
 	}
 	return text

@@ -5,9 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
+
+	"paceline/agent/sys/lists"
 
 	"paceline/agent/api"
 	"paceline/agent/cib"
@@ -87,7 +88,7 @@ func (v view) replicaScores() map[string]int {
 // behind names a primitive whose replicas have less than half of their earlier score. Some agents vary it with the lag.
 func (v view) behind(before map[string]int) string {
 	now := v.replicaScores()
-	for _, id := range slices.Sorted(maps.Keys(before)) {
+	for _, id := range lists.SortedKeys(before) {
 		if score, active := now[id]; active && 2*score < before[id] {
 			return fmt.Sprintf("no replica of %s has caught up (promotion score %d, earlier %d)", id, score, before[id])
 		}

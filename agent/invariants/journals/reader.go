@@ -2,9 +2,10 @@ package journals
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
+
+	"paceline/agent/sys/lists"
 
 	"paceline/agent/cib"
 	"paceline/agent/executor"
@@ -124,7 +125,7 @@ func (r *Reader) endAllBut(at time.Duration, open []executor.Open) (out []invari
 	for _, o := range open {
 		runs[o.CallID] = true
 	}
-	for _, id := range slices.Sorted(maps.Keys(r.begun)) {
+	for _, id := range lists.SortedKeys(r.begun) {
 		if f := r.begun[id]; !runs[id] {
 			delete(r.begun, id)
 			f.At, f.Kind, f.RC = at, invariants.End, -1 // it has ended, and how is not told
@@ -139,7 +140,7 @@ func (r *Reader) ended(at time.Duration, s *executor.State) []invariants.Fact {
 	for _, a := range s.Active {
 		has[a.Resource] = true
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.active)) {
+	for _, name := range lists.SortedKeys(r.active) {
 		if !has[name] {
 			delete(r.active, name)
 			out = append(out, invariants.Fact{At: at, Kind: invariants.Gone, Node: r.node, Resource: name})

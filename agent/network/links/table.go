@@ -1,9 +1,10 @@
 package links
 
 import (
-	"maps"
 	"slices"
 	"time"
+
+	"paceline/agent/sys/lists"
 )
 
 // State is what is known of a link to another node.
@@ -86,7 +87,7 @@ func (t *Table) Forget(node string) { delete(t.nodes, node) }
 
 // Nodes returns the nodes with more than one link, sorted.
 func (t *Table) Nodes() []string {
-	return slices.Sorted(maps.Keys(t.nodes))
+	return lists.SortedKeys(t.nodes)
 }
 
 // Round takes stock of the probes before, and returns the next: one on each link to the node.

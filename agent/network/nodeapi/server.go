@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/network/peer"
 )
 
@@ -83,7 +85,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		Handler: s.mux, ConnContext: peer.ConnContext, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}
-	context.AfterFunc(ctx, func() { srv.Close() })
+	watch.CloseWhenDone(ctx, srv)
 	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && ctx.Err() == nil {
 		return err
 	}

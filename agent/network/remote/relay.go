@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/network/peer"
 )
 
@@ -18,7 +20,7 @@ import (
 func Relay(ctx context.Context, l net.Listener, may func(node, address string) error, dial peer.DialFunc, log *slog.Logger) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	context.AfterFunc(ctx, func() { l.Close() })
+	watch.CloseWhenDone(ctx, l)
 	slots := make(chan struct{}, relayMax)
 	for {
 		c, err := l.Accept()
@@ -90,7 +92,7 @@ const relayOK = "ok"
 
 // Through reaches a remote node over a stream to a member that relays.
 func Through(ctx context.Context, member net.Conn, node, address string) (net.Conn, error) {
-	stop := context.AfterFunc(ctx, func() { member.Close() })
+	stop := watch.CloseWhenDone(ctx, member)
 	_, err := fmt.Fprintf(member, "%s %s\n", node, address)
 	var answer string
 	if err == nil {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/network/peer"
 	"paceline/resources/host/clock"
 )
@@ -85,7 +87,7 @@ func (f *Server) Serve(ctx context.Context) error {
 // serveConn authenticates the caller and dispatches by protocol.
 func (f *Server) serveConn(ctx context.Context, raw net.Conn, slots <-chan struct{}) {
 	defer raw.Close()
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	stop := watch.CloseWhenDone(ctx, raw)
 	defer stop()
 	var who peer.Identity
 	t := tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {

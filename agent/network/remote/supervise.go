@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/beat"
 	agent "paceline/resources/agents/remote"
@@ -29,7 +31,7 @@ func (s *Connections) open(ctx context.Context, node, address string, by routing
 		}
 		w := newWire(conn)
 		w.via = via
-		stop := context.AfterFunc(ctx, func() { conn.Close() })
+		stop := watch.CloseWhenDone(ctx, conn)
 		answer, err := s.greet(w, node)
 		if err == nil && !known && !enrolled {
 			// A token works only once, so from here on the connection stays open until the certificate is delivered, even if ctx ends.
@@ -236,7 +238,7 @@ func (s *Connections) lose(c *connection, why error) {
 
 // serveWire pings the node and handles its messages until the connection fails or life ends.
 func (s *Connections) serveWire(life context.Context, c *connection, w *wire) error {
-	stop := context.AfterFunc(life, func() { w.conn.Close() })
+	stop := watch.CloseWhenDone(life, w.conn)
 	defer stop()
 	ctx, cancel := context.WithCancel(life)
 	defer cancel()

@@ -4,9 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
+
+	"paceline/agent/sys/lists"
 
 	"paceline/agent/api"
 	"paceline/agent/network/nodeapi"
@@ -64,7 +65,7 @@ func (t *Collector) Problems(now time.Time) []api.Problem {
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.reports, func(_ string, r problemReport) bool { return now.Sub(r.at) > reportTTL })
 	var out []api.Problem
-	for _, node := range slices.Sorted(maps.Keys(t.reports)) {
+	for _, node := range lists.SortedKeys(t.reports) {
 		out = append(out, t.reports[node].problems...)
 	}
 	return out

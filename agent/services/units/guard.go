@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"paceline/agent/sys/lists"
+
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/services/overview/summary"
@@ -91,7 +93,7 @@ func (u *Units) refused() []string {
 	}
 	_, unmanaged, _ := u.Holdings()
 	claims := claimsOf(u.Owners(), nil, unmanaged)
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(claims)), func(name string) bool { return claims[name] != systemd.Refused })
+	return slices.DeleteFunc(lists.SortedKeys(claims), func(name string) bool { return claims[name] != systemd.Refused })
 }
 
 func (u *Units) guardBoot(ctx context.Context, names []string) {
@@ -158,7 +160,7 @@ func (u *Units) noteStrays(found map[string]bool) {
 
 // strayProblems reports the stray copies; u.mu is held.
 func (u *Units) strayProblems() (out []api.Problem) {
-	for _, name := range slices.Sorted(maps.Keys(u.strays)) {
+	for _, name := range lists.SortedKeys(u.strays) {
 		s := u.strays[name]
 		what, hint := "the cluster has stopped it", "`paceline doctor` shows how to prevent such starts; to work on a service by hand, put it in maintenance"
 		if !s.stopped {

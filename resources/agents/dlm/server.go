@@ -34,7 +34,7 @@ func (s *server) run(ctx context.Context, l net.Listener) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.follow(ctx) })
-	context.AfterFunc(ctx, func() { l.Close() })
+	watch.CloseWhenDone(ctx, l)
 	for {
 		conn, err := l.Accept()
 		if err != nil {

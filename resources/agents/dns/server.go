@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
@@ -194,7 +196,7 @@ func (s *server) serveTCP(ctx context.Context, t *net.TCPListener) {
 
 func (s *server) serveConn(ctx context.Context, conn net.Conn, host netip.Addr) {
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	defer watch.CloseWhenDone(ctx, conn)()
 	c := &dns.Conn{Conn: conn}
 	in := make([]byte, dns.MaxMsgSize)
 	for last := time.Now().Add(10 * idle); time.Now().Before(last); {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
@@ -152,7 +154,7 @@ func (r *Runner) migrateFrom(ctx context.Context, req resources.Request) resourc
 func (r *Runner) Serve(ctx context.Context, l net.Listener) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	stop := context.AfterFunc(ctx, func() { l.Close() })
+	stop := watch.CloseWhenDone(ctx, l)
 	defer stop()
 	marks, _ := filepath.Glob(filepath.Join(r.dir, "*", copyMark)) // the pattern is valid
 	for _, m := range marks {                                      // copies left by an earlier daemon
@@ -170,7 +172,7 @@ func (r *Runner) Serve(ctx context.Context, l net.Listener) {
 		}
 		wg.Go(func() {
 			defer c.Close()
-			defer context.AfterFunc(ctx, func() { c.Close() })()
+			defer watch.CloseWhenDone(ctx, c)()
 			var o migrationRequest
 			if receive(c, &o) != nil {
 				return

@@ -24,7 +24,7 @@ func Changes(ctx context.Context, protocol int, groups uint32, pause time.Durati
 	if err = errors.Join(err, unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: groups})); err != nil {
 		return nil, errors.Join(fmt.Errorf("subscribe to netlink events: %w", err), events.Close())
 	}
-	context.AfterFunc(ctx, func() { _ = events.Close() })
+	watch.CloseWhenDone(ctx, events)
 	changed := make(chan struct{}, 1)
 	go func() {
 		for raw.Read(discardEvents) == nil {

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -62,7 +64,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	mux.Handle("GET /metrics", h)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: headerMax, ReadTimeout: headerMax, WriteTimeout: 2 * scrapeMax, IdleTimeout: idleMax,
 		MaxHeaderBytes: 16 << 10}
-	stop := context.AfterFunc(ctx, func() { s.Close() })
+	stop := watch.CloseWhenDone(ctx, s)
 	defer stop()
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err

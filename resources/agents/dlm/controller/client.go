@@ -10,6 +10,8 @@ import (
 	"net"
 	"syscall"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources/agents/dlm/lockspace"
 )
 
@@ -27,7 +29,7 @@ func (s Socket) open(ctx context.Context, line string) (net.Conn, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("connect to the DLM controller: %w", err)
 	}
-	context.AfterFunc(ctx, func() { conn.Close() })
+	watch.CloseWhenDone(ctx, conn)
 	if _, err := io.WriteString(conn, line); err != nil {
 		return nil, fmt.Errorf("write to the DLM controller: %w", err)
 	}
@@ -67,7 +69,7 @@ func (s Socket) Status(ctx context.Context) (st lockspace.Status, err error) {
 func (s Socket) Relay(ctx context.Context, coordinator net.Conn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { coordinator.Close() })
+	watch.CloseWhenDone(ctx, coordinator)
 	conn, err := s.open(ctx, linkLine)
 	if err != nil {
 		return err

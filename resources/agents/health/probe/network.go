@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"paceline/resources/host/watch"
 )
 
 // bodyMax bounds what is read of a response, in bytes: enough for a health page.
@@ -25,7 +27,7 @@ func (p Probe) tcp(ctx context.Context) (string, error) {
 	if p.Expect == "" {
 		return "", nil
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	defer watch.CloseWhenDone(ctx, c)()
 	var said strings.Builder
 	b := make([]byte, 4096)
 	for said.Len() < bodyMax && !strings.Contains(said.String(), p.Expect) {

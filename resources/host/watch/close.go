@@ -1,0 +1,11 @@
+package watch
+
+import (
+	"context"
+	"io"
+)
+
+// CloseWhenDone closes c when ctx ends, which interrupts its blocked calls. stop is that of context.AfterFunc.
+func CloseWhenDone(ctx context.Context, c io.Closer) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { _ = c.Close() })
+}
