@@ -105,7 +105,7 @@ func (c *Core) sessionsSettled(now time.Time) bool {
 			return false
 		}
 	}
-	return c.remotesSettled()
+	return c.remotesSettled(now)
 }
 
 func (c *Core) sessionDue(node string) time.Time {
@@ -117,8 +117,8 @@ func (c *Core) isUnreachable(st *cib.NodeState) bool {
 	if st == nil {
 		return false
 	}
-	unjoined := func(r settings.RemoteNode) bool { return r.ID == st.ID && c.lacksJoin(r) }
-	return c.fencer.Runs(st.Uname) && slices.ContainsFunc(c.remoteNodes(), unjoined) || c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) ||
+	silent := func(r settings.RemoteNode) bool { return r.ID == st.ID && c.isSilent(r) }
+	return slices.ContainsFunc(c.remoteNodes(), silent) || c.lacksSession(st) || settings.Online(st) && c.fencer.Claims(st.Uname) ||
 		st.InCCM == "true" && st.CRMD == "online" && st.Join == "pending" && len(outcome.StillActive(st)) > 0
 }
 

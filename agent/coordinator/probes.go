@@ -44,7 +44,6 @@ func (c *Core) sendBatches(now time.Time, orders []transition.Order) (single []t
 			single = append(single, o)
 			continue
 		}
-		c.issued = now
 		a := c.forExecutor(o.Action)
 		a.Reason = "" // the same for nearly all, and of no use to the node
 		if actions = append(actions, a); i+1 < len(orders) && orders[i+1].Batch == o.Batch {
@@ -53,7 +52,7 @@ func (c *Core) sendBatches(now time.Time, orders []transition.Order) (single []t
 		o.Numbers.Action = 0
 		order := transition.ProbeOrder{Numbers: o.Numbers, Width: o.Batch.Width, Window: transition.ProbeWindow, Actions: actions}
 		c.emit(SendProbes{Node: o.Action.Node, Order: order})
-		actions = nil
+		c.issued, actions = now, nil
 	}
 	return single
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"paceline/agent/cib"
@@ -134,18 +135,23 @@ func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
 	}
 }
 
-// addConnectWait tells an operation that connects to an online remote node for how long to retry, because its failure gets the node fenced.
-// A probe only has what is left of the wait for a session, since it would delay the recovery afterwards.
-func (c *Core) addConnectWait(a *transition.Action) {
-	if a.Agent != settings.RemoteAgent || a.IntervalMS > 0 || a.Meta["container"] != "" || !c.cluster.CanFence || !settings.InMembership(c.stateByName(a.Resource)) {
-		return
+// retriesConnection takes in a result, and reports whether it is a failed attempt to connect that is repeated, because it would get a node
+// fenced that may only be late. The loss of a connection is no such attempt: its member has already waited. Nor is the long start of a guest's.
+func (c *Core) retriesConnection(now time.Time, r transition.Result) bool {
+	st := c.stateByName(r.Resource)
+	if r.Agent != settings.RemoteAgent || st == nil {
+		return false
 	}
-	wait := c.cluster.Allowance(c.cluster.NodeLease)
-	if s := c.sessions[a.Resource]; a.Operation == resources.Monitor && s != nil && !s.downSince.IsZero() {
-		wait = max(wait-c.issued.Sub(s.downSince), 0)
+	n := &c.member(st.ID).Node
+	if r.RC == int(resources.OK) {
+		n.Failing = time.Time{}
 	}
-	a.Meta[transition.MetaConnectWait] = wait.String()
-	a.TimeoutMS += wait.Milliseconds()
+	attempt := connects(r) && !facts.Container.Has(st) || r.Operation == resources.Monitor && strings.HasPrefix(r.ExitReason, settings.NotReconnected)
+	if !attempt || r.RC != int(resources.GenericError) || !settings.InMembership(st) {
+		return false
+	}
+	n.Failing = cmp.Or(n.Failing, now)
+	return now.Before(lifecycle.Reconnection.End(n))
 }
 
 // lostConnection returns a synthetic monitor failure for a connection whose node accepts no operations.
@@ -277,7 +283,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	if r.Lost && s != nil { // let its lease expire
 		c.dropSession(now, r.Name, "its connection was lost")
 	}
-	if n.Unconnected = cmp.Or(n.Unconnected, now); r.Lost && r.Guest == nil && !c.cluster.CanFence { // only then does its recovery wait
+	if n.Unconnected = cmp.Or(n.Unconnected, now); r.Guest == nil && r.Lost && !c.cluster.CanFence || stranded && !r.Lost { // only then does its recovery wait
 		n.AwaitRemote(lifecycle.Disconnected, n.Unconnected)
 	}
 	if c.before(now, lifecycle.Disconnected.End(&n.Node)) {
@@ -300,8 +306,8 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 
 func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActive() }
 
-// remotesSettled reports whether every remote node is online with a session, known to be lost, or being fenced.
-func (c *Core) remotesSettled() bool {
+// remotesSettled reports whether every remote node is online with a session, known to be lost, being fenced, or planned around like a member.
+func (c *Core) remotesSettled(now time.Time) bool {
 	for _, r := range c.remoteNodes() {
 		st := c.snap.CIB.NodeState(r.ID)
 		switch {
@@ -311,7 +317,7 @@ func (c *Core) remotesSettled() bool {
 			if settings.InMembership(st) && !settings.FencingEnabled(c.snap.CIB) {
 				return false // give it time to stop its resources
 			}
-		case c.lacksJoin(r) && !c.fencer.Runs(r.Name): // see isUnreachable
+		case c.lacksJoin(r) && !c.fencer.Runs(r.Name) && (!c.isSilent(r) || c.before(now, c.sessionDue(r.Name))): // see isUnreachable
 			return false
 		}
 	}
@@ -321,6 +327,11 @@ func (c *Core) remotesSettled() bool {
 // lacksJoin reports whether a remote node has a connection on record, and orders would not reach it.
 func (c *Core) lacksJoin(r settings.RemoteNode) bool {
 	return len(r.Via) > 0 && !r.Lost && (!c.isUp(r.Name) || !c.remoteJoined(r, c.sessions[r.Name]))
+}
+
+// isSilent reports whether orders would not reach a remote node, which will either join again or be fenced.
+func (c *Core) isSilent(r settings.RemoteNode) bool {
+	return c.lacksJoin(r) && (c.fencer.Runs(r.Name) || r.Guest == nil && c.cluster.CanFence && settings.InMembership(c.stateByName(r.Name)))
 }
 
 // connects reports whether a result is that of an operation which established a connection to a remote node.

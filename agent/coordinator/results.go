@@ -196,7 +196,9 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 		}
 	}
 	changes := slices.Concat(outcome.Changes(c.snap.CIB, st, r, now), outcome.Rejected(c.snap.CIB, r), stale)
-	if premature && outcome.IsFailure(r) {
+	if c.retriesConnection(now, r) {
+		changes = outcome.Retried(c.snap.CIB, st, r)
+	} else if premature && outcome.IsFailure(r) {
 		changes = nil // it may be the operator's work
 	} else if premature {
 		changes = append(changes, outcome.ResumedAfter(st, r)...)

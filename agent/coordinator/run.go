@@ -238,7 +238,6 @@ func (c *Core) forExecutor(planned *transition.Action) *transition.Action {
 	a.Resource = outcome.HistoryName(&a)
 	a.Meta, a.CloneLists = agentMeta(&a, &c.snap.CIB.Configuration), nil
 	c.addGuestMeta(&a)
-	c.addConnectWait(&a)
 	c.trackHandover(&a)
 	c.followMigration(&a)
 	return &a

@@ -284,7 +284,7 @@ func localAction(a transition.Action, operation string, timeout time.Duration) *
 	a.Operation, a.TimeoutMS, a.IntervalMS, a.StartDelayMS, a.TargetRC = operation, timeout.Milliseconds(), 0, 0, int(resources.OK)
 	meta := map[string]string{}
 	for k, v := range a.Meta {
-		if !strings.HasPrefix(k, "notify_") && k != transition.MetaConnectWait { // the data about other clone instances is stale
+		if !strings.HasPrefix(k, "notify_") { // the data about other clone instances is stale
 			meta[k] = v
 		}
 	}

@@ -98,7 +98,7 @@ func metaAsStarted(order, start map[string]string) map[string]string {
 		case name == "clone", name == "globally_unique":
 			out[name] = v
 		case have, strings.HasPrefix(name, "notify_"), strings.HasPrefix(name, "migrate_"):
-		case slices.Contains([]string{"timeout", "interval", "name", "on_node", "role", "on-fail", "start-delay", transition.MetaConnectWait}, name):
+		case slices.Contains([]string{"timeout", "interval", "name", "on_node", "role", "on-fail", "start-delay"}, name):
 		default:
 			out[name] = v
 		}

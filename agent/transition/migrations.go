@@ -74,8 +74,5 @@ func (m *Machine) mayMigrate(a *Action, under map[string]int) bool {
 	return true
 }
 
-// MetaConnectWait is the meta attribute that says for how long one operation retries a connection to a remote node. Later ones do not inherit it.
-const MetaConnectWait = "connect_wait"
-
 // MetaMigrateOrigin is the meta attribute of a probe on the target of a migration. It names the source.
 const MetaMigrateOrigin = "migrate_origin"

@@ -17,10 +17,7 @@ type connectionAgent struct {
 }
 
 func (a connectionAgent) Run(ctx context.Context, req resources.Request) resources.Result {
-	defer a.connections.call(req.Resource, func() { // the first monitor of a restarted daemon may fail, and is repeated as a probe
-		w := a.connections.m.w
-		w.faulted = w.faulted || req.Operation == resources.Monitor && time.Now().Before(w.machine(req.Resource).blipEnds)
-	})
+	defer a.connections.call(req.Resource, func() {})
 	return a.Runner.Run(ctx, req)
 }
 
@@ -55,7 +52,7 @@ func (m *machine) isBlipping() bool {
 	if w.blip > 0 && m.host == nil && settings.FencingEnabled(c) && settings.InMembership(c.NodeState(m.name)) {
 		w.logf("%s accepts no connections for %v", m.name, w.blip)
 		w.expectReaction(w.blip + 2*time.Second)
-		m.blipEnds, w.blip = time.Now().Add(w.blip), 0
+		m.blipEnds, w.blip, w.faulted = time.Now().Add(w.blip), 0, true
 	}
 	return time.Now().Before(m.blipEnds)
 }

@@ -108,6 +108,8 @@ type Node struct {
 	Extended time.Duration
 	// Unconnected is since when a remote node has had a session, or been online, without a connection.
 	Unconnected time.Time
+	// Failing is since when the attempts to connect to a remote node have failed.
+	Failing time.Time
 
 	restarting           string // the incarnation that has announced a restart
 	announced, responded time.Time

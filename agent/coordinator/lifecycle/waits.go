@@ -38,7 +38,7 @@ func (w *Wait) EndsIfOff() bool { return w.Polls && w != Refusal }
 const loss = "its loss"
 
 // Waits has all waits. Those that delay the loss of a node are in the order of precedence.
-var Waits = []*Wait{Response, Reload, Election, Switch, Refusal, Timeout, SelfStop, Vote, Session, Startup, RemoteSession, Disconnected, Contest, Reboot, Order, ColdStart, Unfenced, Confirmation}
+var Waits = []*Wait{Response, Reload, Election, Switch, Refusal, Timeout, SelfStop, Vote, Session, Startup, RemoteSession, Reconnection, Disconnected, Contest, Reboot, Order, ColdStart, Unfenced, Confirmation}
 
 // The waits.
 var (
@@ -110,7 +110,12 @@ var (
 		reason: "it does not respond to the coordinator",
 		end:    func(n *Node) (time.Time, bool) { return n.DownSince.Add(max(n.NodeLease, n.NodeTimeout)), true },
 	}
-	// Any member may restart the connection, while the node's resources keep running. With fencing, an attempt that begins meanwhile lasts as long.
+	Reconnection = &Wait{
+		Delays: "the failure of its connection", When: "It is a remote node that counts as online, and a new connection to it fails.",
+		Length: "one lease of further attempts; at least `node-timeout`",
+		end:    func(n *Node) (time.Time, bool) { return n.Failing.Add(max(n.NodeLease, n.NodeTimeout)), true },
+	}
+	// Any member may restart the connection, while the node's resources keep running.
 	Disconnected = &Wait{
 		Delays: "going offline", When: "It is a remote or guest node whose connection is stopped or lost.",
 		Length: "one lease; at least `node-timeout`, and without fencing two leases and the grace period", reason: "it is not connected",

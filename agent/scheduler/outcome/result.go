@@ -39,7 +39,7 @@ func Changes(c *cib.CIB, st *cib.NodeState, r transition.Result, now time.Time) 
 		}
 		return []cib.Change{unknown}
 	}
-	if failed && (isLate(c, st, r) || failedToReconnect(r)) {
+	if failed && isLate(c, st, r) {
 		return recheck(st, h, f)
 	}
 	if failed && isUnwatched(c, st, f, r) {
@@ -262,10 +262,4 @@ func Probe(r transition.Result) bool {
 // Bounded cuts a text that an agent or a device gave to what the CIB keeps, at a whole character.
 func Bounded(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), ReasonMax)], "")
-}
-
-// failedToReconnect reports whether a restarted daemon has failed to reconnect to a remote or guest node, unasked. It may have been partitioned itself
-// then, which is no reason to fence that node.
-func failedToReconnect(r transition.Result) bool {
-	return r.Unasked && strings.HasPrefix(r.ExitReason, settings.NotReconnected) && r.Agent == settings.RemoteAgent
 }

@@ -94,6 +94,14 @@ func Abandon(c *cib.CIB, st *cib.NodeState, h *cib.ResourceHistory, stays bool) 
 	return append(changes, reprobeTarget(c, st, h.ID)...)
 }
 
+// Retried returns the changes for a failure that is not recorded, because the operation is to be repeated after a probe.
+func Retried(c *cib.CIB, st *cib.NodeState, r transition.Result) []cib.Change {
+	if r.Operation == resources.Monitor {
+		return recheck(st, &cib.ResourceHistory{ID: r.Resource, Agent: r.Agent}, instance.On(st, r.Resource))
+	}
+	return Abandon(c, st, instance.History(st, r.Resource), false)
+}
+
 // activeCode returns the exit code of a monitor for the highest role that an operation may have left.
 func activeCode(op *cib.OpRecord) resources.ExitCode {
 	if instance.MayBePromoted(op) {

@@ -62,7 +62,7 @@ var (
 type Config struct {
 	RunDir      string      // emptied by a reboot; empty: /run/paceline
 	Connections Connections // nil: remote nodes are not supported
-	// StartMax bounds one attempt, and a start that the coordinator gives no more time, because it blocks the transition. 0: 2 s.
+	// StartMax bounds a start regardless of its timeout, because it blocks the transition. A failed start is retried later. 0: 2 s.
 	StartMax time.Duration
 	// ConnectGuest replaces Connections.Connect for guest nodes; nil: they are not supported.
 	ConnectGuest func(ctx context.Context, node, address string) error
@@ -101,7 +101,6 @@ type note struct {
 
 // New creates the agent.
 func New(c Config) *Runner {
-	c.StartMax = cmp.Or(c.StartMax, startMax)
 	r := &Runner{c: c, notes: native.NewNotes(c.RunDir, "remote")}
 	r.Agent = &native.Agent{Meta: meta, Operations: map[string]native.Operation{
 		resources.Start: r.start, resources.Stop: r.stop, resources.Monitor: r.monitor,
@@ -139,11 +138,9 @@ func (r *Runner) start(ctx context.Context, req resources.Request) resources.Res
 	return resources.Result{}
 }
 
-// connectWithRetry retries while the machine may be booting. A guest has just been started, and gets nearly all of the timeout. For a node
-// that a failure would get fenced, the coordinator sets the time (transition.MetaConnectWait).
+// connectWithRetry retries while the machine may be booting. A guest has just been started, and gets nearly all of the timeout.
 func (r *Runner) connectWithRetry(ctx context.Context, req resources.Request, m note) error {
-	wait, _ := time.ParseDuration(req.Meta["connect_wait"])
-	budget, longest := max(r.c.StartMax, wait), retryMax
+	budget, longest := cmp.Or(r.c.StartMax, startMax), retryMax
 	if m.Guest {
 		budget, longest = cmp.Or(req.Timeout, bootMax)*19/20, retryFirst
 	}
@@ -151,7 +148,7 @@ func (r *Runner) connectWithRetry(ctx context.Context, req resources.Request, m 
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
 	err := r.connect(ctx, req.Resource, m)
-	for pause := retryFirst; errors.Is(err, ErrUnresponsive) || err != nil && (m.Guest || wait > 0 && !errors.Is(err, ErrNotRemoteNode)); pause = min(2*pause, longest) {
+	for pause := retryFirst; errors.Is(err, ErrUnresponsive) || m.Guest && err != nil; pause = min(2*pause, longest) {
 		if !clock.Sleep(ctx, pause) {
 			return err
 		}
@@ -166,8 +163,6 @@ func (r *Runner) connect(ctx context.Context, node string, m note) error {
 	if m.Guest && r.c.ConnectGuest != nil {
 		return r.c.ConnectGuest(ctx, node, m.Address)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.c.StartMax) // TCP would retransmit ever more rarely
-	defer cancel()
 	return r.c.Connections.Connect(ctx, node, m.Address)
 }
 
@@ -185,16 +180,18 @@ func (r *Runner) monitor(ctx context.Context, req resources.Request) resources.R
 		return resources.Result{Code: resources.NotRunning}
 	}
 	err := r.c.Connections.Check(req.Resource)
+	// A loss is reported first, and at once. A later probe (a cleanup while the connection is unmanaged) finds out whether the node is back.
+	_, again := r.reported.LoadAndDelete(req.Resource)
+	if again = again && req.Interval == 0; again {
+		m.Address = Address(req.Resource, req.Params)
+	}
 	if errors.Is(err, ErrNotHeld) { // the daemon has restarted
 		if err = r.connectWithRetry(ctx, req, m); err != nil { // the coordinator looks for settings.NotReconnected
 			err = fmt.Errorf("not reconnected after a daemon restart: %w", err)
 		}
-	}
-	// A loss is reported first, and at once. A later probe (a cleanup while the connection is unmanaged) finds out whether the node is back.
-	if _, again := r.reported.LoadAndDelete(req.Resource); again && req.Interval == 0 && err != nil && !errors.Is(err, ErrRelayed) {
-		ctx, cancel := context.WithTimeout(ctx, r.c.StartMax)
+	} else if again && err != nil && !errors.Is(err, ErrRelayed) {
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.c.StartMax, startMax))
 		defer cancel()
-		m.Address = Address(req.Resource, req.Params)
 		err = r.connect(ctx, req.Resource, m)
 	}
 	switch {

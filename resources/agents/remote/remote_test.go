@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"paceline/resources"
 )
@@ -79,26 +76,6 @@ func TestConnection(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	if err := r.Watch(ctx, resources.Request{Resource: "far"}, func(string) { cancel() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("the watch ended with %v", err)
-	}
-}
-
-// The time that the coordinator gives covers any failure that may pass, but not a machine that has never joined.
-func TestAStartRetriesForTheTimeThatItIsGiven(t *testing.T) {
-	for _, c := range []struct {
-		wait  string
-		fail  error
-		takes time.Duration
-	}{
-		{"", ErrUnresponsive, startMax}, {"", syscall.ENETUNREACH, 0},
-		{"10s", ErrUnresponsive, 10 * time.Second}, {"10s", syscall.ENETUNREACH, 10 * time.Second}, {"10s", ErrNotRemoteNode, 0},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			r, began := New(Config{RunDir: t.TempDir(), Connections: &links{fail: c.fail}}), time.Now()
-			res := r.Run(t.Context(), resources.Request{Agent: Agent, Resource: "far", Operation: resources.Start, Meta: map[string]string{"connect_wait": c.wait}})
-			if took := time.Since(began); res.Code == resources.OK || took != c.takes {
-				t.Errorf("with %q and %v: %v after %v, want a failure after %v", c.wait, c.fail, res.Code, took, c.takes)
-			}
-		})
 	}
 }
 
