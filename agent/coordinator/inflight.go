@@ -95,7 +95,7 @@ func (c *Core) lacksSession(st *cib.NodeState) bool {
 // The same holds for a lost node during lifecycle.Unfenced, whose mark is removed here when that wait ends.
 func (c *Core) sessionsSettled(now time.Time) bool {
 	for _, st := range c.snap.CIB.Status.Nodes {
-		if c.lacksSession(st) && (!settings.FencingEnabled(c.snap.CIB) || c.before(now, c.sessionDue(st.Uname))) {
+		if c.lacksSession(st) && (!c.cluster.CanFence || c.before(now, c.sessionDue(st.Uname))) {
 			return false
 		}
 		if end := lifecycle.Unfenced.End(&c.member(st.ID).Node); !end.IsZero() {

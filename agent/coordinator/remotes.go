@@ -146,7 +146,7 @@ func (c *Core) retriesConnection(now time.Time, r transition.Result) bool {
 	if r.RC == int(resources.OK) {
 		n.Failing = time.Time{}
 	}
-	attempt := connects(r) && !facts.Container.Has(st) || r.Operation == resources.Monitor && strings.HasPrefix(r.ExitReason, settings.NotReconnected)
+	attempt := connects(r) && !facts.Container.Has(st) || strings.HasPrefix(r.ExitReason, settings.NotReconnected)
 	if !attempt || r.RC != int(resources.GenericError) || !settings.InMembership(st) {
 		return false
 	}
@@ -297,7 +297,7 @@ func (c *Core) disconnectRemote(now time.Time, r settings.RemoteNode, st *cib.No
 	}
 	batch := []cib.Change{{NodeStatus: &cib.NodeStatus{ID: r.ID, InCCM: "false", Since: now.UnixMilli(), Cause: "it is not connected"}}}
 	lost := stranded || r.Lost && r.Guest == nil
-	if batch = append(batch, facts.LostEarly.Update(st, lost && c.cluster.CanFence)...); lost && !settings.FencingEnabled(c.snap.CIB) {
+	if batch = append(batch, facts.LostEarly.Update(st, lost && c.cluster.CanFence)...); lost && !c.cluster.CanFence {
 		// No fencing will confirm its death. It has stopped its resources itself, as partitioned members do (safety rule 6).
 		batch = append(outcome.SelfStopped(c.snap.CIB, st, facts.LeftAlone.Of(st)), batch...)
 	}
@@ -309,12 +309,11 @@ func mayBeActive(h *cib.ResourceHistory) bool { return instance.Of(h).MayBeActiv
 // remotesSettled reports whether every remote node is online with a session, known to be lost, being fenced, or planned around like a member.
 func (c *Core) remotesSettled(now time.Time) bool {
 	for _, r := range c.remoteNodes() {
-		st := c.snap.CIB.NodeState(r.ID)
 		switch {
 		case len(r.Via) == 0:
 		case r.Guest != nil && (r.Lost || r.Guest.Failing || r.Guest.Ended): // the end of its container settles it
 		case r.Lost:
-			if settings.InMembership(st) && !settings.FencingEnabled(c.snap.CIB) {
+			if settings.InMembership(c.stateByName(r.Name)) && !c.cluster.CanFence {
 				return false // give it time to stop its resources
 			}
 		case c.lacksJoin(r) && !c.fencer.Runs(r.Name) && (!c.isSilent(r) || c.before(now, c.sessionDue(r.Name))): // see isUnreachable

@@ -26,7 +26,7 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 		return
 	}
 	if known(st, r) {
-		c.emit(Ack{Node: r.Node, CallID: r.CallID})
+		c.ack(r)
 		return
 	}
 	var action *transition.Action
@@ -38,11 +38,18 @@ func (c *Core) reported(now time.Time, r transition.Result) {
 		return
 	}
 	if action == nil && outdated(st, r) {
-		c.emit(Ack{Node: r.Node, CallID: r.CallID})
+		c.ack(r)
 		c.replan(describe(r))
 		return
 	}
 	c.record(now, r, action)
+}
+
+// ack tells a node that it need not repeat a result.
+func (c *Core) ack(r transition.Result) {
+	if r.CallID > 0 {
+		c.emit(Ack{Node: r.Node, CallID: r.CallID})
+	}
 }
 
 func recordingKey(r transition.Result) string { return r.Node + "/" + r.Resource }
@@ -70,8 +77,8 @@ func (c *Core) neverRan(st *cib.NodeState, r transition.Result, action *transiti
 	text := fmt.Sprintf("%s of %s on %s was not executed%s", r.Operation, r.Resource, r.Node, because(r.ExitReason))
 	m, _ := c.findInFlight(r.Numbers)
 	done := func(_ time.Time, err error) {
-		if err == nil && r.CallID > 0 {
-			c.emit(Ack{Node: r.Node, CallID: r.CallID})
+		if err == nil {
+			c.ack(r)
 		}
 		if action != nil {
 			m.Fail(action.ID)
@@ -147,9 +154,7 @@ func (c *Core) record(now time.Time, r transition.Result, action *transition.Act
 			}
 			return
 		}
-		if r.CallID > 0 {
-			c.emit(Ack{Node: r.Node, CallID: r.CallID})
-		}
+		c.ack(r)
 		text := describe(r)
 		switch {
 		case action != nil && premature:

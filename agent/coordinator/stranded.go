@@ -48,7 +48,7 @@ func (c *Core) keepStranded(now time.Time, r settings.RemoteNode, st *cib.NodeSt
 		}
 		return true
 	}
-	return !settings.InMembership(st) || !settings.FencingEnabled(c.snap.CIB) && !c.failedToConnect(st)
+	return !settings.InMembership(st) || !c.cluster.CanFence && !c.failedToConnect(st)
 }
 
 // markStranded tells the scheduler whether it can drain a stranded node through its session. A restart of the connection gets a lease to complete.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"paceline/resources/host/watch"
 )
 
 // stack stops components in reverse start order, at shutdown or when a later one fails to start. The zero value is ready to use.
@@ -22,7 +24,7 @@ func (s *stack) onStop(name string, stop func()) {
 
 // logEnd logs the error that has ended a server, unless the daemon is stopping.
 func logEnd(ctx context.Context, log *slog.Logger, server string, err error) {
-	if err != nil && ctx.Err() == nil {
+	if watch.Failed(ctx, err) {
 		log.Error(server+" has stopped", "err", err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
@@ -154,7 +156,7 @@ func (n *remoteNode) start(ctx context.Context, cfg RemoteOptions) error {
 		Answer: server.RecordsHandler(name, n),
 		Execute: func(ctx context.Context, c net.Conn) {
 			n.reachedAt(c.LocalAddr())
-			if err := n.exec.Serve(ctx, c); err != nil && ctx.Err() == nil {
+			if err := n.exec.Serve(ctx, c); watch.Failed(ctx, err) {
 				n.opt.Logger.Debug("coordinator session ended", "err", err)
 			}
 		},

@@ -109,7 +109,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 	if e.cfg.Attributes != nil {
 		before.Attributes = e.cfg.Attributes()
 	}
-	if err := e.saveSession(h, h.Term != before.HighestTerm); err != nil {
+	if err := e.saveSession(h); err != nil {
 		return nil, &Refused{Highest: before.HighestTerm, Reason: fmt.Sprintf("%s cannot save the term: %v", e.cfg.Node, err)}
 	}
 	e.mu.Lock()
@@ -151,7 +151,7 @@ func (e *Executor) admit(s *nodeSession) (*Welcome, *Refused) {
 
 // saveSession writes a session to the journal; e.admission is held. It waits only if the session changes what other nodes rely on: with a
 // stalled disk, a node that has lost its connection would otherwise lose its lease too.
-func (e *Executor) saveSession(h Hello, newTerm bool) error {
+func (e *Executor) saveSession(h Hello) error {
 	line := Entry{Kind: KindSession, Session: sessionLine(h), Policy: &h.Policy}
 	line.Session.Unbound = e.Unbound()
 	terms := *line.Session
@@ -159,7 +159,7 @@ func (e *Executor) saveSession(h Hello, newTerm bool) error {
 		e.j.note(line)
 		return nil
 	}
-	err := e.j.append(line, newTerm, journalWait)
+	err := e.j.append(line, true, journalWait)
 	if e.saved = terms; err != nil {
 		e.saved = SessionLine{} // the line may still be written
 	}

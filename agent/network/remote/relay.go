@@ -32,7 +32,7 @@ func Relay(ctx context.Context, l net.Listener, may func(node, address string) e
 			select {
 			case slots <- struct{}{}:
 				defer func() { <-slots }()
-				if err := relay(ctx, c, may, dial); err != nil && ctx.Err() == nil {
+				if err := relay(ctx, c, may, dial); watch.Failed(ctx, err) {
 					log.Debug("refused to relay a connection to a remote node", "err", err)
 				}
 			default: // the caller sees the connection close, and tries another member

@@ -294,7 +294,7 @@ func (s *Connections) renew(ctx context.Context, c *connection, w *wire) {
 		if !clock.Sleep(ctx, time.Until(at)) {
 			return
 		}
-		if err := s.reissue(ctx, c); err != nil && ctx.Err() == nil {
+		if err := s.reissue(ctx, c); watch.Failed(ctx, err) {
 			s.log.Warn("cannot renew the certificates of a remote node", "node", c.node, "err", err)
 		}
 	}

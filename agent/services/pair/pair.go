@@ -22,6 +22,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
@@ -243,7 +245,7 @@ func (p *Pair) Claimed(ctx context.Context, id string) {
 // saveCommit makes sure that a daemon that starts alone finds the latest configuration.
 func (p *Pair) saveCommit(ctx context.Context) {
 	p.wg.Go(func() { // a stalled disk must not delay a takeover
-		if err := p.c.Store.SaveCommitIndex(); err != nil && ctx.Err() == nil {
+		if err := p.c.Store.SaveCommitIndex(); watch.Failed(ctx, err) {
 			p.c.Logger.Warn("cannot save the commit index; if this node starts alone, it may use the previous configuration", "err", err)
 		}
 	})
@@ -373,7 +375,7 @@ func (p *Pair) carryOut(ctx context.Context, effect Effect) {
 			apply = func() { p.core.Ended(e.Action.Resource) }
 		case Stop:
 			p.c.Logger.Warn("stopping resources without a coordinator", "res", e.Resources, "cause", e.Why)
-			if err := p.c.Exec.StopAlone(ctx, e.Resources, e.Why); err != nil && ctx.Err() == nil {
+			if err := p.c.Exec.StopAlone(ctx, e.Resources, e.Why); watch.Failed(ctx, err) {
 				p.c.Logger.Error("cannot stop resources without a coordinator", "res", e.Resources, "err", err)
 			}
 			apply = func() { p.core.Ended(e.Resources...) }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/sys/lists"
 
 	"paceline/agent/api"
@@ -68,7 +70,7 @@ func (u *Units) Guard(ctx context.Context) {
 	for events, due := u.runner.Changes(ctx), time.Now().Add(recheckInterval); ; {
 		if now := claims(); !maps.Equal(now, done) || !time.Now().Before(due) {
 			found, err := u.runner.Guard(ctx, claims)
-			if err != nil && ctx.Err() == nil {
+			if watch.Failed(ctx, err) {
 				u.log.Warn("cannot keep the cluster's units from starting", "err", err)
 			}
 			u.noteStrays(found)

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/services/overview/summary"
@@ -85,7 +87,7 @@ func (u *Units) Run(ctx context.Context) {
 		check, cancel := context.WithTimeout(ctx, checkTimeout)
 		u.guardBoot(check, refused)
 		if k, ok := r.(resources.Keeper); ok {
-			if err := k.Keep(check, now); err != nil && ctx.Err() == nil {
+			if err := k.Keep(check, now); watch.Failed(ctx, err) {
 				u.log.Warn("cannot notify systemd of the units that the cluster manages", "err", err)
 			}
 		}
@@ -102,7 +104,7 @@ func (u *Units) disable(ctx context.Context) {
 		return
 	}
 	for _, name := range u.Disabled() {
-		if err := u.runner.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); err != nil && ctx.Err() == nil {
+		if err := u.runner.Disable(ctx, resources.Agent{Class: "systemd", Type: name}); watch.Failed(ctx, err) {
 			u.log.Warn("cannot disable a unit", "unit", name, "err", err)
 		}
 	}

@@ -96,7 +96,7 @@ func (r *Runner) publish(ctx context.Context, resource, node string, faults []po
 	commit, done := context.WithTimeout(ctx, publishTimeout)
 	defer done()
 	err := r.host.SetTransient(commit, node, pool.FaultsAttribute(resource), text)
-	if err != nil && ctx.Err() == nil {
+	if watch.Failed(ctx, err) {
 		r.log.Warn("cannot publish the state of the backends; status may be out of date", "res", resource, "err", err)
 	}
 	return err == nil

@@ -139,7 +139,7 @@ func (s *server) serveUDP(ctx context.Context, u *net.UDPConn) {
 		}
 		for rest := out[:answers]; len(rest) > 0; {
 			n, err := c.WriteBatch(rest, 0)
-			if err != nil && ctx.Err() == nil {
+			if watch.Failed(ctx, err) {
 				s.log.Debug("cannot send a DNS response", "to", rest[0].Addr, "err", err)
 			}
 			rest = rest[max(n, 1):]

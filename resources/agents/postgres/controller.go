@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 )
@@ -319,7 +321,7 @@ func (c *controller) provision(ctx context.Context, state cluster.State) (time.D
 		return 0, c.r.notes.Save(s.resource, instanceState{Held: true})
 	}
 	s.ownWALOnly = l.Clean && c.record.Primary != c.self && !c.record.isStandby() && !c.needsArchive // a switchover may be waiting for it
-	if err = c.startReplica(ctx, s); err != nil && ctx.Err() == nil && c.mayReplaceData(ctx, state) {
+	if err = c.startReplica(ctx, s); watch.Failed(ctx, err) && c.mayReplaceData(ctx, state) {
 		c.setBlocked("")
 		return c.reclone(ctx, state, err.Error())
 	}

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources"
 	"paceline/resources/cluster"
 )
@@ -88,7 +90,7 @@ func (c *controller) runHousekeeping(ctx context.Context, state cluster.State, r
 
 // logFailure logs the failure of routine work, unless it repeats the last one.
 func (c *controller) logFailure(ctx context.Context, err error) {
-	if o := &c.housekeeping; err != nil && ctx.Err() == nil && err.Error() != o.failure {
+	if o := &c.housekeeping; watch.Failed(ctx, err) && err.Error() != o.failure {
 		o.failure = err.Error()
 		c.log.Warn("routine maintenance of the database failed", "err", err)
 	}

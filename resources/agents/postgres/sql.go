@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"paceline/resources/host/clock"
@@ -155,7 +157,7 @@ func (s settings) execute(ctx context.Context, log *slog.Logger, warning string,
 	}
 	defer d.close()
 	for _, sql := range statements {
-		if _, err := d.conn.Exec(ctx, sql).ReadAll(); err != nil && ctx.Err() == nil {
+		if _, err := d.conn.Exec(ctx, sql).ReadAll(); watch.Failed(ctx, err) {
 			log.Warn(warning, "err", err)
 			return
 		}

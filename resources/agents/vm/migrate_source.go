@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
@@ -262,7 +264,7 @@ func (m *outgoing) waitForCompletion(ctx context.Context, pause time.Duration, h
 		last = s
 		if next := downtimeLimit(pause, time.Since(began), end.Sub(began)); next > limit {
 			limit = next
-			if err := m.setDowntime(ctx, limit); err != nil && ctx.Err() == nil {
+			if err := m.setDowntime(ctx, limit); watch.Failed(ctx, err) {
 				return err
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
@@ -141,7 +143,7 @@ func (r *Runner) Watch(ctx context.Context, req resources.Request, changed func(
 		next := r.started.Of(req.Resource).Next()
 		// Registered before the check, so that a start in between is not missed.
 		if r.probeProcess(ctx, req).Code == resources.OK {
-			if err := r.supervise(ctx, req, changed); err != nil && ctx.Err() == nil {
+			if err := r.supervise(ctx, req, changed); watch.Failed(ctx, err) {
 				return err
 			}
 		}

@@ -1,5 +1,5 @@
 // Package watch notifies goroutines of changes. A Signal says only that something changed; a Topic also carries the latest value.
-// Neither blocks the sender, and a slow receiver never misses the last change.
+// Neither blocks the sender, and a slow receiver never misses the last change. It also has helpers for the end of a context.
 package watch
 
 import (

@@ -20,6 +20,8 @@ import (
 	"time"
 	"unicode"
 
+	"paceline/resources/host/watch"
+
 	"paceline/resources"
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
@@ -332,7 +334,7 @@ func (r *Runner) supervise(ctx context.Context, s *instance) {
 				again = time.After(s.m.SlowStart / steps)
 			}
 			s.mu.Unlock()
-			if err != nil && ctx.Err() == nil {
+			if watch.Failed(ctx, err) {
 				r.log.Warn("cannot update the backend's state; the balancer may use stale values", "res", s.resource, "err", err)
 				again = time.After(retry)
 			}

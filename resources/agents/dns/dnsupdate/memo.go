@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 	"paceline/resources/host/parallel"
@@ -115,7 +117,7 @@ func (r *register) recall(ctx context.Context) memo {
 // recall decodes an attribute's value on every node.
 func recall[V any](ctx context.Context, r *register, name string) []V {
 	values, err := r.host.Private(ctx, name)
-	if err != nil && ctx.Err() == nil {
+	if watch.Failed(ctx, err) {
 		r.log.Warn("cannot read the saved state of the DNS records from any node", "attribute", name, "err", err)
 	}
 	var out []V

@@ -194,7 +194,7 @@ func (ts *trackers) publish(ctx context.Context, name string, t *tracker) {
 		m, clusterChanged := ts.membership()
 		if value := note.value(); value != "" && (value != sent || m != sentIn) {
 			sent, sentIn = value, m
-			if err := ts.keeper.Publish(ctx, name, value); err != nil && ctx.Err() == nil {
+			if err := ts.keeper.Publish(ctx, name, value); watch.Failed(ctx, err) {
 				ts.log.Warn("cannot set a node attribute", "res", plugin.Request(ctx).Resource, "attribute", name, "cause", err)
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"paceline/resources/host/watch"
+
 	"golang.org/x/term"
 
 	"paceline/agent/api"
@@ -79,7 +81,7 @@ func runConsole(in *extension.Call) error {
 			if _, refusal := in.API.Health(ctx); errors.Is(refusal, &api.Error{Code: api.CodeForbidden}) {
 				return refusal
 			}
-			if err != nil && ctx.Err() == nil {
+			if watch.Failed(ctx, err) {
 				return api.Errorf(api.CodeUnreachable, what, "%v", err)
 			}
 			in.Printf("\r\n%s is no longer running on %s.\r\n", id, r.Nodes[0])
