@@ -5,7 +5,10 @@ import (
 	"time"
 
 	"paceline/agent/cib"
+	"paceline/agent/cib/instance"
 	"paceline/agent/cib/settings"
+	"paceline/agent/transition"
+	"paceline/resources"
 )
 
 // newWorldWithRemote has members, of which a connects to the remote node far.
@@ -49,5 +52,38 @@ func TestARemoteNodeOutlastsATakeoverUnlessItsStorageIsFenced(t *testing.T) {
 		if got := settings.GraceOf(w.snap.CIB.NodeState("far")).Granted; got != want {
 			t.Errorf("with reservations for %s, its grace period is %v, want %v", hosts, got, want)
 		}
+	}
+}
+
+// Without fencing, the node may be stopping its resources itself, so no plan can rely on them.
+func TestPlansGoAroundASilentRemoteNodeOnlyWithFencing(t *testing.T) {
+	for fencing, want := range map[string]bool{"true": true, "false": false} {
+		w := newWorldWithRemote(t, "a", "b", "c")
+		w.setOption("node-timeout", "40s")
+		w.setOption("stonith-enabled", fencing)
+		w.step(SessionDown{Node: "far", Why: "a test"})
+		before := w.plans
+		if w.next(); w.plans > before {
+			t.Errorf("fencing %s: it was given no time to reopen its session", fencing)
+		}
+		if w.sleep(3 * time.Second); w.plans > before != want || w.core.isUnreachable(w.snap.CIB.NodeState("far")) != want {
+			t.Errorf("fencing %s: %d plans, with the unreachable nodes %v", fencing, w.plans-before, w.core.unreachable())
+		}
+	}
+}
+
+// The session may use another member, so its loss cannot be what ends the attempts.
+func TestFailedReconnectionsAreRecordedAfterNodeTimeout(t *testing.T) {
+	w := newWorldWithRemote(t, "a", "b", "c")
+	w.setOption("node-timeout", "40s")
+	for i, recorded := range []bool{false, false, false, true} {
+		w.step(Reported{Result: transition.Result{
+			Node: "a", Resource: "far", Agent: settings.RemoteAgent, Operation: resources.Monitor, IntervalMS: 10000, CallID: int64(i + 2), Unasked: true,
+			RC: int(resources.GenericError), ExitReason: settings.NotReconnected + ": a test",
+		}})
+		if got := instance.On(w.state("a"), "far").Failure != nil; got != recorded {
+			t.Errorf("after %d s, the failure is recorded: %v", 15*i, got)
+		}
+		w.sleep(15 * time.Second)
 	}
 }
