@@ -73,7 +73,7 @@ func (w *world) learnFromBlocks() {
 			restarted[[2]string{r.id + promotionPin, a.node.name}] = "its promotion score ends with its restart" // which its dependents may cause, by the capacity that they take
 		case a.task == taskStop && uncertain && !r.activeTwice() && a.node.usable() && r.assigned != nil && r.assigned != a.node && r.at(r.assigned) == r.at(a.node):
 			w.pinned[r.id] = "the load is balanced when the state of all resources is certain"
-		case a.task == taskStop && w.voluntary(r) && r.isReplacedOn(a.node):
+		case a.task == taskStop && r.changesFreely() && r.isReplacedOn(a.node):
 			w.pinned[r.id] = "another instance would only take its place"
 		case a.task == taskStop && w.movesInVain(r):
 			w.pinned[r.id] = "a move would not balance the load, or would restart other resources"
