@@ -12,8 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/api"
 	"paceline/agent/cib/settings"
 	"paceline/agent/executor"
@@ -27,6 +25,7 @@ import (
 	"paceline/agent/services/units"
 	"paceline/fencing/bmc"
 	"paceline/resources/builtin"
+	"paceline/resources/host/watch"
 )
 
 // RemoteOptions are the additional options of a remote node's daemon.

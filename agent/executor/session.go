@@ -10,12 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/sys/beat"
 	"paceline/agent/sys/lists"
 	"paceline/agent/transition"
 	"paceline/fencing"
+	"paceline/resources/host/watch"
 )
 
 // Session is the coordinator's end of a session with one node. Its methods may be called by any goroutine and do not block.

@@ -15,10 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/lists"
+	"paceline/resources/host/watch"
 )
 
 const (

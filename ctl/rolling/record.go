@@ -6,10 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"paceline/agent/sys/lists"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
+	"paceline/agent/sys/lists"
 	"paceline/ctl/render"
 )
 

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"paceline/agent/sys/lists"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/cib/settings"
+	"paceline/agent/sys/lists"
 )
 
 // risk says what the cluster would lose if node were drained now; empty if nothing.

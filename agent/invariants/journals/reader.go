@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"paceline/agent/sys/lists"
-
 	"paceline/agent/cib"
 	"paceline/agent/executor"
 	"paceline/agent/invariants"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
 )
 

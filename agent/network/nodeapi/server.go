@@ -9,9 +9,8 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/network/peer"
+	"paceline/resources/host/watch"
 )
 
 // Server handles calls from other nodes and from this one.

@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/network/peer"
+	"paceline/resources/host/watch"
 )
 
 // Relay forwards other members' connections to remote nodes until ctx ends. It dials only addresses that may accepts.

@@ -12,10 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/network/peer"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 // ServerConfig configures a Server.

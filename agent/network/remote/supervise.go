@@ -13,12 +13,11 @@ import (
 	"syscall"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/beat"
 	agent "paceline/resources/agents/remote"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 // open connects to a remote node, and enrols it if it presents a valid token.

@@ -7,12 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"paceline/agent/sys/lists"
-
 	"paceline/agent/api"
 	"paceline/agent/network/nodeapi"
 	"paceline/agent/network/peer"
 	"paceline/agent/sys/beat"
+	"paceline/agent/sys/lists"
 	"paceline/resources/host/clock"
 )
 

@@ -22,8 +22,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/cib"
 	"paceline/agent/cib/facts"
 	"paceline/agent/cib/settings"
@@ -39,6 +37,7 @@ import (
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/parallel"
+	"paceline/resources/host/watch"
 )
 
 const (

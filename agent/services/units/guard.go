@@ -8,15 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"paceline/resources/host/watch"
-
-	"paceline/agent/sys/lists"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/services/overview/summary"
 	"paceline/agent/sys/beat"
+	"paceline/agent/sys/lists"
 	"paceline/resources"
+	"paceline/resources/host/watch"
 	"paceline/resources/systemd"
 )
 

@@ -12,14 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/api"
 	"paceline/agent/cib"
 	"paceline/agent/services/overview/summary"
 	"paceline/agent/sys/beat"
 	"paceline/resources"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 	"paceline/resources/systemd"
 )
 

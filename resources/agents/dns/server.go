@@ -12,13 +12,12 @@ import (
 	"syscall"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 const (

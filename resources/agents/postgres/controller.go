@@ -11,10 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 const (

@@ -12,10 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources"
 	"paceline/resources/cluster"
+	"paceline/resources/host/watch"
 )
 
 const (

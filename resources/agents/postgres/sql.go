@@ -16,11 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 const (

@@ -12,13 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/statefile"
 	"paceline/resources/host/supervisor"
+	"paceline/resources/host/watch"
 	"paceline/resources/native"
 )
 

@@ -10,14 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources"
 	"paceline/resources/agents/vm/qmp"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/parallel"
 	"paceline/resources/host/statefile"
 	"paceline/resources/host/supervisor"
+	"paceline/resources/host/watch"
 )
 
 const (

@@ -10,13 +10,12 @@ import (
 	"net/http"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"paceline/agent/server/metrics"
+	"paceline/resources/host/watch"
 )
 
 const (

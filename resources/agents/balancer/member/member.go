@@ -20,14 +20,13 @@ import (
 	"time"
 	"unicode"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources"
 	"paceline/resources/agents/balancer/dataplane"
 	"paceline/resources/agents/balancer/pool"
 	"paceline/resources/cluster"
 	"paceline/resources/host/clock"
 	"paceline/resources/host/supervisor"
+	"paceline/resources/host/watch"
 	"paceline/resources/native"
 	"paceline/resources/plugin"
 )

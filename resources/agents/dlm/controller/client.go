@@ -10,9 +10,8 @@ import (
 	"net"
 	"syscall"
 
-	"paceline/resources/host/watch"
-
 	"paceline/resources/agents/dlm/lockspace"
+	"paceline/resources/host/watch"
 )
 
 // Socket is the path at which the daemon reaches the controller.

@@ -11,11 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"paceline/agent/sys/lists"
 	"paceline/resources/cluster"
 	"paceline/resources/host/parallel"
+	"paceline/resources/host/watch"
 )
 
 const (

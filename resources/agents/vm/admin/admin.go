@@ -10,13 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"paceline/resources/host/watch"
-
 	"golang.org/x/term"
 
 	"paceline/agent/api"
 	"paceline/resources/extension"
 	"paceline/resources/host/clock"
+	"paceline/resources/host/watch"
 )
 
 // consoleEnd is the key that detaches from a console: Ctrl-], as in virsh and telnet.
