@@ -136,7 +136,7 @@ func (c *Core) connectRemote(now time.Time, r settings.RemoteNode, s *session) {
 }
 
 // retriesConnection takes in a result, and reports whether it is a failed attempt to connect that is repeated, because it would get a node
-// fenced that may only be late. The loss of a connection is no such attempt: its member has already waited. Nor is the long start of a guest's.
+// fenced that may only be late. A lost connection is not repeated, because its member has already waited. Nor is a guest's start, which has its whole timeout.
 func (c *Core) retriesConnection(now time.Time, r transition.Result) bool {
 	st := c.stateByName(r.Resource)
 	if r.Agent != settings.RemoteAgent || st == nil {
@@ -333,7 +333,7 @@ func (c *Core) isSilent(r settings.RemoteNode) bool {
 	return c.lacksJoin(r) && (c.fencer.Runs(r.Name) || r.Guest == nil && c.cluster.CanFence && settings.InMembership(c.stateByName(r.Name)))
 }
 
-// connects reports whether a result is that of an operation which established a connection to a remote node.
+// connects reports whether a result is that of an operation which opens a connection to a remote node, successfully or not.
 func connects(r transition.Result) bool {
 	return r.Agent == settings.RemoteAgent && (r.Operation == resources.Start || r.Operation == resources.MigrateFrom)
 }

@@ -92,6 +92,7 @@ func (p *player) session() {
 }
 
 // stall blocks the journal's disk and breaks the session. The same coordinator must get a new one, and the next one must not.
+// The sleeps are in virtual time: until the journal is stuck in its idle sync, and until the disk returns.
 func (p *player) stall() error {
 	p.hangUp()
 	p.session()
